@@ -1,7 +1,7 @@
 //! Whether a running network is safe and works. It needs no account.
 
 mod chain;
-mod contracts;
+pub(crate) mod contracts;
 pub(crate) mod votes;
 
 use nym_network::Network;

@@ -33,7 +33,8 @@ pub struct Deployment {
 /// The quorum that takes the contracts over.
 #[derive(Clone, Debug)]
 pub(crate) struct Quorum {
-    pub(crate) members: Vec<AccountId>,
+    /// Each with its governance key.
+    pub(crate) members: Vec<(AccountId, Option<AccountId>)>,
     pub(crate) voting_period_secs: u64,
     pub(crate) delay_secs: u64,
     pub(crate) pays_only_bonded: bool,
@@ -107,7 +108,10 @@ impl Deployment {
         let administered =
             || CONTRACTS.iter().filter(|contract| contract.admin_key.is_some()).map(|contract| contract.name);
 
-        let members: Vec<_> = members.iter().map(|member| json!({"addr": member, "weight": 1})).collect();
+        let keys = members.iter().filter(|(_, key)| key.is_some());
+        let keys =
+            keys.map(|(member, key)| ("multisig", json!({"set_governance_key": {"member": member, "key": key}})));
+        let members: Vec<_> = members.iter().map(|(member, _)| json!({"addr": member, "weight": 1})).collect();
         let proposed = administered().map(|name| (name, json!({"accept_admin": {}}))).chain([
             ("group", json!({"update_members": {"remove": [deployer], "add": members}})),
             ("dkg", json!({"initiate_dkg": {}})),
@@ -136,6 +140,7 @@ impl Deployment {
         sent.extend(administered().map(|name| (name, json!({"offer_admin": {"admin": multisig}}))));
         sent.push(("multisig", json!({"propose_governance": {"description": "Founding", "msgs": proposed}})));
         sent.push(("multisig", json!({"execute": {"proposal_id": 1}})));
+        sent.extend(keys);
 
         let sent = sent.iter().map(|(name, message)| execute_contract(deployer, &self.addresses[*name], message, &[]));
         sent.chain([Ok(nyxd_client::update_admin(deployer, multisig, multisig))]).collect()

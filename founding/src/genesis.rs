@@ -5,7 +5,8 @@ use std::path::Path;
 
 use cosmwasm_std::{Binary, coin};
 use futures::TryStreamExt;
-use nym_network::{ApiUrl, Network, NymNetworkDetails, ValidatorDetails};
+use nym_network::{ApiUrl, Network, NymNetworkDetails, TrustAnchor, ValidatorDetails};
+use nyxd_client::internals::genesis_anchor;
 use nyxd_client::{AccountId, Any, Code, MAX_TRANSACTION_GAS, QueryClient, contract_address};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -19,6 +20,8 @@ use crate::plan::{DEPLOYER_FEES, Plan, base_units, canonical, field};
 
 /// Seconds for which a validator can be down before it is jailed.
 const TOLERATED_DOWNTIME: u64 = 12 * 3600;
+/// NYM for the fees of a governance key: its votes, and uploads of contracts.
+const GOVERNANCE_FEES: u64 = 100;
 const TWO_THIRDS: &str = "0.666666666000000000";
 
 /// A plan and its verified join files. The genesis carries them, under `app_state.nym_founding`, which the chain ignores.
@@ -74,6 +77,7 @@ impl Founding {
                 operator.validator.as_ref().map(|validator| format!("validator {}", validator.peer)),
                 operator.rpc.as_ref().map(|url| format!("RPC {url}")),
                 operator.signer.as_ref().map(|url| format!("signer {url}")),
+                operator.governance_key.as_ref().map(|key| format!("governance key {key}")),
                 operator.node.then(|| "node".to_owned()),
             ];
             [
@@ -94,6 +98,9 @@ impl Founding {
         for nyxd_url in self.operators().filter_map(|operator| operator.rpc.clone()) {
             let api_url = apis.first().filter(|_| details.endpoints.is_empty()).cloned();
             details.endpoints.push(ValidatorDetails { nyxd_url, websocket_url: None, api_url });
+        }
+        if self.plan.format > 1 {
+            details = details.with_trust_anchor(self.anchor()?);
         }
         Ok(Network {
             chain_id: Some(self.plan.chain.id.clone()),
@@ -177,6 +184,13 @@ impl Founding {
         })))
     }
 
+    /// A validator's voting power is its stake in whole tokens.
+    pub(crate) fn anchor(&self) -> Result<TrustAnchor> {
+        let keys = self.operators().filter_map(|operator| Some(operator.validator.as_ref()?.consensus_key.as_slice()));
+        genesis_anchor(&self.plan.chain.id, keys, self.plan.funds.validator_stake)
+            .ok_or_else(|| invalid("the network", &self.plan.name, "a validator's consensus key is malformed"))
+    }
+
     pub(crate) fn operators(&self) -> impl Iterator<Item = &Operator> {
         self.joins.iter().map(|join| &join.operator)
     }
@@ -188,7 +202,7 @@ impl Founding {
         let rewarder = addresses["multisig"].clone();
         let signers = self.operators().filter(|operator| operator.signer.is_some());
         Ok(Deployment::new(self.plan.parameters(), addresses, creators, self.salt(), rewarder).for_quorum(Quorum {
-            members: signers.map(|operator| operator.address.clone()).collect(),
+            members: signers.map(|operator| (operator.address.clone(), operator.governance_key.clone())).collect(),
             voting_period_secs: quorum.voting_period.0,
             delay_secs: quorum.delay.0,
             pays_only_bonded: quorum.pay_only_bonded_gateways,
@@ -213,6 +227,7 @@ impl Founding {
             let peer = validator.and_then(|validator| validator.peer.split_once('@'));
             let claims = [
                 ("account", Some(operator.address.to_string())),
+                ("account", operator.governance_key.as_ref().map(ToString::to_string)),
                 ("name", Some(operator.name.to_lowercase())),
                 ("consensus key", validator.map(|validator| validator.consensus_key.to_base64())),
                 ("node key", peer.map(|(id, _)| id.to_lowercase())),
@@ -265,6 +280,7 @@ impl Founding {
                 [operator.validator.is_some(), operator.signer.is_some(), operator.node].map(u64::from);
             let nym = validator * funds.validator + signer * funds.signer + node * funds.node;
             give(operator.address.as_ref(), nym, validator * (funds.validator_stake + funds.validator_stake / 10));
+            operator.governance_key.iter().for_each(|key| give(key.as_ref(), GOVERNANCE_FEES, 0));
         }
         let coins = |amounts: [u64; 2]| -> Vec<_> {
             let held = amounts.into_iter().zip([DENOM, STAKE_DENOM]).filter(|(amount, _)| *amount > 0);
@@ -299,7 +315,8 @@ impl Founding {
         let (chain, zero) = (&self.plan.chain, json!("0.000000000000000000"));
         let deposit = |parts: u128| json!([coin(base_units(self.plan.funds.validator_stake) / parts, STAKE_DENOM)]);
         let uploaders = self.operators().filter(|operator| operator.validator.is_some() || operator.signer.is_some());
-        let uploaders: Vec<_> = uploaders.map(|operator| &operator.address).collect();
+        let uploaders: Vec<_> =
+            uploaders.map(|operator| operator.governance_key.as_ref().unwrap_or(&operator.address)).collect();
         let mut rules = vec![
             ("/mint/minter/inflation", zero.clone()),
             ("/mint/params/inflation_rate_change", zero.clone()),
@@ -389,7 +406,7 @@ mod tests {
             Join::new(
                 &plan,
                 &format!("o{index}"),
-                Roles { validator, rpc: url.clone(), signer: url, node: true },
+                Roles { validator, rpc: url.clone(), signer: url, node: true, ..Roles::default() },
                 &key(index),
             )
         });

@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 
 use crate::error::{Result, invalid};
 use crate::genesis::Founding;
-use crate::join::Operator;
+use crate::validator::Validator;
 
 const CONSENSUS_KEY: &str = "config/priv_validator_key.json";
 const NODE_KEY: &str = "config/node_key.json";
@@ -77,17 +77,27 @@ impl Home {
         self.write(GENESIS, genesis, write_public)
     }
 
-    /// The name of the founding validator whose consensus key this home has.
+    /// The name of the founding validator whose consensus key this home has, or whose node key: that one signs remotely.
     ///
     /// # Errors
-    /// When the key cannot be read.
+    /// When a key cannot be read.
     pub fn validator<'a>(&self, founding: &'a Founding) -> Result<Option<&'a str>> {
-        if !self.0.join(CONSENSUS_KEY).exists() {
-            return Ok(None);
-        }
-        let key = self.key(CONSENSUS_KEY)?;
-        let has_key = |operator: &&Operator| operator.validator.as_ref().is_some_and(|one| one.consensus_key == key);
-        Ok(founding.operators().find(has_key).map(|operator| operator.name.as_str()))
+        let present = |name: &str| self.0.join(name).exists().then(|| self.key(name)).transpose();
+        let (key, node_id) = (present(CONSENSUS_KEY)?, present(NODE_KEY)?.map(|key| hex::encode(address(&key))));
+        let is_this = |one: &Validator| {
+            key.is_some_and(|key| one.consensus_key == key)
+                || node_id.as_ref().is_some_and(|id| one.peer.starts_with(id))
+        };
+        let operator = founding.operators().find(|operator| operator.validator.as_ref().is_some_and(is_this));
+        Ok(operator.map(|operator| operator.name.as_str()))
+    }
+
+    /// Whether the home has the consensus key of a founding validator.
+    #[cfg(feature = "internals")]
+    pub(crate) fn has_consensus_key(&self, founding: &Founding) -> bool {
+        let key = self.0.join(CONSENSUS_KEY).exists().then(|| self.key(CONSENSUS_KEY).ok()).flatten();
+        let mut validators = founding.operators().filter_map(|operator| operator.validator.as_ref());
+        key.is_some_and(|key| validators.any(|validator| validator.consensus_key == key))
     }
 
     /// The home's file with the recommended values in it.

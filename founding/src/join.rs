@@ -31,6 +31,11 @@ pub struct Roles {
     pub signer: Option<Url>,
     /// A node.
     pub node: bool,
+    /// In place of `validator`, one whose keys are elsewhere: its host, its node id, and its public consensus key in base64 or as
+    /// `nyxd comet show-validator` prints it.
+    pub remote_validator: Option<[String; 3]>,
+    /// The account that casts a signer's governance votes.
+    pub governance_key: Option<AccountId>,
 }
 
 /// A join file.
@@ -52,6 +57,8 @@ pub(crate) struct Operator {
     pub(crate) rpc: Option<Url>,
     pub(crate) signer: Option<Url>,
     pub(crate) node: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) governance_key: Option<AccountId>,
 }
 
 impl Join {
@@ -60,7 +67,7 @@ impl Join {
     /// # Errors
     /// When a role is malformed or there is none, or the validator's keys cannot be read or made.
     pub fn new(plan: &Plan, name: &str, roles: Roles, key: &AccountKey) -> Result<Self> {
-        let Roles { validator, rpc, signer, node } = roles;
+        let Roles { validator, rpc, signer, node, remote_validator, governance_key } = roles;
         let (address, public_key) = (key.address().clone(), key.public_key().to_bytes().into());
         let mut operator = Operator {
             plan: plan.hash(),
@@ -71,6 +78,7 @@ impl Join {
             rpc,
             signer,
             node,
+            governance_key,
         };
         if let Some((url, _)) = operator.addresses().find(|(_, reach)| *reach == Reach::Nobody) {
             return Err(invalid(
@@ -79,8 +87,9 @@ impl Join {
                 "nobody can reach it: write one URL with the server's public name",
             ));
         }
-        if let Some((host, home)) = validator {
-            let endpoint = if is_endpoint(&host) { host.clone() } else { format!("{host}:{P2P_PORT}") };
+        let host = validator.as_ref().map(|(host, _)| host).or(remote_validator.as_ref().map(|[host, ..]| host));
+        if let Some(host) = host {
+            let endpoint = if is_endpoint(host) { host.clone() } else { format!("{host}:{P2P_PORT}") };
             if !is_endpoint(&endpoint) || reach_of_endpoint(&endpoint) == Reach::Nobody {
                 return Err(invalid(
                     "the validator's host",
@@ -88,7 +97,11 @@ impl Join {
                     "write HOST or HOST:PORT with the server's public name or address, an IPv6 address in brackets",
                 ));
             }
-            let (node_id, consensus_key) = home.keys()?;
+            let (node_id, consensus_key) = match (&validator, &remote_validator) {
+                (Some((_, home)), None) => home.keys()?,
+                (None, Some([_, node_id, consensus_key])) => public_keys(node_id, consensus_key)?,
+                _ => return Err(operator.refused("its validator has both a home and public keys")),
+            };
             let mut validator =
                 Validator { peer: format!("{node_id}@{endpoint}"), consensus_key, signature: Binary::default() };
             validator.signature = key.sign(&operator.gentx(plan, &validator)?.sign_bytes())?.into();
@@ -142,6 +155,16 @@ impl Join {
         if operator.validator.is_none() && operator.rpc.is_none() && operator.signer.is_none() && !operator.node {
             return Err(operator.refused("it has no role: pass --validator, --rpc, --signer or --node"));
         }
+        if let Some(key) = &operator.governance_key {
+            if operator.signer.is_none() || plan.format == 1 {
+                return Err(operator.refused("only a signer has a governance key, and not with a plan of format 1"));
+            }
+            if key.prefix() != PREFIX || *key == operator.address || *key == plan.deployer()? {
+                return Err(
+                    operator.refused("its governance key must be another account than its own and the deployer's")
+                );
+            }
+        }
         if let Some(url) = operator.rpc.iter().chain(&operator.signer).find(|url| !is_public(url)) {
             let reason =
                 format!("{} must be http or https, without user, query or fragment", nyxd_client::redacted(url));
@@ -171,7 +194,10 @@ impl Operator {
             Reach::Local => Some(format!("{address} of {} is a local address, which others cannot reach", self.name)),
             Reach::Nobody => Some(format!("nobody can reach {address}, so {} has to join again", self.name)),
         });
-        warnings.collect()
+        let governs_from_server = (self.signer.is_some() && self.governance_key.is_none()).then(|| {
+            format!("the key on the server of {} will also cast its governance votes: see --governance-key", self.name)
+        });
+        warnings.chain(governs_from_server).collect()
     }
 
     fn addresses(&self) -> impl Iterator<Item = (String, Reach)> {
@@ -199,7 +225,22 @@ impl Operator {
     }
 }
 
-fn is_public(url: &Url) -> bool {
+/// What `nyxd comet show-node-id` and `show-validator` print.
+fn public_keys(node_id: &str, consensus_key: &str) -> Result<(String, Binary)> {
+    let node_id = node_id.trim().to_lowercase();
+    if hex::decode(&node_id).map(|id| id.len()) != Ok(20) {
+        return Err(invalid("the node id", node_id, "write the 40 hex digits that `nyxd comet show-node-id` prints"));
+    }
+    let json = serde_json::from_str::<serde_json::Value>(consensus_key).unwrap_or_default();
+    let key = Binary::from_base64(json["key"].as_str().unwrap_or(consensus_key).trim()).ok();
+    let is_key = |key: &Binary| ed25519_dalek::VerifyingKey::try_from(key.as_slice()).is_ok();
+    // The value is not repeated, because it may be the secret key.
+    let wrong =
+        || invalid("the option", "--consensus-key", "write the public key that `nyxd comet show-validator` prints");
+    Ok((node_id, key.filter(is_key).ok_or_else(wrong)?))
+}
+
+pub(crate) fn is_public(url: &Url) -> bool {
     matches!(url.scheme(), "http" | "https")
         && url.as_str().len() <= 200
         && url.username().is_empty()

@@ -13,6 +13,8 @@ mod home;
 mod join;
 mod parameters;
 mod plan;
+#[cfg(feature = "internals")]
+mod renewal;
 mod validator;
 mod values;
 
@@ -31,14 +33,19 @@ pub use plan::{Draft, Plan};
 /// For this project's programs alone. These items may change in any release.
 #[cfg(feature = "internals")]
 pub mod internals {
-    pub use crate::check::votes::ChainProposal;
+    pub use crate::check::contracts::longest_epoch;
+    pub use crate::check::votes::shortest_vote;
+    pub use crate::renewal::renewed;
     pub use crate::values::{EPOCH_SECS, MAX_PLACES, duration, share, weakness_of_threshold};
 
     /// What `nym-cli network` tells founders besides its results.
     pub mod advice {
         use std::time::SystemTime;
 
-        use crate::{Founding, Join, Plan};
+        use url::Url;
+
+        use crate::values::Reach;
+        use crate::{Founding, Home, Join, Plan};
 
         /// Doubtful values of a plan.
         pub fn on_plan(plan: &Plan) -> Vec<String> {
@@ -48,6 +55,23 @@ pub mod internals {
         /// Addresses of an operator that not everybody can reach.
         pub fn on_join(join: &Join) -> Vec<String> {
             join.operator.warnings()
+        }
+
+        /// Why this is no endpoint for the public, and whether that is certain.
+        pub fn on_endpoint(url: &Url) -> Option<(&'static str, bool)> {
+            match Reach::of_url(url) {
+                _ if !crate::join::is_public(url) => {
+                    Some(("it must be http or https, without user, query or fragment", true))
+                }
+                Reach::Nobody => Some(("nobody can reach it", true)),
+                Reach::Local => Some(("it is a local address, which others cannot reach", false)),
+                Reach::Everybody => None,
+            }
+        }
+
+        /// Whether a validator's home lacks its consensus key, so that it needs a remote signer.
+        pub fn needs_remote_signer(home: &Home, founding: &Founding) -> bool {
+            !home.has_consensus_key(founding)
         }
 
         /// When the chain makes its first block at the earliest.

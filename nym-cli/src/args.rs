@@ -65,6 +65,9 @@ struct Global {
     /// Print the unsigned transaction for `tx sign` or `nyxd tx sign`, and send nothing
     #[arg(long, global = true)]
     generate_only: bool,
+    /// Price of one unit of gas, like 0.05unym [default: 0.025unym, or the node's minimum up to $NYXD_MAX_GAS_PRICE]
+    #[arg(long, global = true, value_name = "PRICE")]
+    gas_prices: Option<String>,
     /// Mnemonic, visible to other users; prefer $MNEMONIC
     #[arg(long, global = true, value_name = "MNEMONIC", conflicts_with = "mnemonic_file")]
     mnemonic: Option<String>,
@@ -298,6 +301,7 @@ impl Global {
             from: self.from_key.clone(),
             passphrase_file: self.passphrase_file.clone(),
             mode,
+            gas_price: self.gas_prices.clone(),
             ..Invocation::default()
         })
     }

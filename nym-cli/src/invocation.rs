@@ -30,6 +30,8 @@ pub(crate) struct Invocation {
     /// The mnemonic of that key, so that the passphrase is asked for once.
     pub(crate) unlocked: OnceLock<Zeroizing<String>>,
     pub(crate) mode: Mode,
+    /// `--gas-prices`.
+    pub(crate) gas_price: Option<String>,
     /// The transactions that were held back because of the mode.
     pub(crate) previews: Mutex<Vec<Preview>>,
 }

@@ -29,6 +29,15 @@ pub(crate) struct StoredKey {
     sealed: Sealed,
 }
 
+/// An address, or that of a stored key with this name.
+pub(crate) fn address_or_key(text: &str, prefix: &str) -> Result<AccountId, CliError> {
+    nyxd_client::parse_address(text.trim(), prefix).or_else(|error| match Keyring::open()?.get(text) {
+        Ok(key) => key.address(prefix),
+        Err(_) if text.starts_with(&format!("{prefix}1")) => Err(error.into()),
+        Err(unknown) => Err(unknown),
+    })
+}
+
 impl Keyring {
     /// Creates nothing. Unlike the journal, keys never fall back to a temporary folder.
     pub(crate) fn open() -> Result<Self, CliError> {

@@ -7,6 +7,7 @@ use cosmwasm_std::Coin;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
+use nyxd_client::internals::{gas_price, with_fixed_gas_price};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::vesting::Vesting;
 use nyxd_client::{AccountId, Ledger, QueryClient, SigningClient, chain_time, machine_time};
@@ -30,6 +31,18 @@ pub struct Session {
     pub network: NetworkChoice,
     /// What was said about the account.
     pub secret: SecretSource,
+}
+
+/// A client of the network's endpoints, with the price of `--gas-prices`.
+pub(crate) fn connect(network: &Network) -> Result<QueryClient, CliError> {
+    let chain = QueryClient::from_network(network)?;
+    let Some(text) = Invocation::current().and_then(|invocation| invocation.gas_price.clone()) else {
+        return Ok(chain);
+    };
+    let mut config = chain.config().clone();
+    config.gas.price = gas_price(&text, &chain).map_err(|reason| CliError::value("the gas price", text, reason))?;
+    let urls = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
+    Ok(with_fixed_gas_price(QueryClient::connect_with_fallbacks(config, urls)?))
 }
 
 impl Session {
@@ -114,7 +127,7 @@ impl Session {
     /// # Errors
     /// As [`Session::network`].
     pub fn queries(&self) -> Result<QueryClient, CliError> {
-        Ok(QueryClient::from_network(&self.network()?)?)
+        connect(&self.network()?)
     }
 
     /// A client that sends from the account. Under `--dry-run` and `--generate-only` it needs no secret, and fails at its

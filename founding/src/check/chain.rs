@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use cosmrs::proto::cosmos::slashing::v1beta1 as slashing;
 use cosmrs::proto::cosmwasm::wasm::v1::{self as wasm, AccessType};
-use cosmrs::proto::traits::Message;
 use cosmwasm_std::{Decimal, Uint128};
 use futures::future::join_all;
+use nyxd_client::internals::{is_nyxlet, query_module};
 use nyxd_client::{ClientError, Config, QueryClient, redacted};
 use tendermint_rpc::client::Client;
 use url::Url;
@@ -39,6 +39,11 @@ impl Checker<'_> {
         }
         report.fail_if(working == 0, "no endpoint works");
         report.warn_if(urls.len() < 3, "name three endpoints, so that clients can compare two while one is down");
+        report.warn_if(
+            self.network.details.trust_anchor().is_none() && !urls.iter().all(|url| nym_network::is_loopback(url)),
+            "the env file has no trust anchor, so one endpoint can deceive signers, gateways and nym-cli: run `nym-cli network \
+             env` again, or set NYXD_TRUST_ANCHOR to the output of `nym-cli block trust-anchor`",
+        );
         report.or(format!("{working} answer, at height {highest}"))
     }
 
@@ -50,37 +55,12 @@ impl Checker<'_> {
         }
         let consensus =
             self.chain.rpc().latest_consensus_params().await.map_err(|error| unreadable("consensus_params", error))?;
-        let wasm: wasm::QueryParamsResponse = query(&self.chain, "/cosmwasm.wasm.v1.Query/Params", &()).await?;
+        let wasm: wasm::QueryParamsResponse = query_module(&self.chain, "/cosmwasm.wasm.v1.Query/Params", &()).await?;
         let slashing: slashing::QueryParamsResponse =
-            query(&self.chain, "/cosmos.slashing.v1beta1.Query/Params", &()).await?;
+            query_module(&self.chain, "/cosmos.slashing.v1beta1.Query/Params", &()).await?;
         let upload = wasm.params.and_then(|params| params.code_upload_access).unwrap_or_default().permission();
         judge(consensus.consensus_params.block.max_gas, upload, &slashing.params.unwrap_or_default())
     }
-}
-
-pub(super) async fn is_nyxlet(chain: &QueryClient) -> Result<bool, ClientError> {
-    Ok(chain.application().await?.data == "nyxlet")
-}
-
-pub(super) async fn query<Answer: Message + Default>(
-    chain: &QueryClient,
-    path: &'static str,
-    request: &impl Message,
-) -> Result<Answer, ClientError> {
-    query_bytes(chain, path, request.encode_to_vec()).await
-}
-
-pub(super) async fn query_bytes<Answer: Message + Default>(
-    chain: &QueryClient,
-    path: &'static str,
-    request: Vec<u8>,
-) -> Result<Answer, ClientError> {
-    let answer = chain.rpc().abci_query(Some(path.into()), request, None, false).await;
-    let answer = answer.map_err(|error| unreadable(path, error))?;
-    if answer.code.is_err() {
-        return Err(unreadable(path, answer.log));
-    }
-    Answer::decode(answer.value.as_slice()).map_err(|error| unreadable(path, error))
 }
 
 fn judge(max_gas: i64, upload: AccessType, slashing: &slashing::Params) -> Checked {

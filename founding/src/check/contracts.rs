@@ -146,16 +146,23 @@ impl Checker<'_> {
             "no delay is set for `propose_admin_action`: run `nym-cli quorum propose periods`",
         );
         let delay = Duration::from_secs(rules.unwrap_or_default().delay_secs);
-        let (mut epoch, shown) =
-            (mixnet.current_interval().await?.interval.epoch_length(), humantime::format_duration(delay));
-        for queued in mixnet.pending_interval_events().try_collect::<Vec<_>>().await? {
-            if let PendingIntervalEventKind::UpdateIntervalConfig { epoch_duration_secs, .. } = queued.event.kind {
-                epoch = epoch.max(Duration::from_secs(epoch_duration_secs));
-            }
-        }
+        let (epoch, shown) = (longest_epoch(&mixnet).await?, humantime::format_duration(delay));
         report.fail_if(
             delay < epoch.saturating_mul(2),
             format!("the delay of {shown} is shorter than the two epochs that stakers need to leave"),
+        );
+        let mut exposed = Vec::new();
+        for voter in multisig.voters().try_collect::<Vec<_>>().await? {
+            if multisig.governance_key(&self.chain.address(&voter.addr)?).await?.is_none() {
+                exposed.push(voter.addr);
+            }
+        }
+        report.warn_if(
+            !exposed.is_empty(),
+            format!(
+                "{} govern with the keys on their servers: each should run `nym-cli quorum governance-key ADDRESS`",
+                exposed.join(", ")
+            ),
         );
         report.or(format!("migrations and changes to money wait {shown}"))
     }
@@ -215,7 +222,10 @@ impl Checker<'_> {
         let text =
             format!("no node has the role {}: five nodes must run and be bonded when an epoch ends", empty.join(", "));
         report.fail_if(!empty.is_empty(), text);
-        report.warn_if(set.exit_gateways.is_empty(), "no node is an exit, so clients cannot reach the internet");
+        report.warn_if(
+            set.exit_gateways.is_empty(),
+            "no node has the role of an exit: one must offer it, beside an entry gateway and three mixnodes",
+        );
         report.or(format!("{} nodes fill all layers and gateways", set.roles().len()))
     }
 
@@ -244,6 +254,20 @@ impl Checker<'_> {
         report.warnings.extend(silent);
         report.or(format!("{answering} answer, {needed} are needed"))
     }
+}
+
+/// The longest of the current and the queued lengths of an epoch.
+///
+/// # Errors
+/// When the chain does not answer.
+pub async fn longest_epoch(mixnet: &Mixnet) -> Result<Duration, ClientError> {
+    let mut epoch = mixnet.current_interval().await?.interval.epoch_length();
+    for queued in mixnet.pending_interval_events().try_collect::<Vec<_>>().await? {
+        if let PendingIntervalEventKind::UpdateIntervalConfig { epoch_duration_secs, .. } = queued.event.kind {
+            epoch = epoch.max(Duration::from_secs(epoch_duration_secs));
+        }
+    }
+    Ok(epoch)
 }
 
 async fn ping(address: &str) -> Result<(), String> {

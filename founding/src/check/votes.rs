@@ -3,71 +3,15 @@
 use std::time::Duration;
 
 use cosmrs::proto::cosmos::gov::v1 as gov;
-// A store's list of pairs has the same encoding, and no type in this library.
-use cosmrs::proto::cosmwasm::wasm::v1::QueryAllContractStateResponse as Pairs;
 use cosmwasm_std::Decimal;
 use humantime::format_duration;
+use nyxd_client::internals::{ChainProposal, is_nyxlet, query_module};
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{ClientError, QueryClient};
 
-use super::chain::{is_nyxlet, query, query_bytes};
 use super::{Checked, Checker, Report};
 
-/// Open proposals whose messages are read. Further ones are listed without.
-const MAX_DETAILS: usize = 100;
-/// The gov module's queue of open proposals: the keys end with the ID.
-const ACTIVE_QUEUE: u8 = 1;
 const REMEDY: &str = "the validators must change the voting rules (docs/validator.md, \"Change the voting rules\")";
-
-/// A proposal that the validators are voting on.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct ChainProposal {
-    /// Its number.
-    pub id: u64,
-    /// The types of its messages, and when the vote ends in Unix seconds; `None` if they could not be read.
-    details: Option<(Vec<String>, i64)>,
-}
-
-impl ChainProposal {
-    /// All that are open. `nyxlet` has none.
-    ///
-    /// # Errors
-    /// When the node does not answer.
-    pub async fn open(chain: &QueryClient) -> Result<Vec<Self>, ClientError> {
-        if is_nyxlet(chain).await? {
-            return Ok(Vec::new());
-        }
-        // The module's own list reads every finished proposal too, so a few large ones would exhaust a query's gas.
-        let queue: Pairs = query_bytes(chain, "/store/gov/subspace", vec![ACTIVE_QUEUE]).await?;
-        let ids = queue.models.iter().filter_map(|pair| Some(u64::from_be_bytes(*pair.key.last_chunk()?)));
-        let mut open = Vec::new();
-        for id in ids {
-            let details = if open.len() < MAX_DETAILS { details(chain, id).await } else { None };
-            open.push(Self { id, details });
-        }
-        Ok(open)
-    }
-}
-
-async fn details(chain: &QueryClient, proposal_id: u64) -> Option<(Vec<String>, i64)> {
-    let request = gov::QueryProposalRequest { proposal_id };
-    let answer: gov::QueryProposalResponse = query(chain, "/cosmos.gov.v1.Query/Proposal", &request).await.ok()?;
-    let proposal = answer.proposal?;
-    Some((proposal.messages.into_iter().map(|message| message.type_url).collect(), proposal.voting_end_time?.seconds))
-}
-
-impl std::fmt::Display for ChainProposal {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "the validators vote on chain proposal {}", self.id)?;
-        if let Some((messages, end)) = &self.details {
-            let names: Vec<_> = messages.iter().filter_map(|message| message.rsplit('.').next()).collect();
-            let names = if names.is_empty() { "text only".to_owned() } else { names.join(", ") };
-            write!(f, " ({}) until {}", nym_input::shorten(&names, 200), timestamp(*end))?;
-        }
-        write!(f, ": `nyxd query gov proposal {}`", self.id)
-    }
-}
 
 impl Checker<'_> {
     /// `None` on `nyxlet`, which has no validators' votes.
@@ -76,12 +20,10 @@ impl Checker<'_> {
     }
 
     async fn voting_rules(&self) -> Checked {
-        let request = gov::QueryParamsRequest { params_type: "tallying".to_owned() };
-        let answer: gov::QueryParamsResponse = query(&self.chain, "/cosmos.gov.v1.Query/Params", &request).await?;
         let multisig: Multisig = self.contract("multisig");
         let delay = multisig.rules().await?.map_or(0, |rules| rules.delay_secs);
         let powers = self.chain.voting_powers(self.chain.height().await?).await?;
-        let mut report = judge(&answer.params.unwrap_or_default(), delay, &Vec::from_iter(powers.into_values()))?;
+        let mut report = judge(&params(&self.chain).await?, delay, &Vec::from_iter(powers.into_values()))?;
         match ChainProposal::open(&self.chain).await {
             Ok(open) => report.warnings.extend(open.iter().map(ToString::to_string)),
             Err(error) => report.warnings.push(format!("the open votes cannot be read: {error}")),
@@ -90,10 +32,26 @@ impl Checker<'_> {
     }
 }
 
+/// Seconds of the validators' fastest vote; `None` if the chain does not tell, like `nyxlet`.
+#[cfg(feature = "internals")]
+pub async fn shortest_vote(chain: &QueryClient) -> Option<u64> {
+    params(chain).await.ok().map(|params| shortest_period(&params)).filter(|seconds| *seconds > 0)
+}
+
+async fn params(chain: &QueryClient) -> Result<gov::Params, ClientError> {
+    let request = gov::QueryParamsRequest { params_type: "tallying".to_owned() };
+    let answer: gov::QueryParamsResponse = query_module(chain, "/cosmos.gov.v1.Query/Params", &request).await?;
+    Ok(answer.params.unwrap_or_default())
+}
+
+fn shortest_period(params: &gov::Params) -> u64 {
+    let periods = [params.voting_period, params.expedited_voting_period];
+    periods.into_iter().flatten().map(|period| period.seconds.unsigned_abs()).min().unwrap_or(0)
+}
+
 fn judge(params: &gov::Params, delay_secs: u64, powers: &[u64]) -> Checked {
     let (mut report, quorum) = (Report::default(), params.quorum.parse::<Decimal>().unwrap_or_default());
-    let periods = [params.voting_period, params.expedited_voting_period];
-    let shortest = periods.into_iter().flatten().map(|period| period.seconds.unsigned_abs()).min().unwrap_or(0);
+    let shortest = shortest_period(params);
     let [vote, delay] = [shortest, delay_secs].map(|seconds| format_duration(Duration::from_secs(seconds)));
     report.fail_if(
         quorum < Decimal::permille(666),
@@ -114,11 +72,6 @@ fn judge(params: &gov::Params, delay_secs: u64, powers: &[u64]) -> Checked {
         format!("one validator has {}% of the voting power, and can halt the chain", 100 * largest / total.max(1)),
     );
     report.or(format!("two thirds of the stake must take part in a vote, which takes at least {vote}"))
-}
-
-fn timestamp(seconds: i64) -> String {
-    let time = cosmrs::tendermint::Time::from_unix_timestamp(seconds, 0);
-    time.map_or_else(|_| seconds.to_string(), |time| time.to_string())
 }
 
 #[cfg(test)]

@@ -3,29 +3,28 @@
 mod code;
 mod registry;
 
-use std::fs::File;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, Subcommand};
-use nym_founding::internals::{advice, duration};
+use nym_founding::internals::{advice, duration, renewed};
 use nym_founding::{Draft, Finding, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm};
+use nym_input::Kind;
 use nym_io::health;
 use nym_io::http::{BodyError, read_body, send};
 use nym_keyfiles::{failed, write_public};
-use nym_network::Network;
-use nyxd_client::{AccountKey, ClientError, QueryClient, http_builder, innermost, machine_time, redacted};
+use nym_network::{Network, ValidatorDetails};
+use nyxd_client::{AccountKey, ClientError, http_builder, innermost, machine_time, redacted};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use url::Url;
 
 use super::Ran;
-use crate::keys::Keyring;
+use crate::keys::{Keyring, address_or_key};
 use crate::output::{Output, moment, progress, say, table};
+use crate::session::connect;
 use crate::{CliError, Receipt, Session, account};
 
-const LARGEST_DOWNLOAD: usize = 64 << 20;
 const NO_TRANSACTION: &str = "this command sends no transaction, and writes files";
 
 #[derive(Debug, Subcommand)]
@@ -48,7 +47,7 @@ pub(super) enum Command {
         contracts: Contracts,
     },
     /// Print a signed join file for a plan. It holds no secret
-    Join(Joining),
+    Join(Box<Joining>),
     /// Verify the join files, write genesis.json and network.env, and print the genesis hash
     Genesis {
         /// The plan
@@ -98,7 +97,10 @@ pub(super) enum Command {
         #[arg(long, value_name = "DIR", default_value = ".")]
         out: PathBuf,
     },
-    /// Verify a published genesis against its hash, and write genesis.json and network.env
+    /// Verify a published genesis against its hash, and write genesis.json and a current network.env
+    ///
+    /// The endpoints, the signers and a recent trust anchor are read from the chain, with proofs. Run it again to renew the file.
+    /// If the founders' endpoints are gone, pass any other with --nyxd-url.
     Env {
         /// URL or path of the genesis
         source: String,
@@ -118,10 +120,16 @@ pub(super) struct Joining {
     #[arg(long)]
     name: String,
     /// Run a validator, which peers reach at HOST or HOST:PORT
-    #[arg(long, value_name = "HOST", requires = "home")]
+    #[arg(long, value_name = "HOST", requires = "validator_keys")]
     validator: Option<String>,
-    /// The validator's home. Its keys are made there, unless it has some
-    #[arg(long, value_name = "DIR", requires = "validator")]
+    /// The validator's public key, as `nyxd comet show-validator` prints it
+    #[arg(long, value_name = "KEY", group = "validator_keys", requires_all = ["validator", "node_id"])]
+    consensus_key: Option<String>,
+    /// The validator's node id, as `nyxd comet show-node-id` prints it
+    #[arg(long, value_name = "ID", requires = "consensus_key")]
+    node_id: Option<String>,
+    /// In place of those two, the validator's home on this machine. Its keys are made there, unless it has some
+    #[arg(long, value_name = "DIR", group = "validator_keys", requires = "validator")]
     home: Option<PathBuf>,
     /// Run a public RPC endpoint at this URL
     #[arg(long, value_name = "URL")]
@@ -129,6 +137,9 @@ pub(super) struct Joining {
     /// Run a signer at this URL. Its server needs this account's mnemonic
     #[arg(long, value_name = "URL")]
     signer: Option<Url>,
+    /// The account that casts the signer's governance votes and stays off its server: an address, or a stored key's name
+    #[arg(long, value_name = "ACCOUNT", requires = "signer")]
+    governance_key: Option<String>,
     /// Run a node
     #[arg(long)]
     node: bool,
@@ -170,7 +181,7 @@ impl Command {
                 let founding = Founding::new(plan.clone(), joins.clone())?;
                 warn(&plan, &joins);
                 note_start(&founding);
-                files.write(&founding, &founding.genesis(&contracts.folder())?)
+                files.write(&founding, &founding.genesis(&contracts.folder())?, None)
             }
             Self::Deploy { genesis } => deploy(session, &read_genesis(&genesis)?).await,
             Self::Check { genesis, wait } => {
@@ -195,7 +206,15 @@ impl Command {
                         "it does not have this hash: check the hash, or use another source",
                     ));
                 }
-                files.write(&Founding::from_genesis(&genesis, &name)?, &genesis)
+                let founding = Founding::from_genesis(&genesis, &name)?;
+                let extra = session.network.overrides.nyxd_url.as_deref();
+                let extra = extra.map(|url| ValidatorDetails::parse(url, None, None)).transpose()?;
+                let known = files.kept(&founding, &genesis)?.map_or_else(|| founding.network(), Ok)?;
+                let current = renewed(&founding, known, extra.map(|extra| extra.nyxd_url)).await;
+                let current = current.inspect_err(|error| {
+                    say(&format!("warning: the endpoints and the trust anchor may be out of date, because the chain cannot be read: {error}"));
+                });
+                files.write(&founding, &genesis, current.ok())
             }
         }
     }
@@ -206,7 +225,10 @@ impl Joining {
         session.refuse_preview(NO_TRANSACTION)?;
         let plan = Plan::read(&self.plan)?;
         let mut roles = Roles::default();
-        roles.validator = self.validator.zip(self.home.map(Home::new));
+        roles.validator = self.validator.clone().zip(self.home.map(Home::new));
+        let public_keys = self.validator.zip(self.node_id).zip(self.consensus_key);
+        roles.remote_validator = public_keys.map(|((host, node_id), key)| [host, node_id, key]);
+        roles.governance_key = self.governance_key.map(|key| address_or_key(&key, PREFIX)).transpose()?;
         (roles.rpc, roles.signer, roles.node) = (self.rpc, self.signer, self.node);
         if !self.new_key {
             let join = Join::new(&plan, &self.name, roles, &session.secret.signer(PREFIX)?)?;
@@ -247,27 +269,37 @@ impl Contracts {
 }
 
 impl Files {
-    fn write(self, founding: &Founding, genesis: &[u8]) -> Ran {
-        let (env_file, genesis_file) = (self.out.join("network.env"), self.out.join("genesis.json"));
-        let network = founding.network()?;
-        let (earlier, present) = (std::fs::read(&genesis_file).ok(), Network::read_env_file(&env_file).ok());
-        // Its owner may have added endpoints or a trust anchor. That of another genesis may name an operator who was left out.
-        let keeps_env =
-            earlier.as_deref() == Some(genesis) && present.as_ref().is_some_and(|present| is_same(present, &network));
-        let derived = earlier.and_then(|earlier| Founding::from_genesis(&earlier, "").ok()?.network().ok());
-        let is_derived = present.is_some_and(|present| present == network || Some(present) == derived);
-        if env_file.exists() && !keeps_env && !is_derived {
-            return Err(CliError::value(
-                "the file",
-                env_file.display(),
-                "it is not of this genesis: move it away, or pass --out",
-            ));
+    /// The folder's env file, if it is of this genesis: its owner may have added endpoints or a trust anchor.
+    fn kept(&self, founding: &Founding, genesis: &[u8]) -> Result<Option<Network>, CliError> {
+        let (env_file, network) = (self.out.join("network.env"), founding.network()?);
+        let (earlier, present) =
+            (std::fs::read(self.out.join("genesis.json")).ok(), Network::read_env_file(&env_file).ok());
+        if earlier.as_deref() == Some(genesis) && present.as_ref().is_some_and(|present| is_same(present, &network)) {
+            return Ok(present);
         }
+        // That of another genesis may name an operator who was left out.
+        let derived = earlier.and_then(|earlier| Founding::from_genesis(&earlier, "").ok()?.network().ok());
+        if env_file.exists() && !present.is_some_and(|present| present == network || Some(present) == derived) {
+            let reason = "it is not of this genesis: move it away, or pass --out";
+            return Err(CliError::value("the file", env_file.display(), reason));
+        }
+        Ok(None)
+    }
+
+    /// Without a `current` description, the env file is kept or derived from the genesis.
+    fn write(self, founding: &Founding, genesis: &[u8], current: Option<Network>) -> Ran {
+        let (env_file, genesis_file) = (self.out.join("network.env"), self.out.join("genesis.json"));
+        let keeps_env = self.kept(founding, genesis)?.is_some() && current.is_none();
+        let network = current.map_or_else(|| founding.network(), Ok)?;
         let mut role = String::new();
         if let Some(folder) = &self.home {
             let home = Home::new(folder);
             home.install(founding, genesis)?;
             role = match home.validator(founding)? {
+                Some(name) if advice::needs_remote_signer(&home, founding) => format!(
+                    "{} is the home of the validator {name}, but lacks its consensus key: it needs a remote signer\n",
+                    folder.display()
+                ),
                 Some(name) => format!("{} is the home of the validator {name}\n", folder.display()),
                 None => {
                     format!("{} has no founding validator's key, so its node will not sign blocks\n", folder.display())
@@ -302,13 +334,7 @@ fn read_genesis(path: &Path) -> Result<Founding, CliError> {
 }
 
 fn read_file(path: &Path) -> Result<Vec<u8>, CliError> {
-    let mut genesis = Vec::new();
-    let file = File::open(path).map_err(failed("read", path))?;
-    file.take(LARGEST_DOWNLOAD as u64 + 1).read_to_end(&mut genesis).map_err(failed("read", path))?;
-    if genesis.len() > LARGEST_DOWNLOAD {
-        return Err(CliError::value("the genesis", path.display(), "it is larger than 64 MiB"));
-    }
-    Ok(genesis)
+    Ok(std::mem::take(&mut *Kind::Genesis.read_bytes(path).map_err(failed("read", path))?))
 }
 
 fn warn(plan: &Plan, joins: &[Join]) {
@@ -333,7 +359,7 @@ async fn fetch(source: &str) -> Result<(Vec<u8>, String), CliError> {
     let unreachable = |error| ClientError::Rpc { what: "the download", url: redacted(&url), reason: innermost(&error) };
     let client = http_builder().read_timeout(Duration::from_secs(30)).timeout(Duration::from_secs(900)).build();
     let answer = send(client.map_err(unreachable)?.get(url.clone())).await.and_then(|answer| answer.error_for_status());
-    let bytes = read_body(answer.map_err(unreachable)?, LARGEST_DOWNLOAD).await.map_err(|error| match error {
+    let bytes = read_body(answer.map_err(unreachable)?, Kind::Genesis.limit()).await.map_err(|error| match error {
         BodyError::TooLong(_) => CliError::value("the genesis", redacted(&url), "it is larger than 64 MiB"),
         BodyError::Transport(error) => unreachable(error).into(),
     })?;
@@ -348,13 +374,13 @@ fn network(session: &Session, founding: Option<&Founding>) -> Result<Network, Cl
     };
     let mut network = founding.network()?;
     if let Some(url) = &session.network.overrides.nyxd_url {
-        network.details.endpoints = vec![nym_network::ValidatorDetails::parse(url, None, None)?];
+        network.details.endpoints = vec![ValidatorDetails::parse(url, None, None)?];
     }
     Ok(network)
 }
 
 async fn deploy(session: &Session, founding: &Founding) -> Ran {
-    let (chain, deployer) = (QueryClient::from_network(&network(session, Some(founding))?)?, founding.deployer()?);
+    let (chain, deployer) = (connect(&network(session, Some(founding))?)?, founding.deployer()?);
     let done = "the contracts are deployed and belong to the quorum: `nym-cli network check` verifies them";
     let already = || Ok(Output::json(&json!({"outcome": done}))?.with_text(done.to_owned()));
     let Some(messages) = founding.deployment_messages(&chain).await? else { return already() };

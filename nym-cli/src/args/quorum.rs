@@ -8,8 +8,8 @@ mod governance;
 use clap::{Subcommand, ValueEnum};
 use cw3::{Status, Vote};
 use futures::{StreamExt, TryStreamExt};
-use nym_founding::internals::ChainProposal;
 use nyxd_client::ecash::contract::msg::Pardon;
+use nyxd_client::internals::ChainProposal;
 use nyxd_client::multisig::{Multisig, Proposal};
 use nyxd_client::{ClientError, Ledger, QuorumContracts, SigningClient};
 use serde::Serialize;
@@ -55,6 +55,13 @@ pub(super) enum Command {
     Execute {
         /// Proposal ID
         proposal: u64,
+    },
+    /// Name the account that casts your manual votes from now on. The key on your server then casts only automatic ones
+    ///
+    /// Send it from your signer's account, or later from the current governance key. The new key needs NYM for its fees.
+    GovernanceKey {
+        /// An address, which may be a Ledger's or a multisig account's, or a stored key's name
+        account: String,
     },
     /// Show the pending sweep of unredeemed ticketbook deposits, and its amount
     Sweep,
@@ -119,6 +126,7 @@ impl Command {
                     table(&["Proposal", "Status", "Title", "Description"], found.iter().map(row)),
                 );
             }
+            Self::GovernanceKey { account } => return governance::name_key(session, &account).await,
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
             Self::Propose { description, matter } => return matter.propose(session, description).await,
             Self::Vote { proposal, ballot } => return vote(session, &signing()?.multisig, proposal, ballot).await,

@@ -6,13 +6,15 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
 use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
 use futures::TryStreamExt;
-use nym_founding::internals::{duration, share};
+use nym_founding::internals::{duration, longest_epoch, share};
 use nym_founding::{Addresses, CONTRACTS, addresses_of, migrate_message, objection_to_threshold};
 use nyxd_client::dkg::contract::types::EpochState;
 use nyxd_client::{AccountId, Code, QueryClient, QuorumContracts};
 use serde_json::{Value, json};
+use url::Url;
 
 use super::effects::Scheduled;
+use super::governance::governance_key;
 use crate::args::network::Contracts;
 use crate::output::progress;
 use crate::{Amount, CliError, Session, message};
@@ -25,6 +27,9 @@ pub(in crate::args) enum Change {
     AddMember {
         /// Its account
         address: String,
+        /// The account that casts its manual votes
+        #[arg(long, value_name = "ACCOUNT")]
+        governance_key: Option<String>,
     },
     /// Propose to remove a signer, and to reshare the key
     RemoveMember {
@@ -37,6 +42,33 @@ pub(in crate::args) enum Change {
         old: String,
         /// The account that joins
         new: String,
+        /// The account that casts its manual votes; it may be that of the member who leaves
+        #[arg(long, value_name = "ACCOUNT")]
+        governance_key: Option<String>,
+    },
+    /// Propose to replace a member's lost or stolen governance key
+    GovernanceKey {
+        /// The member's account
+        member: String,
+        /// The new key's account
+        account: String,
+    },
+    /// Propose to stop paying for tickets at once, for at most five days
+    PausePayouts {
+        /// Like 2days, counted from the execution; 0s ends a pause
+        #[arg(value_parser = duration)]
+        duration: Duration,
+    },
+    /// Propose to revoke a leaked key at once, after a ceremony has replaced it
+    RevokeKey {
+        /// The DKG epoch of that key, as `nym-api dkg status` shows it
+        epoch: u64,
+    },
+    /// Propose the RPC endpoints that `network env` gives to newcomers
+    Endpoints {
+        /// All of them, like https://rpc.example/
+        #[arg(required = true, value_name = "URL")]
+        urls: Vec<Url>,
     },
     /// Propose the share of the members that passes a proposal
     Threshold {
@@ -209,9 +241,23 @@ impl Change {
         let one = |contract: &str, message: Value| Ok(vec![builder.execute(contract, &message)?]);
         let account = |address: &str| session.address_or_own(Some(address));
         match self {
-            Self::AddMember { address } => builder.members(None, Some(account(&address)?)).await,
-            Self::RemoveMember { address } => builder.members(Some(account(&address)?), None).await,
-            Self::ReplaceMember { old, new } => builder.members(Some(account(&old)?), Some(account(&new)?)).await,
+            Self::AddMember { address, governance_key } => {
+                builder.members(None, Some(account(&address)?), governance_key).await
+            }
+            Self::RemoveMember { address } => builder.members(Some(account(&address)?), None, None).await,
+            Self::ReplaceMember { old, new, governance_key } => {
+                builder.members(Some(account(&old)?), Some(account(&new)?), governance_key).await
+            }
+            Self::GovernanceKey { member, account: key } => {
+                let member = account(&member)?;
+                builder.require_member(&member).await?;
+                Ok(vec![builder.key_of(&member, &key).await?])
+            }
+            Self::PausePayouts { duration } => {
+                one("ecash", json!({"pause_payouts": {"duration_secs": duration.as_secs()}}))
+            }
+            Self::RevokeKey { epoch } => one("dkg", json!({"end_key_generation": {"epoch_id": epoch}})),
+            Self::Endpoints { urls } => one("multisig", json!({"set_rpc_endpoints": {"urls": urls}})),
             Self::Threshold { share } => {
                 if let Some(reason) = objection_to_threshold(share, builder.quorum.group.total_weight().await?) {
                     return Err(CliError::value("the threshold", share, reason));
@@ -219,7 +265,7 @@ impl Change {
                 one("multisig", json!({"update_rules": {"threshold": {"absolute_percentage": {"percentage": share}}}}))
             }
             Self::Periods { voting_period, delay } => {
-                let least = Scheduled::read(&session.mixnet()?).await?.longest_epoch().saturating_mul(2);
+                let least = longest_epoch(&session.mixnet()?).await?.saturating_mul(2);
                 if let Some(delay) = delay.filter(|delay| *delay < least) {
                     let reason =
                         format!("stakers need two epochs to leave, which is {}", humantime::format_duration(least));
@@ -297,12 +343,20 @@ impl Builder<'_> {
         Ok(WasmMsg::Execute { contract_addr, msg, funds: vec![] }.into())
     }
 
-    async fn members(&self, leaving: Option<AccountId>, joining: Option<AccountId>) -> Messages {
+    async fn require_member(&self, account: &AccountId) -> Result<(), CliError> {
+        let weight = self.quorum.group.member(account).await?;
+        weight.map(drop).ok_or_else(|| CliError::value("the account", account, "it is not a member"))
+    }
+
+    async fn key_of(&self, member: &AccountId, account: &str) -> Result<CosmosMsg, CliError> {
+        let key = governance_key(&self.chain, account).await?;
+        self.execute("multisig", &json!({"set_governance_key": {"member": member, "key": key}}))
+    }
+
+    async fn members(&self, leaving: Option<AccountId>, joining: Option<AccountId>, key: Option<String>) -> Messages {
         let QuorumContracts { group, dkg, .. } = &self.quorum;
-        if let Some(leaving) = &leaving
-            && group.member(leaving).await?.is_none()
-        {
-            return Err(CliError::value("the account", leaving, "it is not a member"));
+        if let Some(leaving) = &leaving {
+            self.require_member(leaving).await?;
         }
         if let Some(joining) = &joining {
             if group.member(joining).await?.is_some() {
@@ -322,6 +376,13 @@ impl Builder<'_> {
         let add: Vec<_> = joining.iter().map(|address| json!({"addr": address, "weight": 1})).collect();
         let mut messages =
             vec![self.execute("group", &json!({"update_members": {"remove": leaving.as_slice(), "add": add}}))?];
+        match joining.zip(key.as_deref()) {
+            Some((member, key)) => messages.push(self.key_of(&member, key).await?),
+            None if !add.is_empty() => {
+                progress("note: without --governance-key, the key on the new member's server will govern")
+            }
+            None => {}
+        }
         let keys = dkg.key_generations().await?;
         if keys.in_service.is_some() && keys.ceremony.is_none() {
             messages.push(self.execute("dkg", &json!({"trigger_resharing": {}}))?);

@@ -1,13 +1,11 @@
 //! What a proposal changes, from the value that it replaces. Proposer and voters see the same, because it is derived from the
 //! messages.
 
-use std::time::Duration;
-
 use cosmwasm_std::{Coin, CosmosMsg, Decimal, WasmMsg, coin};
 use cw_utils::ThresholdResponse;
 use futures::TryStreamExt;
 use nym_founding::addresses_of;
-use nym_founding::internals::{EPOCH_SECS, MAX_PLACES, weakness_of_threshold};
+use nym_founding::internals::{EPOCH_SECS, MAX_PLACES, advice, shortest_vote, weakness_of_threshold};
 use nym_mixnet_contract::types::{Interval, PendingIntervalEventKind, RewardedSetParams, RewardingParams};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{QueryClient, QuorumContracts};
@@ -55,11 +53,6 @@ impl Scheduled {
         self.intervals().last().map_or_else(|| self.interval.epochs_in_interval(), |(epochs, _)| epochs)
     }
 
-    /// The longest of the current and the queued lengths of an epoch.
-    pub(super) fn longest_epoch(&self) -> Duration {
-        self.intervals().map(|(_, seconds)| Duration::from_secs(seconds)).fold(self.interval.epoch_length(), Ord::max)
-    }
-
     fn intervals(&self) -> impl Iterator<Item = (u32, u64)> {
         self.queued.iter().filter_map(|event| match *event {
             PendingIntervalEventKind::UpdateIntervalConfig { epochs_in_interval, epoch_duration_secs } => {
@@ -92,6 +85,11 @@ impl Effects {
             {
                 Some("mixnet") => effects.on_mixnet(&session.mixnet()?, &quorum, &message).await?,
                 Some("multisig") => effects.on_multisig(&quorum, &message).await?,
+                Some("dkg") if message.get("end_key_generation").is_some() => effects.doubts.push(
+                    "this cannot be undone: unspent tickets of that key become void, and so do those that were spent during a \
+                     current pause of payouts"
+                        .to_owned(),
+                ),
                 Some("ecash") => {
                     if let Some(price) = field(&message, "/update_default_deposit_value/new_deposit") {
                         effects.amount("the price of a ticketbook", &price, &quorum.ecash.default_deposit().await?);
@@ -146,6 +144,15 @@ impl Effects {
     }
 
     async fn on_multisig(&mut self, quorum: &QuorumContracts<QueryClient>, message: &Value) -> Result<(), CliError> {
+        if let Some(urls) = field::<Vec<url::Url>>(message, "/set_rpc_endpoints/urls") {
+            for (url, (reason, is_certain)) in urls.iter().filter_map(|url| Some((url, advice::on_endpoint(url)?))) {
+                let list = if is_certain { &mut self.harms } else { &mut self.doubts };
+                list.push(format!("{}: {reason}", nyxd_client::redacted(url)));
+            }
+            self.doubts.extend(
+                (urls.len() < 3).then(|| "programs need three endpoints to compare two while one is down".to_owned()),
+            );
+        }
         let Some(update) = message.get("update_rules") else { return Ok(()) };
         let now = quorum.multisig.rules().await?.unwrap_or_default();
         for (name, key, now) in [
@@ -155,6 +162,15 @@ impl Effects {
             if let Some(seconds) = field(update, key) {
                 self.change(name, period(seconds), period(now));
             }
+        }
+        if let Some(delay) = field::<u64>(update, "/delay_secs")
+            && let Some(vote) = shortest_vote(quorum.multisig.ledger()).await.filter(|vote| *vote < delay)
+        {
+            self.doubts.push(format!(
+                "the validators could replace the contracts within {}, which is less than this delay: they should change the \
+                 voting rules too",
+                period(vote)
+            ));
         }
         if let Some(share) = field(update, "/threshold/absolute_percentage/percentage") {
             if let ThresholdResponse::AbsolutePercentage { percentage, .. } = quorum.multisig.threshold().await? {

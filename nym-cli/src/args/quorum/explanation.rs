@@ -25,10 +25,14 @@ use crate::output::{for_people, moment};
 use crate::{CliError, Session};
 
 /// What messages do, by contract and name. Others are shown by their name.
-const MEANINGS: [(&str, &str, &str); 15] = [
+const MEANINGS: [(&str, &str, &str); 19] = [
     ("group", "update_members", "change the members"),
     ("multisig", "update_rules", "change the rules of voting"),
     ("multisig", "cancel", "cancel a proposal"),
+    ("multisig", "set_governance_key", "give a member's manual votes to this key"),
+    ("multisig", "set_rpc_endpoints", "publish the RPC endpoints for newcomers"),
+    ("dkg", "end_key_generation", "revoke a replaced key"),
+    ("ecash", "pause_payouts", "pause the payouts for tickets"),
     ("dkg", "initiate_dkg", "make the first key"),
     ("dkg", "trigger_resharing", "give the members new shares of the same key"),
     ("dkg", "trigger_reset", "make a new key"),

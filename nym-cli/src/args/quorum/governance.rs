@@ -4,10 +4,12 @@ use cosmwasm_std::{BankMsg, CosmosMsg, WasmMsg};
 use cw_utils::Expiration;
 use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
 use nym_contracts_common::quorum::is_alive;
-use nyxd_client::multisig::Proposal;
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
 use nyxd_client::multisig::contract::state::{Rules, Schedule};
-use nyxd_client::{AccountId, Any, ClientError, QuorumContracts, SigningClient, bank_send, execute_contract, migrate};
+use nyxd_client::multisig::{Multisig, Proposal};
+use nyxd_client::{
+    AccountId, Any, ClientError, QueryClient, QuorumContracts, SigningClient, bank_send, execute_contract, migrate,
+};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
@@ -15,15 +17,14 @@ use super::changes::Change;
 use super::effects::Effects;
 use super::explanation::{actions, standing, stored_code};
 use crate::args::Ran;
+use crate::keys::address_or_key;
 use crate::output::{Output, once_sent, progress, say};
-use crate::{CliError, Receipt, Session};
+use crate::{CliError, Done, Receipt, Session};
 
 pub(super) async fn propose(session: &Session, change: Change, reason: String) -> Ran {
     let client = session.signing()?;
     let multisig = QuorumContracts::of(&session.network()?, client.clone())?.multisig;
-    if multisig.voter(client.address()).await?.unwrap_or(0) == 0 {
-        return Err(CliError::Refused(format!("{} is not a voting member of the quorum", client.address())));
-    }
+    member_of(&multisig).await?;
     let is_raw = matches!(change, Change::Message { .. });
     let messages = change.messages(session).await?;
     simulate(session, multisig.address(), &messages).await?;
@@ -49,6 +50,38 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
     let mut result = json!(receipt);
     (result["proposal_id"], result["actions"], result["effects"]) = (id.into(), actions.into(), effects.lines().into());
     Ok(Output::json(&result)?.with_text(text))
+}
+
+pub(super) async fn name_key(session: &Session, account: &str) -> Ran {
+    let client = session.signing()?;
+    let multisig = QuorumContracts::of(&session.network()?, client.clone())?.multisig;
+    let (member, key) = (member_of(&multisig).await?, governance_key(client.queries(), account).await?);
+    let message = AnyExecuteMsg::SetGovernanceKey { member: member.to_string(), key: Some(key.to_string()) };
+    let sent = client.execute(multisig.address(), &message, vec![], "naming a governance key").await?;
+    Output::of(&Done::new(format!("{key} now casts the manual votes of {member}"), &sent))
+}
+
+/// An account that can take over a member's vote. One without fees would leave that member unable to vote.
+pub(super) async fn governance_key(chain: &QueryClient, account: &str) -> Result<AccountId, CliError> {
+    let key = address_or_key(account, chain.prefix())?;
+    if chain.balance(&key, chain.mix_denom()).await?.amount.is_zero() {
+        return Err(CliError::value("the account", key, "it could not pay the fee of a vote: send it NYM first"));
+    }
+    Ok(key)
+}
+
+/// The member for whom the account governs: itself, or the one whose governance key it is.
+async fn member_of(multisig: &Multisig<SigningClient>) -> Result<AccountId, CliError> {
+    let own = multisig.ledger().address();
+    if let Some(key) = multisig.governance_key(own).await? {
+        return Err(CliError::Refused(format!("{own} casts only automatic votes: use its governance key {key}")));
+    }
+    for member in [Some(own.clone()), multisig.owner_of_governance_key(own).await?].into_iter().flatten() {
+        if multisig.voter(&member).await?.unwrap_or(0) > 0 {
+            return Ok(member);
+        }
+    }
+    Err(CliError::Refused(format!("{own} is not a voting member of the quorum")))
 }
 
 /// Runs the messages in the multisig's name, so that a mistake shows now and not after the vote and the delay.

@@ -208,7 +208,7 @@ fn slips_in_a_founding_are_refused_or_warned_of() {
         founders.genesis(&format!("plan.toml {JOINS}"), 9, advice);
     }
     fs::File::create(founders.path("huge.json")).unwrap().set_len(2 << 30).unwrap();
-    founders.types(0, "network check huge.json", 9, "larger than 64 MiB");
+    founders.types(0, "network check huge.json", 9, "the limit is 64 MiB");
     let large = founders.types(0, "network plan --name a --nodes 300 --contracts target/contracts", 0, "");
     assert!(large.contains("entry_gateways = 67\nexit_gateways = 67"), "{large}");
     founders.write("plan.toml", &plan.replace("signers = 3", "signers = 7").replace("0.666666666", "51%"));
@@ -225,7 +225,7 @@ async fn a_proposal_shows_what_it_replaces_and_slips_are_refused() {
     let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
     let member = format!("add-member {}", contracts.mixnet_contract_address.unwrap());
     for (change, code, words) in [
-        ("parameters --epoch 1M", 6, ""),
+        ("parameters --epoch 1M", 6, "epoch"),
         ("parameters --epoch 2days", 6, "an epoch would last 2days"),
         ("parameters --epoch 1s", 6, "must last 20s to 1day"),
         ("parameters --epoch 2H", 6, "but the delay is 2h"),
@@ -235,7 +235,7 @@ async fn a_proposal_shows_what_it_replaces_and_slips_are_refused() {
         ("parameters --emission 3%", 0, "the emission becomes 3% (now 2%)"),
         ("price 60000000nym", 6, "check the amount's unit"),
         ("price 750nym", 0, "WARNING: the price of a ticketbook would go from 75 nym to 750 nym"),
-        ("places --mixnodes 3000000", 6, ""),
+        ("places --mixnodes 3000000", 6, "could not execute"),
         ("places --mixnodes 3000", 6, "more than the 1000"),
         ("node-version 2026.4.0", 0, "this cannot be undone"),
         ("threshold 51%", 0, "the threshold becomes 51% (now 66.6666666%)"),
@@ -379,4 +379,121 @@ fn a_deployer_that_sends_more_than_was_planned_is_found_out() {
     founders.write("signed.json", &founders.on_chain(DEPLOYER, "tx sign unsigned.json", 0, ""));
     founders.on_chain(DEPLOYER, "tx broadcast signed.json", 0, "in block");
     assert_eq!(founders.failures("genesis.json"), ["founding"]);
+}
+
+#[test]
+fn a_validator_joins_with_public_keys_and_programs_start_from_the_genesis() {
+    let founders = Founders::new();
+    let validator = serde_json::from_str::<Value>(&founders.read("1.join")).unwrap()["operator"]["validator"].take();
+    let (key, id) = (validator["consensus_key"].as_str().unwrap(), &validator["peer"].as_str().unwrap()[..40]);
+    let join = |keys: &str, code, words: &str| {
+        let line = format!("network join plan.toml --name o1 --validator v.test --rpc https://rpc.test/ {keys}");
+        founders.types(1, &line, code, words)
+    };
+    join(&format!("--consensus-key {key}"), 2, "--node-id");
+    join(&format!("--consensus-key {key} --node-id {id} --home home"), 2, "cannot be used with");
+    join(&format!("--consensus-key {id} --node-id {id}"), 9, "show-validator");
+    join(&format!("--consensus-key {key} --node-id {key}"), 9, "show-node-id");
+    let printed = json!({"@type": "/cosmos.crypto.ed25519.PubKey", "key": key});
+    let joined = join(&format!("--consensus-key {printed} --node-id {id}"), 0, "");
+    assert_eq!(joined, join("--home home", 0, ""));
+    founders.write("1.join", &joined);
+
+    fs::remove_file(founders.path("home/config/priv_validator_key.json")).unwrap();
+    founders.genesis(&format!("plan.toml {JOINS} --home home"), 0, "it needs a remote signer");
+    assert!(founders.read("home/config/config.toml").contains("cors_allowed_origins = []"));
+    assert!(founders.read("network.env").contains("NYXD_TRUST_ANCHOR=genesis:"));
+}
+
+#[tokio::test]
+async fn governance_keys_govern_and_emergencies_do_not_wait() {
+    const COLD: [u32; 2] = [12, 13];
+    let founders = Founders::new();
+    let join = |signer: u32, key: &str, code, words: &str| {
+        let role = format!("--signer http://127.0.0.1:{signer}/ --governance-key {key}");
+        founders.types(signer, &format!("network join plan.toml --name o{signer} {role}"), code, words)
+    };
+    join(SIGNERS[0], &founders.address(SIGNERS[0]), 9, "must be another account");
+    founders.write("2.join", &join(SIGNERS[0], &founders.address(5), 0, ""));
+    founders.genesis(&format!("plan.toml {JOINS}"), 9, "the same account");
+    for (signer, cold) in SIGNERS.into_iter().zip(COLD) {
+        founders.write(&format!("{signer}.join"), &join(signer, &founders.address(cold), 0, ""));
+    }
+    let _chain = founders.start_chain();
+    founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
+    assert_eq!(founders.failures("genesis.json"), [""; 0]);
+    let exposed = format!("governance     {} govern with the keys on their servers", founders.address(SIGNERS[2]));
+    founders.on_chain(5, "network check", 11, &exposed);
+
+    let last = founders.address(14);
+    founders.on_chain(SIGNERS[2], &format!("quorum governance-key {last}"), 9, "send it NYM first");
+    founders.on_chain(5, &format!("account send {last} 5nym"), 0, "");
+    founders.on_chain(SIGNERS[2], &format!("quorum governance-key {last}"), 0, "now casts the manual votes");
+    founders.on_chain(5, "network check", 11, "migrations and changes to money wait");
+
+    let pass = |change: &str, shown: &str| {
+        founders.on_chain(SIGNERS[0], &format!("quorum propose {change}"), 6, "casts only automatic votes");
+        let made = founders.on_chain(COLD[0], &format!("-o json quorum propose {change}"), 0, shown);
+        let id = serde_json::from_str::<Value>(&made).unwrap()["proposal_id"].take();
+        founders.on_chain(SIGNERS[1], &format!("quorum vote {id} yes"), 6, "send this from its governance key");
+        founders.on_chain(COLD[1], &format!("quorum vote {id} yes"), 0, "passed");
+        format!("quorum execute {id}")
+    };
+    founders.on_chain(5, &pass("pause-payouts 2days", "pause the payouts for tickets (duration: 2days)"), 0, "");
+    let replace = format!("governance-key {} {}", founders.address(SIGNERS[2]), founders.address(6));
+    founders.on_chain(5, &pass(&replace, "give a member's manual votes to this key"), 0, "");
+    founders.on_chain(14, "quorum propose price 60nym", 6, "not a voting member");
+    founders.on_chain(5, &pass("endpoints https://rpc.test/", "need three endpoints"), 6, "after the delay");
+    founders.on_chain(COLD[0], "quorum propose endpoints http://0.0.0.0/", 6, "nobody can reach it");
+
+    // No key has been replaced yet, so only the raw message gets past the dry run.
+    founders.on_chain(COLD[0], "quorum propose revoke-key 0", 6, "could not execute");
+    let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
+    let (multisig, dkg) =
+        (contracts.multisig_contract_address.unwrap(), contracts.coconut_dkg_contract_address.unwrap());
+    let revoke = cosmwasm_std::wasm_execute(dkg, &json!({"end_key_generation": {"epoch_id": 0}}), vec![]).unwrap();
+    let proposal = json!({"propose_governance": {"description": "", "msgs": [{"wasm": revoke}]}});
+    founders.on_chain(COLD[0], &format!("cosmwasm execute {multisig} {proposal}"), 0, "");
+    founders.on_chain(5, "quorum show 5", 0, "waits 0s after it passes");
+    founders.on_chain(SIGNERS[0], &format!("quorum propose sweep --to {multisig}"), 0, "waits for votes");
+    founders.on_chain(SIGNERS[0], "quorum vote 6 yes", 6, "send this from its governance key");
+
+    let send = format!("-o json account send {last} 1nym --dry-run");
+    let dry_run = founders.on_chain(5, &format!("{send} --gas-prices 1unym"), 0, "");
+    let dry_run: Value = serde_json::from_str(&dry_run).unwrap();
+    assert_eq!(dry_run["fee"]["amount"], dry_run["gas_limit"].to_string());
+    founders.on_chain(5, &format!("{send} --gas-prices 5000unym"), 9, "not the fee");
+    founders.on_chain(5, &format!("{send} --gas-prices 0.01unym"), 6, "demands a gas price of 0.025unym");
+}
+
+#[tokio::test]
+async fn neither_a_stranger_nor_one_signer_can_take_deposits() {
+    let founders = Founders::new();
+    let _chain = founders.start_chain();
+    founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
+    let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
+    let ecash = contracts.ecash_contract_address.unwrap();
+    let execute = |sender, message: Value, funds: &str, code, words: &str| {
+        founders.on_chain(sender, &format!("cosmwasm execute {ecash} {message}{funds}"), code, words)
+    };
+    let (thief, commitment) = (founders.address(SIGNERS[0]), "1".repeat(32));
+    let deposit = json!({"deposit_ticket_book_funds": {"identity_key": commitment}});
+    execute(5, deposit.clone(), " --funds 74nym", 6, "75000000");
+    execute(5, deposit, " --funds 75nym", 0, "");
+
+    let payment = json!({"pay_for_tickets": {"n": 50, "gw": thief, "commitment_bs58": commitment}});
+    for sender in [6, SIGNERS[0]] {
+        execute(sender, payment.clone(), "", 6, "not admin");
+    }
+    let request = |tickets| json!({"request_payout": {"commitment_bs58": commitment, "number_of_tickets": tickets}});
+    execute(SIGNERS[0], request(51), "", 6, "tickets");
+    execute(SIGNERS[0], request(50), "", 0, "");
+    let multisig = contracts.multisig_contract_address.unwrap();
+    let vote = json!({"vote": {"proposal_id": 2, "vote": "yes"}});
+    founders.on_chain(SIGNERS[0], &format!("cosmwasm execute {multisig} {vote}"), 0, "");
+    founders.on_chain(SIGNERS[0], "quorum execute 2", 6, "passed");
+    founders.on_chain(5, &format!("account balance {ecash}"), 0, "75 nym");
+
+    founders.write("mainnet.env", &founders.read("network.env").replace("NYXD_CHAIN_ID=test-1", "NYXD_CHAIN_ID=nyx"));
+    founders.types(5, &format!("-c mainnet.env account send {thief} 1nym"), 3, "test-1");
 }
