@@ -47,6 +47,16 @@ beside() {
     trap "kill -- -$! 2>/dev/null || true" EXIT
 }
 
+# eventually SECONDS WHAT COMMAND…: repeats the command until it succeeds, and leaves what it printed in last_output.
+eventually() {
+    local deadline=$((SECONDS + $1)) pause=0.05
+    until last_output=$("${@:3}" 2>&1); do
+        [ "$SECONDS" -lt "$deadline" ] || fail "waited $1 s for $2: $(tail -n 20 <<<"$last_output")"
+        sleep "$pause"
+        [ "$1" -le 60 ] || pause=$(($1 > 180 ? 3 : 1))
+    done
+}
+
 print_stages() {
     say "stages"
     [ ${#stage_report[@]} -eq 0 ] || printf '%s\n' "${stage_report[@]}" >&2
