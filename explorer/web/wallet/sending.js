@@ -13,6 +13,8 @@ const GAS_MARGIN = 1.5;
 const MOST_GAS = 5_000_000;
 const MOST_GAS_PER_FURTHER_MESSAGE = 500_000;
 const UNYM_PER_GAS = 0.025;
+/** How far the price follows a node's minimum, in unym. */
+const [MAX_GAS_PRICE, MAX_FEE] = [1, 5_000_000];
 /** Blocks for which a transaction is valid. They include the time that the user takes in the wallet. */
 const LIFETIME = 200;
 
@@ -69,7 +71,7 @@ async function submit({ address: sender, publicKey, chainId, sign }, amino, prot
   const trial = await ask.module("/cosmos.tx.v1beta1.Service/Simulate", { 2: assemble({ signed: draft, signature: new Uint8Array(64) }) }, "trial");
   const gas = Math.ceil(Number(trial.one(1).number(2)) * GAS_MARGIN);
   if (gas > MOST_GAS + (amino.length - 1) * MOST_GAS_PER_FURTHER_MESSAGE) throw new Error(`The node asks for ${gas} gas, far more than this transaction needs: choose another under Sources.`);
-  const answer = await sign({ ...draft, fee: feeFor(gas) });
+  const answer = await sign({ ...draft, fee: feeFor(gas, await priceOf(ask, gas)) });
   if (String(answer.signed.timeout_height) !== String(last)) throw new Error("Nothing was sent: the wallet did not sign the timeout height. Update it.");
   // Checked here because, after a broadcast, a lack of funds can also mean that the transaction has spent them.
   for (const { denom, amount } of answer.signed.fee.amount) {
@@ -82,5 +84,12 @@ async function submit({ address: sender, publicKey, chainId, sign }, amino, prot
 /** @param {Coin[]} list */
 const coins = (list) => list.map(({ denom, amount }) => ({ 1: denom, 2: amount }));
 
+/** A node raises its minimum while blocks are full. Older nodes do not report it. @param {Reading} reading @param {number} gas */
+async function priceOf(reading, gas) {
+  const prices = await reading.module("/cosmos.base.node.v1beta1.Service/Config", {}, "gas price").then((config) => config.text(1), () => "");
+  const minimum = Number(/(?:^|,)([\d.]+)unym(?:,|$)/.exec(prices)?.[1]);
+  return minimum > UNYM_PER_GAS && minimum <= Math.min(MAX_GAS_PRICE, MAX_FEE / gas) ? minimum : UNYM_PER_GAS;
+}
+
 /** @param {number} gas */
-const feeFor = (gas) => ({ amount: [{ amount: String(Math.ceil(gas * UNYM_PER_GAS)), denom: "unym" }], gas: String(gas) });
+const feeFor = (gas, price = UNYM_PER_GAS) => ({ amount: [{ amount: String(Math.ceil(gas * price)), denom: "unym" }], gas: String(gas) });

@@ -7,11 +7,14 @@ import { decodeTxRaw, type EncodeObject, type OfflineSigner } from "@cosmjs/prot
 import { BroadcastTxError, GasPrice, TimeoutError, calculateFee, fromTendermintEvent, type DeliverTxResponse } from "@cosmjs/stargate";
 import type { CometClient } from "@cosmjs/tendermint-rpc";
 import { TxMsgData } from "cosmjs-types/cosmos/base/abci/v1beta1/abci";
+import { ConfigResponse } from "cosmjs-types/cosmos/base/node/v1beta1/query";
 import { TxRaw } from "cosmjs-types/cosmos/tx/v1beta1/tx";
 
 /** A transaction is valid for this many blocks, and at most twice as many. */
 const LIFETIME = 100;
 const GAS_FACTOR = 1.4;
+/** How far the default price follows a node's minimum, in unym. */
+const [MAX_GAS_PRICE, MAX_FEE] = [1, 5_000_000];
 const POLLS_PER_BROADCAST = 10;
 const INSUFFICIENT_FUNDS = 5;
 const EXPIRED = 30;
@@ -24,7 +27,7 @@ const INVALID = [2, 4, 11, 12, 13, 21];
 
 /** How an account deals with its chain. */
 export interface SenderOptions {
-  /** `0.025unym` unless given. */
+  /** Unless given, `0.025unym`, or the node's minimum up to 1 unym and a fee of 5 NYM. */
   gasPrice?: string;
   /** Milliseconds between two looks whether a transaction is in a block; 300 unless given. */
   pollIntervalMs?: number;
@@ -63,7 +66,8 @@ export class SendingClient extends SigningCosmWasmClient {
     const lastBlock = Number(timeoutHeight || height + Math.floor(LIFETIME * (1 + Math.random())));
     if (typeof fee !== "object") {
       const factor = (fee === "auto" ? GAS_FACTOR : fee) * (1 + Math.random() / 50);
-      fee = calculateFee(Math.ceil(factor * (await this.simulate(address, messages, memo))), this.#gasPrice);
+      const gas = Math.ceil(factor * (await this.simulate(address, messages, memo)));
+      fee = calculateFee(gas, await this.#priceOf(gas));
     }
     const bytes = TxRaw.encode(await this.sign(address, messages, fee, memo, undefined, BigInt(lastBlock))).finish();
     // The wallet may have changed what it signed.
@@ -76,6 +80,17 @@ export class SendingClient extends SigningCosmWasmClient {
     const signed = { hash, bytes, firstBlock: height + 1, lastBlock: Number(body.timeoutHeight) || Infinity };
     await this.#options.onSigned?.(signed);
     return this.#deliver(signed);
+  }
+
+  /** A node raises its minimum while blocks are full. Older nodes do not report it. */
+  async #priceOf(gas: number): Promise<GasPrice> {
+    if (this.#options.gasPrice) return this.#gasPrice;
+    const request = this.forceGetQueryClient().queryAbci("/cosmos.base.node.v1beta1.Service/Config", new Uint8Array());
+    const prices = await request.then(({ value }) => ConfigResponse.decode(value).minimumGasPrice).catch(() => "");
+    const minimum = /(?:^|,)(\d+(?:\.\d{1,18})?)unym(?:,|$)/.exec(prices)?.[1];
+    const price = Number(minimum);
+    const follows = price > this.#gasPrice.amount.toFloatApproximation() && price <= Math.min(MAX_GAS_PRICE, MAX_FEE / gas);
+    return follows ? GasPrice.fromString(`${minimum}unym`) : this.#gasPrice;
   }
 
   /** The deadline also covers requests that are never answered. */

@@ -73,6 +73,25 @@ for (const [name, send] of Object.entries(senders)) {
     await send();
   });
 
+  for (const [minimum, price] of [["0.500000000000000000", 0.5], ["1.5", 0.025]]) {
+    pays(1, `${name}: pays ${price} for gas at a node whose minimum is ${minimum}`, async () => {
+      const prices = `9unyx,${minimum}unym`;
+      const value = Buffer.from([10, prices.length, ...Buffer.from(prices)]).toString("base64");
+      faults.abci_query = async (call) => {
+        const answer = await forward(call);
+        if (call.params.path.endsWith("Service/Config")) answer.result.response.value = value;
+        return answer;
+      };
+      let fee;
+      faults.broadcast_tx_sync = (call) => {
+        fee = decodeTxRaw(Buffer.from(call.params.tx, "base64")).authInfo.fee;
+        return forward(call);
+      };
+      await send();
+      assert.equal(Number(fee.amount[0].amount), Math.ceil(Number(fee.gasLimit) * price));
+    });
+  }
+
   pays(0, `${name}: reports a fee that is too low`, async () => {
     faults.broadcast_tx_sync = (call) => rejectWith(13, call);
     await assert.rejects(send(), /code 13/);
