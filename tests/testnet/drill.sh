@@ -5,8 +5,6 @@
 # Operators who watch only their own service.
 declare -A watched=([s1]=nym-api [v1]=nyxd [n1]=nym-node)
 
-# background HOST NAME COMMAND…: runs a program of this machine with that host's address.
-background() { on_switch ip netns exec "$1" env --chdir="$(home "$1")" setsid --fork "${@:3}" </dev/null >"$lab/$1/$2.log" 2>&1; }
 contract() { sed -n "s/^$1_CONTRACT_ADDRESS=//p" "$(home coordinator)/network.env"; }
 ask() { nym user cosmwasm query "$(contract "$1")" "$2"; }
 holds() { "${@:2}" | jq -e "$1"; }
@@ -45,6 +43,7 @@ start_client() {
     on r1 install -D -m 644 -t /var/www/html/.well-known/acme-challenge /etc/nym/genesis.json
     type_block user "newcomer: env" GENESIS_URL=http://r1.test/.well-known/acme-challenge/genesis.json \
         HASH="$(sed -n 's/^genesis hash //p' "$lab/coordinator/typed.log")"
+    grep -qE '^NYXD_TRUST_ANCHOR=[0-9]+:' "$(home user)/network.env" || fail "the newcomer has no recent anchor: $(tail "$lab/user/typed.log")"
     on user nym-client -c network.env websocket init --id drill --force-tls-gateway --enabled-credentials-mode --no-cover >/dev/null
     buy_ticketbook
     on user setsid --fork nym-client websocket run --id drill </dev/null >"$lab/user/client.log" 2>&1
@@ -78,40 +77,43 @@ deployer_is_powerless() {
 # pass ARGUMENT…: s1 proposes, s2 and s3 vote. Prints the proposal's id.
 pass() {
     local id
-    id=$(nym s1 quorum propose "$@" | jq -e .proposal_id)
-    nym s2 quorum vote "$id" yes >/dev/null
-    nym s3 quorum vote "$id" yes >/dev/null
+    id=$(govern s1 quorum propose "$@" | jq -e .proposal_id)
+    if on ps2 nym-cli -c "$(home coordinator)/network.env" --from s2 quorum vote "$id" yes >/dev/null 2>&1; then
+        fail "the key of a signer's server has cast a governance vote"
+    fi
+    govern s2 quorum vote "$id" yes >/dev/null
+    govern s3 quorum vote "$id" yes >/dev/null
     echo "$id"
 }
 
 propose_migration() {
-    mkdir -p "$(home s1)/next"
+    mkdir -p "$(home ps1)/next"
     # The same contract with an empty custom section, so that it has another checksum.
-    { cat target/contracts/mixnet_contract.wasm && printf '\0\x02\x01x'; } >"$(home s1)/next/mixnet_contract.wasm"
+    { cat target/contracts/mixnet_contract.wasm && printf '\0\x02\x01x'; } >"$(home ps1)/next/mixnet_contract.wasm"
     pass migrate mixnet --contracts next >"$lab/migration"
     if nym user quorum execute "$(cat "$lab/migration")" >/dev/null 2>&1; then fail "the migration did not wait"; fi
 }
 
 migrate() {
     local checksum
-    checksum=$(sha256sum <"$(home s1)/next/mixnet_contract.wasm" | cut -c1-64)
+    checksum=$(sha256sum <"$(home ps1)/next/mixnet_contract.wasm" | cut -c1-64)
     holds ".actions[0] | contains(\"$checksum\")" nym user quorum show "$(cat "$lab/migration")" >/dev/null
     [[ $(nym user network code --proposal "$(cat "$lab/migration")" 2>&1) = *"DIFFERS  mixnet"* ]] ||
         fail "other code passes for the proposed one"
-    nym s1 network code --proposal "$(cat "$lab/migration")" --contracts next >/dev/null
+    govern s1 network code --proposal "$(cat "$lab/migration")" --contracts next >/dev/null
     eventually 300 "the migration" nym user quorum execute "$(cat "$lab/migration")"
     nym user network check | grep -q "mixnet ${checksum:0:12}" || fail "the mixnet contract does not run the new code"
 }
 
 lose_and_return() {
     is_silent || fail "alerts fire on the healthy network"
-    halt v4 && halt r1 && halt s4
+    halt v4 && halt "$(liar)" && halt s4
     buy_ticketbook
     eventually 420 "the alert of the lost validator" fires s1 ValidatorsAbsent
     eventually 420 "the alert of the lost RPC node" fires s1 RpcNodesMissing
     eventually 420 "the alert of the lost signer" fires s1 SignersMissing
     goes_on
-    boot v4 && boot r1 && boot s4
+    boot v4 && boot "$(liar)" && boot s4
     eventually 420 "the alerts to end" is_silent
 }
 
@@ -122,9 +124,9 @@ replace_signer() {
     nym user account send "$(account_of s5)" 10000nym >/dev/null
     cp "$(home coordinator)"/{plan.toml,*.join} "$(home s5)"
     mnemonic_of s5 | type_block s5 "signer: start"
-    [[ $(on s5 sudo -u nym-api nym-api doctor --folder /var/lib/nym-api 2>&1) = *"quorum propose add-member"* ]] ||
-        fail "doctor does not tell a new signer how to become a member"
-    nym user quorum execute "$(pass replace-member "$(account_of s4)" "$(account_of s5)")" >/dev/null
+    eventually 400 "doctor to tell a new signer how to become a member" \
+        on s5 sh -c 'sudo -u nym-api nym-api doctor --folder /var/lib/nym-api 2>&1 | grep "quorum propose add-member"'
+    nym user quorum execute "$(pass replace-member "$(account_of s4)" "$(account_of s5)" --governance-key "$(account_of s4 s4-governance)")" >/dev/null
     eventually 600 "the new key shares" holds ".in_service | .epoch_id > $before and .verified_keys == 4" \
         ask COCONUT_DKG '{"get_key_generations":{}}'
     on s4 systemctl stop nym-api
@@ -132,23 +134,25 @@ replace_signer() {
 
 upgrade_chain() {
     local host package at version=99.0.0 preamble
-    local given=(rpc=https://r2.test:443 chain_id=example-1 NYXD_KEYRING_BACKEND=test NYXD_YES=true)
+    local followers=("${validators[@]}" "${rpcs[@]}" s1 s2 s5)
+    local given=(rpc="https://$(honest_rpc).test:443" chain_id=example-1 NYXD_KEYRING_BACKEND=test NYXD_YES=true)
     package=$(deploy/debian/build --package nyxd "$(scripts/nyxd build --version $version)" "$shared/packages/next")
-    for host in "${validators[@]}" "${rpcs[@]}"; do on "$host" apt-get install -y "$package" >/dev/null 2>&1; done
+    for host in "${followers[@]}"; do on "$host" apt-get install -y "$package" >/dev/null 2>&1; done
     for host in v1 v2 v3; do
-        on "$host" rm -rf .nyxd/keyring-test
-        mnemonic_of "$host" | on "$host" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1
+        on "p$host" rm -rf .nyxd/keyring-test
+        mnemonic_of "$host" | on "p$host" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1
     done
     # shellcheck disable=SC2034 # type_block reads it
     preamble=$(block "validator: transactions") at=$(($(height) + 120))
-    type_block v1 "validator: propose an upgrade" "${given[@]}" VERSION=$version HEIGHT=$at
+    type_block pv1 "validator: propose an upgrade" "${given[@]}" VERSION=$version HEIGHT=$at
     for host in v1 v2 v3; do
-        type_block "$host" "validator: vote" "${given[@]}" ID="$(on v1 nyxd query gov proposals --output json | jq '.proposals | length')" &
+        type_block "p$host" "validator: vote" "${given[@]}" ID="$(on v1 nyxd query gov proposals --output json | jq '.proposals | length')" &
     done
     for host in v1 v2 v3; do wait -n || fail "a validator could not vote"; done
+    eventually 170 "the alert of the validators' vote" fires s1 ChainProposalOpen
     eventually 240 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
     eventually 400 "blocks after the upgrade" has_height $((at + 3))
-    for host in "${validators[@]}" "${rpcs[@]}"; do
+    for host in "${followers[@]}"; do
         eventually 120 "the new version on $host" holds ".result.response.version == \"$version\"" \
             on "$host" curl -fsS http://127.0.0.1:26657/abci_info
     done
@@ -169,6 +173,7 @@ nothing_is_lost() {
     [ "$(supply)" = "$(cat "$lab/supply")" ] || fail "the supply has changed: $(supply)"
     eventually 120 "the ecash contract to hold what was deposited and not paid" pool_adds_up
     on coordinator nym-cli network check genesis.json --wait 5m >&2
+    on s1 sudo -u nym-api nym-api -c /etc/nym/network.env epoch --verify 2 >/dev/null || fail "an early epoch was not drawn or paid rightly"
     say "$(messages | jq .received) messages were sent, and all came back"
 }
 

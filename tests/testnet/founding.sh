@@ -22,10 +22,21 @@ type_on() {
     for host in "${@:2}"; do type_block "$host" "$1" </dev/null; done
 }
 
-mnemonic_of() { grep -oE '\b([a-z]+ ){23}[a-z]+$' "$lab/$1/typed.log" | head -n 1; }
-account_of() { on "$1" nym-cli keys show "$1" --address; }
+# computer_of HOST: where its operator's keys are.
+computer_of() { if [ -d "$lab/p$1" ]; then echo "p$1"; else echo "$1"; fi; }
+# The last one: a signer makes its governance key first.
+mnemonic_of() { grep -oE '\b([a-z]+ ){23}[a-z]+$' "$lab/$(computer_of "$1")/typed.log" | tail -n 1; }
+# account_of HOST [KEY]
+account_of() { on "$(computer_of "$1")" nym-cli keys show "${2:-$1}" --address; }
 # nym HOST ARGUMENT…: as that host's operator.
 nym() { on "$1" nym-cli -c "$(home coordinator)/network.env" --from "$1" -o json "${@:2}"; }
+# govern SIGNER ARGUMENT…: with its governance key.
+govern() { on "p$1" nym-cli -c "$(home coordinator)/network.env" --from "$1-governance" -o json "${@:2}"; }
+# The host of the first RPC endpoint, which lies.
+liar() { sed -n 's|^NYXD=https://\(r.\).*|\1|p' "$(home coordinator)/network.env"; }
+honest_rpc() { printf '%s\n' "${rpcs[@]}" | grep -vx "$(liar)" | head -n 1; }
+# background HOST NAME COMMAND…: runs a program of this machine with that host's address.
+background() { on_switch ip netns exec "$1" env --chdir="$(home "$1")" setsid --fork "${@:3}" </dev/null >"$lab/$1/$2.log" 2>&1; }
 
 build_packages() {
     local package
@@ -94,18 +105,24 @@ certificates() {
 }
 
 plan_and_join() {
-    local host plan founders=("${validators[@]}" "${rpcs[@]}" "${signers[@]}" "${owners[@]}")
+    local host plan printed founders=("${validators[@]}" "${rpcs[@]}" "${signers[@]}" "${owners[@]}")
     plan=$(home coordinator)/plan.toml
     type_on "coordinator: plan" coordinator
     on user nym-cli keys add user >"$lab/user/typed.log" 2>&1
     sed -i -e 's/^block_time = .*/block_time = "2s"/; s/^epoch = .*/epoch = "1m"/; s/^delay = .*/delay = "2m"/' \
         -e "s/^voting_period = \"4days\"/voting_period = \"3m\"/; /^\[funds.accounts\]/a $(account_of user) = 1000000" "$plan"
-    for host in "${founders[@]}"; do cp "$plan" "$(home "$host")"; done
-    type_on "validator: join" "${validators[@]}"
+    for host in "${founders[@]}"; do cp "$plan" "$(home "$host")" && cp "$plan" "$(home "$(computer_of "$host")")"; done
+    type_on "validator's server: keys" "${validators[@]}"
+    for host in "${validators[@]}"; do
+        mapfile -t printed < <(tail -n 2 "$lab/$host/typed.log")
+        type_block "p$host" "validator, on their own computer: join" NAME="$host" HOST="$host.test" KEY="${printed[0]}" ID="${printed[1]}" </dev/null
+    done
     type_on "RPC operator: join" "${rpcs[@]}"
-    type_on "signer: join" "${signers[@]}"
+    for host in "${signers[@]}"; do
+        type_block "p$host" "signer, on their own computer: join" NAME="$host" HOST="$host.test" </dev/null
+    done
     type_on "node owner, on their own computer: join" "${owners[@]}"
-    for host in "${founders[@]}"; do cp "$(home "$host")/$host.join" "$(home coordinator)"; done
+    for host in "${founders[@]}"; do cp "$(home "$(computer_of "$host")")/$host.join" "$(home coordinator)"; done
     for host in "${founders[@]}"; do cp "$(home coordinator)"/*.join "$(home "$host")"; done
 }
 
@@ -128,6 +145,11 @@ start_services() {
     eventually 20 "a warning in the node's journal" on n1 journalctl -u nym-node -p warning --grep "waiting for the chain"
     ! grep ulimit "$lab/n6/typed.log" || fail "--init-only warns of a limit that the unit sets"
     for host in "${signers[@]}"; do mnemonic_of "$host" | type_block "$host" "signer: start"; done
+    # One signer has no node of its own, and relies on the trust anchor.
+    on s3 sed -i 's/^local_validator = .*/local_validator = ""/' /var/lib/nym-api/config/config.toml
+    on s3 sh -c 'systemctl disable --now --quiet nyxd && systemctl restart nym-api'
+    background "$(liar)" liar "$(command -v node)" "$repo/tests/testnet/liar.mjs"
+    on "$(liar)" sh -c 'sed -i s/127.0.0.1:26657/127.0.0.1:26659/ /etc/nginx/conf.d/nyxd.conf && systemctl reload nginx'
     type_on "validator and RPC operator: start" "${validators[@]}" "${rpcs[@]}"
     [ "$(grep -h '^genesis hash' "$lab"/*/typed.log | uniq -c | awk '{ print $1 }')" = 18 ] || fail "the genesis hashes differ"
 }
@@ -152,6 +174,7 @@ check_network() {
     eventually 600 "the checks to pass" on coordinator nym-cli network check genesis.json
     type_on "anybody: check" coordinator
     grep -E '^(ok|warning) ' "$lab/coordinator/typed.log" >&2
+    grep -q "contradict this one.*$(liar).test" "$lab/coordinator/typed.log" || fail "the lying endpoint was not named"
     for host in "${nodes[@]}"; do
         nym user account send "$(sed -n 's/^its account is \(n1[a-z0-9]*\).*/\1/p' "$lab/$host/typed.log")" 10nym >/dev/null
     done
@@ -160,6 +183,7 @@ check_network() {
 up() {
     [ ! -e "$lab" ] || fail "$lab exists: 'scripts/testnet down' removes a testnet"
     need ip iproute2 && need jq jq && need openssl openssl && need curl curl && need systemd-nspawn systemd-container && need pgrep procps
+    need node nodejs
     mkdir -p "$shared/packages"
     stage "packages" build_packages
     stage "hosts" make_hosts

@@ -1,10 +1,13 @@
 # The testnet's hosts and links. Sourced by scripts/testnet.
 # shellcheck shell=bash
+# shellcheck disable=SC2154 # stages.sh sets last_output
 : "${lab:?}" "${repo:?}"
 
 validators=(v1 v2 v3 v4) rpcs=(r1 r2 r3) signers=(s1 s2 s3 s4) nodes=(n1 n2 n3 n4 n5 n6) owners=(o1 o2 o3 o4 o5 o6)
 # s5 replaces a signer in the drill. Computers run no services, and so no systemd.
 servers=("${validators[@]}" "${rpcs[@]}" "${signers[@]}" s5 "${nodes[@]}") computers=(coordinator user "${owners[@]}")
+# The operator of v1 keeps its account keys on pv1.
+computers+=("${validators[@]/#/p}" "${signers[@]/#/p}")
 hosts=(ca "${computers[@]}" "${servers[@]}")
 # All hosts see this folder, which holds the packages and their operators' homes.
 shared=$lab/shared
@@ -86,7 +89,7 @@ boot() {
         --resolv-conf=off --link-journal=no --console=passive --bind "$shared" "${first[@]}" </dev/null >"$folder/boot.log" 2>&1
     eventually 60 "the host $1 to start ($folder/boot.log)" on_switch pgrep --pidfile "$folder/nspawn" --exact systemd-nspawn
     eventually 60 "the first process of $1 ($folder/boot.log)" on_switch pgrep --parent "$(cat "$folder/nspawn")" --exact $init
-    cp "$lab/last.log" "$folder/pid"
+    echo "$last_output" >"$folder/pid"
     [ $init = sleep ] || eventually 120 "the host $1 to boot" on "$1" systemctl is-active --quiet multi-user.target
 }
 
@@ -116,16 +119,6 @@ set_link() {
     [ "$delay$loss" = 00 ] || { need vde_switch vde-switch && need wirefilter vde-wirefilter; }
     on "$host" ip link set eth0 mtu "$mtu"
     on_switch bash "$repo/tests/testnet/filter" "$host" "$delay" "$loss" "$mtu"
-}
-
-# eventually SECONDS WHAT COMMAND…
-eventually() {
-    local deadline=$((SECONDS + $1)) pause=0.05
-    until "${@:3}" >"$lab/last.log" 2>&1; do
-        [ "$SECONDS" -lt "$deadline" ] || fail "waited $1 s for $2: $(tail -n 20 "$lab/last.log")"
-        sleep "$pause"
-        [ "$1" -le 60 ] || pause=3
-    done
 }
 
 stop_hosts() {

@@ -72,8 +72,8 @@ proxy_beside_node() {
 
 wallet_files() {
     local rest
-    type_block r3 "RPC operator: serve REST"
-    type_block coordinator "anybody: files for wallets" REST=https://r3.test/rest
+    type_block "$(honest_rpc)" "RPC operator: serve REST"
+    type_block coordinator "anybody: files for wallets" REST="https://$(honest_rpc).test/rest"
     rest=$(jq -r .rest "$(home coordinator)/keplr.json")
     eventually 120 "the REST endpoint" holds ".default_node_info.network == $(jq .chainId "$(home coordinator)/keplr.json")" \
         on user curl -fsS "$rest/cosmos/base/tendermint/v1beta1/node_info"
