@@ -24,8 +24,7 @@ import (
 
 // A node's minimum gas price rises while blocks are full (docs/protocol/transactions.md §6). The unit of load is one block.
 const (
-	// Blocks that are fuller raise the price, and emptier ones lower it. Validators with less than a third of the stake
-	// cannot raise it with blocks of their own.
+	// Blocks that are fuller raise the price, and emptier ones lower it.
 	targetLoad = 1.0 / 3
 	// The excess that costs nothing, so that a bulk payment does not change the price.
 	freeExcess = 2.0
@@ -61,7 +60,8 @@ func newApp(logger log.Logger, db dbm.DB, trace io.Writer, options servertypes.A
 	return priced
 }
 
-// FinalizeBlock measures the load. Only transactions in blocks count, because a waiting one may never pay.
+// FinalizeBlock measures the load. Only transactions that have paid the current price count: a waiting one may never pay, and a
+// proposer can fill its own blocks with others.
 func (a *pricedApp) FinalizeBlock(request *abci.RequestFinalizeBlock) (*abci.ResponseFinalizeBlock, error) {
 	response, err := a.WasmApp.FinalizeBlock(request)
 	if err != nil {
@@ -70,11 +70,12 @@ func (a *pricedApp) FinalizeBlock(request *abci.RequestFinalizeBlock) (*abci.Res
 	limits := a.GetConsensusParams(a.NewUncachedContext(false, cmtproto.Header{})).Block
 	load := chainLoad{maxGas: limits.GetMaxGas(), maxBytes: limits.GetMaxBytes()}
 	var gas, bytes float64
-	for _, result := range response.TxResults {
-		gas += float64(uint64(result.GasWanted))
-	}
-	for _, tx := range request.Txs {
-		bytes += float64(len(tx))
+	prices := a.prices(a.load.Load().factor())
+	for index, result := range response.TxResults {
+		if covers(paidFee(result), prices, uint64(result.GasWanted)) {
+			gas += float64(uint64(result.GasWanted))
+			bytes += float64(len(request.Txs[index]))
+		}
 	}
 	load.excess = min(max(a.load.Load().excess+load.share(gas, bytes)-targetLoad, 0), maxExcess)
 	a.load.Store(&load)
@@ -97,11 +98,9 @@ func (a *pricedApp) CheckTx(request *abci.RequestCheckTx) (*abci.ResponseCheckTx
 	if isWaiting && load.share(float64(tx.GetGas()), float64(len(request.Tx))) <= smallLoad {
 		factor /= smallDiscount
 	}
-	prices, gas := a.prices(factor), sdkmath.LegacyNewDecFromInt(sdkmath.NewIntFromUint64(tx.GetGas()))
-	for _, price := range prices {
-		if tx.GetFee().AmountOf(price.Denom).GTE(price.Amount.Mul(gas).Ceil().RoundInt()) {
-			return a.WasmApp.CheckTx(request)
-		}
+	prices := a.prices(factor)
+	if covers(tx.GetFee(), prices, tx.GetGas()) {
+		return a.WasmApp.CheckTx(request)
 	}
 	if isWaiting {
 		// By default the application has no mempool of its own.
@@ -131,6 +130,29 @@ func (s nodeService) Config(ctx context.Context, request *node.ConfigRequest) (*
 
 func (a *pricedApp) prices(factor float64) sdk.DecCoins {
 	return a.minimum.MulDec(sdkmath.LegacyNewDecWithPrec(int64(factor*1000), 3))
+}
+
+// paidFee is what the ante handler has taken. Its event is there even if the messages have failed.
+func paidFee(result *abci.ExecTxResult) sdk.Coins {
+	for _, event := range result.Events {
+		for _, attribute := range event.Attributes {
+			if event.Type == sdk.EventTypeTx && attribute.Key == sdk.AttributeKeyFee {
+				fee, _ := sdk.ParseCoinsNormalized(attribute.Value)
+				return fee
+			}
+		}
+	}
+	return nil
+}
+
+// covers reports whether the fee pays for this gas at any one of the prices.
+func covers(fee sdk.Coins, prices sdk.DecCoins, gas uint64) bool {
+	for _, price := range prices {
+		if fee.AmountOf(price.Denom).GTE(price.Amount.MulInt(sdkmath.NewIntFromUint64(gas)).Ceil().RoundInt()) {
+			return true
+		}
+	}
+	return false
 }
 
 func (l *chainLoad) factor() float64 {

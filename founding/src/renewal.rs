@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
+use futures::future::join_all;
 use nym_network::{ApiUrl, Network, TrustAnchor, ValidatorDetails};
 use nyxd_client::internals::{ensure_recent, last_state, single_clients, with_witnesses};
 use nyxd_client::multisig::contract::state::RPC_ENDPOINTS;
@@ -25,8 +26,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 pub async fn renewed(founding: &Founding, mut network: Network, extra: Option<Url>) -> Result<Network> {
     let (genesis, mut urls) = (founding.anchor()?, endpoints(&network));
     urls.splice(..0, extra);
-    // The founders' endpoints may be gone, so the list comes from any one that proves it. Its own endpoints then have to confirm it.
-    let (published, _) = read(&network, &urls, genesis, false).await?;
+    // The founders' endpoints may be gone. Those that answer must agree on the list, and then the endpoints in it.
+    let (published, _) = read(&network, &answering(&network, urls.clone()).await, genesis).await?;
     if !published.is_empty() {
         urls = endpoints(&network).into_iter().filter(|url| Reach::of_url(url) == Reach::Local).collect();
         urls.retain(|url| !published.contains(url));
@@ -34,7 +35,7 @@ pub async fn renewed(founding: &Founding, mut network: Network, extra: Option<Ur
     } else {
         urls = endpoints(&network);
     }
-    let (confirmed, anchor) = read(&network, &urls, genesis, true).await?;
+    let (confirmed, anchor) = read(&network, &urls, genesis).await?;
     if confirmed != published {
         return Err(ClientError::Disagreement { about: "the list of endpoints".to_owned() }.into());
     }
@@ -71,16 +72,23 @@ fn connect(network: &Network, urls: &[Url]) -> std::result::Result<QueryClient, 
     QueryClient::connect_with_fallbacks(Config { rpc_url, request_timeout: REQUEST_TIMEOUT, ..config }, urls.to_vec())
 }
 
+/// All of them if none answers, so that the next request gives the reason.
+async fn answering(network: &Network, urls: Vec<Url>) -> Vec<Url> {
+    let answers = async |url: &Url| connect(network, std::slice::from_ref(url)).ok()?.latest_block().await.ok();
+    let blocks = join_all(urls.iter().map(answers)).await;
+    let live: Vec<_> = urls.iter().zip(blocks).filter_map(|(url, block)| block.and(Some(url.clone()))).collect();
+    if live.is_empty() { urls } else { live }
+}
+
 /// The published endpoints and the latest block, from the first endpoint that proves them.
 async fn read(
     network: &Network,
     urls: &[Url],
     genesis: TrustAnchor,
-    compares: bool,
 ) -> std::result::Result<(Vec<Url>, TrustAnchor), ClientError> {
     let pool = connect(network, urls)?;
     let (multisig, nodes) = (QuorumContracts::of(network, pool.clone())?.multisig, single_clients(&pool));
-    let light = with_witnesses(LightClient::new(genesis, None), if compares { nodes.clone() } else { Vec::new() });
+    let light = with_witnesses(LightClient::new(genesis, None), nodes.clone());
     let mut failure = ClientError::NoEndpoint { network: network.details.network_name.clone() };
     for node in &nodes {
         let read = async {

@@ -50,18 +50,20 @@ pub(crate) fn pause(
     ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
     let now = env.block.time.seconds();
     let last = PAYOUT_PAUSE.may_load(deps.storage)?.filter(|last| now < last.until + MIN_GAP_SECS);
-    let (since, until) = (last.map_or(now, |last| last.since), now.saturating_add(duration_secs));
-    if duration_secs == 0 && last.is_none_or(|last| last.until <= now) {
+    let (counted_from, until) = (last.map_or(now, |last| last.counted_from), now.saturating_add(duration_secs));
+    let running = last.filter(|last| now < last.until);
+    if duration_secs == 0 && running.is_none() {
         return Err(StdError::generic_err("payouts are not paused").into());
     }
-    if until > since + MAX_PAUSE_SECS {
-        let left = (since + MAX_PAUSE_SECS).saturating_sub(now);
+    if until > counted_from + MAX_PAUSE_SECS {
+        let left = (counted_from + MAX_PAUSE_SECS).saturating_sub(now);
         return Err(StdError::generic_err(format!(
             "a pause lasts at most five days, of which {left} seconds are left; the next can begin a day after its end"
         ))
         .into());
     }
-    PAYOUT_PAUSE.save(deps.storage, &PayoutPause { since, until })?;
+    let since = running.map_or(now, |running| running.since);
+    PAYOUT_PAUSE.save(deps.storage, &PayoutPause { since, until, counted_from })?;
     Ok(Response::new().add_attribute("action", "pause_payouts").add_attribute("until", until.to_string()))
 }
 

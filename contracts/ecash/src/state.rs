@@ -147,6 +147,8 @@ pub struct PayoutPause {
     pub since: u64,
     /// Its end.
     pub until: u64,
+    /// The start of the first pause that this one extends, from which its longest duration counts.
+    pub counted_from: u64,
 }
 
 /// What is remembered of a proposal that is not over.

@@ -62,8 +62,15 @@ pub(crate) fn set(
         if !is_member(deps.as_ref(), &member)? {
             return Err(GovernanceError::NotAMember);
         }
+        if let Some(key) = key.map(Addr::unchecked)
+            && let Some(owner) = KEY_OWNERS.may_load(deps.storage, &key)?
+            && owner != member
+            && is_member(deps.as_ref(), &owner)?
+        {
+            return Err(GovernanceError::KeyInUse { key });
+        }
     }
-    store(deps, &member, key, &[])?;
+    store(deps, &member, key)?;
     let attributes = [("action", "set_governance_key"), ("member", member.as_str()), ("key", key.unwrap_or("none"))];
     Ok(Response::new().add_attributes(attributes))
 }
@@ -82,7 +89,7 @@ pub(crate) fn replace_members(
     }
     for NewMember { addr, governance_key } in &add {
         let member = deps.api.addr_validate(addr)?;
-        store(deps.branch(), &member, governance_key.as_deref(), &remove)?;
+        store(deps.branch(), &member, governance_key.as_deref())?;
     }
     let add = add.into_iter().map(|NewMember { addr, .. }| Member { addr, weight: 1 }).collect();
     let group = CONFIG.load(deps.storage)?.group_addr.addr();
@@ -91,9 +98,10 @@ pub(crate) fn replace_members(
     Ok(Response::new().add_attribute("action", "replace_members").add_messages(messages))
 }
 
-/// A key passes from a former member, or one that is `leaving`, to another. The former member's account still cannot govern.
+/// The key is taken from its earlier owner, whose account still cannot govern. Otherwise a member could block a proposal by naming the
+/// key in it as its own.
 #[inline(never)]
-fn store(deps: DepsMut, member: &Addr, key: Option<&str>, leaving: &[String]) -> Result<(), GovernanceError> {
+fn store(deps: DepsMut, member: &Addr, key: Option<&str>) -> Result<(), GovernanceError> {
     if let Some(old) = GOVERNANCE_KEYS.may_load(deps.storage, member)? {
         GOVERNANCE_KEYS.remove(deps.storage, member);
         if KEY_OWNERS.may_load(deps.storage, &old)?.as_ref() == Some(member) {
@@ -102,12 +110,7 @@ fn store(deps: DepsMut, member: &Addr, key: Option<&str>, leaving: &[String]) ->
     }
     let Some(key) = key else { return Ok(()) };
     let key = deps.api.addr_validate(key)?;
-    let owner = KEY_OWNERS.may_load(deps.storage, &key)?.filter(|owner| !leaving.contains(&owner.to_string()));
-    if key == *member
-        || GOVERNANCE_KEYS.has(deps.storage, &key)
-        || is_member(deps.as_ref(), &key)?
-        || owner.map_or(Ok(false), |owner| is_member(deps.as_ref(), &owner))?
-    {
+    if key == *member || GOVERNANCE_KEYS.has(deps.storage, &key) || is_member(deps.as_ref(), &key)? {
         return Err(GovernanceError::KeyInUse { key });
     }
     GOVERNANCE_KEYS.save(deps.storage, member, &key)?;

@@ -158,7 +158,9 @@ async fn a_pause_of_payouts_ends_by_itself_and_cannot_be_made_permanent() {
     move_to(&network, NOON + 3 * DAY + 3600).await;
     eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
     assert!(pause_payouts(&network, 2 * day).await.unwrap_err().contains("at most five days"));
-    move_to(&network, NOON + 4 * DAY + 3600).await;
+    pause_payouts(&network, 60).await.unwrap();
+    assert!(network.chain.ecash().payout_pause().await.unwrap().unwrap().since >= (NOON + 3 * DAY).cast_unsigned());
+    move_to(&network, NOON + 4 * DAY + 7200).await;
     pause_payouts(&network, 5 * day).await.unwrap();
 }
 

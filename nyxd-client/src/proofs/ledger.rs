@@ -121,8 +121,9 @@ impl Proven {
     /// The node's answer only says whether anything has changed, and which block to wait for.
     async fn prove(&self, contract: &AccountId, query: Vec<u8>) -> Result<Vec<u8>, ProofError> {
         let ((claimed, height), is_confirmed) = match self.node.query_and_height(contract, query.clone()).await {
-            Err(ClientError::Rpc { .. }) if self.node.rpc().confirms() => {
-                (self.node.unconfirmed().query_and_height(contract, query.clone()).await?, false)
+            // One endpoint's answer can be proved, but not its refusal.
+            Err(error @ ClientError::Rpc { .. }) if self.node.rpc().confirms() => {
+                (self.node.unconfirmed().query_and_height(contract, query.clone()).await.map_err(|_| error)?, false)
             }
             answer => (answer?, self.node.rpc().needs_two()),
         };

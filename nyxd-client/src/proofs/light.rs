@@ -131,14 +131,14 @@ impl LightClient {
         let anchored = self.anchored_header(node).await;
         let is_better = |earlier: &Trusted| {
             let is_later = match &anchored {
-                Ok(anchored) => earlier.header.height > anchored.height,
+                Ok(anchored) => earlier.header.chain_id == anchored.chain_id && earlier.header.height > anchored.height,
                 Err(error) => matches!(error, ProofError::Node(ClientError::Refused { .. })),
             };
             is_later && (earlier.header.height < latest.header.height || earlier.header == latest.header)
         };
         if let Some(earlier) = self.earlier.clone().filter(is_better)
-            // Without the anchor's block, only a second endpoint shows that the stored header is of this network.
-            && let Ok(trusted) = self.advance(node, earlier, latest.clone(), anchored.is_err()).await
+            // The operator may have changed the anchor to leave a fork, so a second endpoint must confirm the stored header's chain.
+            && let Ok(trusted) = self.advance(node, earlier, latest.clone(), true).await
         {
             return Ok(trusted);
         }

@@ -25,39 +25,35 @@ pub(super) struct Claim {
     answer: Value,
 }
 
-impl Claim {
-    /// Whether honest nodes give one answer to this request. Mempools and gas prices differ, and a proof needs no second node.
-    pub(super) fn is_expected(method: Method, request: &str) -> bool {
-        let params = || serde_json::from_str::<Value>(request).unwrap_or_default()["params"].take();
-        match method {
-            Method::Status | Method::Tx | Method::TxSearch => true,
-            Method::Block | Method::BlockResults | Method::Commit | Method::Validators => !params()["height"].is_null(),
-            Method::AbciQuery => {
-                let params = params();
-                params["prove"] != true && params["path"] != SIMULATE && params["path"] != NODE_CONFIG
-            }
-            _ => false,
-        }
-    }
+/// What an answer amounts to. Each is rebuilt from the parsed JSON, so that no second parser can read anything else from it.
+pub(super) enum Reply {
+    Claim(Claim),
+    /// The node has not answered the request, for example because it has pruned that block.
+    Refusal(Vec<u8>),
+}
 
-    /// `None` if the node has not answered the request, for example because it has pruned that block.
+impl Reply {
+    /// `None` if no node gives such an answer.
     pub(super) fn of(method: Method, bytes: &[u8]) -> Option<Self> {
-        if is_node_refusal(method, bytes) {
-            return None;
-        }
-        let answer: Value = serde_json::from_slice(bytes).ok()?;
+        let mut given = serde_json::from_slice::<Value>(bytes).ok().filter(Value::is_object)?;
+        let kind = if given["error"].is_null() { "result" } else { "error" };
+        let answer = json!({"jsonrpc": "2.0", "id": 0, kind: given[kind].take()});
         let (result, number) = (&answer["result"], |value: &Value| value.as_str()?.parse::<u64>().ok());
+        let refusal = || Some(Self::Refusal(answer.to_string().into_bytes()));
         let (mut height, mut time) = (None, 0);
         let mut content = match method {
-            Method::Tx if result.is_null() => Value::Null,
-            _ if result.is_null() => return None,
+            _ if kind == "error" && !is_unknown_transaction(method, &answer["error"]) => return refusal(),
+            _ if kind == "error" => Value::Null,
+            _ if !result.is_object() => return None,
+            Method::AbciQuery if !result["response"]["code"].is_u64() => return None,
             Method::AbciQuery => match failure(&result["response"]) {
+                Some(failure) if failure.concerns_node() && failure.unknown_message().is_none() => return refusal(),
                 Some(failure) if failure.is_refusal_of_query() => {
                     json!([failure.is_not_found(), failure.contract_words(), failure.unknown_message()])
                 }
-                Some(_) => return None,
+                Some(_) => return refusal(),
                 None => {
-                    height = Some(number(&result["response"]["height"]).unwrap_or(0));
+                    height = Some(number(&result["response"]["height"])?);
                     json!([result["response"]["value"].as_str().unwrap_or_default()])
                 }
             },
@@ -73,7 +69,23 @@ impl Claim {
             _ => result.clone(),
         };
         remove_local_fields(&mut content);
-        Some(Self { content, height, time, answer })
+        Some(Self::Claim(Claim { content, height, time, answer }))
+    }
+}
+
+impl Claim {
+    /// Whether honest nodes give one answer to this request. Mempools and gas prices differ, and a proof needs no second node.
+    pub(super) fn is_expected(method: Method, request: &str) -> bool {
+        let params = || serde_json::from_str::<Value>(request).unwrap_or_default()["params"].take();
+        match method {
+            Method::Status | Method::Tx | Method::TxSearch => true,
+            Method::Block | Method::BlockResults | Method::Commit | Method::Validators => !params()["height"].is_null(),
+            Method::AbciQuery => {
+                let params = params();
+                params["prove"] != true && params["path"] != SIMULATE && params["path"] != NODE_CONFIG
+            }
+            _ => false,
+        }
     }
 
     pub(super) fn confirms(&self, other: &Self) -> bool {
@@ -93,7 +105,6 @@ impl Claim {
         is_of_one_state && !self.confirms(other)
     }
 
-    /// The answer as it was compared, so that no second parser can read anything else from it.
     pub(super) fn into_bytes(self) -> Vec<u8> {
         self.answer.to_string().into_bytes()
     }
@@ -108,8 +119,12 @@ pub(super) fn is_node_refusal(method: Method, bytes: &[u8]) -> bool {
             method == Method::AbciQuery
                 && failure(&answer["result"]["response"]).is_some_and(|failure| failure.concerns_node())
         }
-        error => method != Method::Tx || !error.to_string().contains("not found"),
+        error => !is_unknown_transaction(method, error),
     }
+}
+
+fn is_unknown_transaction(method: Method, error: &Value) -> bool {
+    method == Method::Tx && error.to_string().contains("not found")
 }
 
 fn failure(response: &Value) -> Option<ChainFailure> {

@@ -100,7 +100,7 @@ impl QueryClient {
             if endpoints == 0 {
                 return Err(ChainFailure::check(what, ChainFailure::INSUFFICIENT_FEE, log).into());
             }
-            self.rpc().pass_over(url, log);
+            self.rpc().rotate();
             minimum = self.minimum_gas_price().await;
         }
         fee(gas, minimum.unwrap_or(price).max(price))

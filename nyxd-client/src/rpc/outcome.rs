@@ -115,6 +115,13 @@ impl Search {
             }
             self.next_block += 1;
         }
+        // Two endpoints have confirmed the sequence, but the height is the word of the one that is behind.
+        if !self.saw_conflict && !has_expired && self.queries.rpc().confirms() {
+            let (then, _) = self.queries.at(height)?.account_and_height(&self.signed.sender).await?;
+            if then.sequence <= self.signed.sequence {
+                return Ok(None);
+            }
+        }
         Ok(Some(if has_expired && !self.saw_conflict {
             End::Expired
         } else {

@@ -212,6 +212,64 @@ async fn with_an_anchor_one_endpoint_falsifies_no_read_and_no_payment() {
     assert_eq!(balance(sender(&all[..2], true).queries()).await, Ok(3));
 }
 
+#[tokio::test]
+async fn nothing_that_was_not_compared_reaches_the_caller() {
+    let chain = chain(Mining::OnDemand);
+    let node = chain.rpc_url();
+    let sent = client(&chain, 0).send(&recipient(1), unym(3), "").await.unwrap();
+    let (liar, honest) = (Front::start(&node, Mode::Pass).await, Front::start(&node, Mode::Pass).await);
+    let third = Front::start(&node, Mode::Pass).await;
+    // Its height is lower, so its answer is the one that is taken.
+    let additions: [fn(&Value, &mut Value); 2] = [
+        |request, answer| {
+            if request["method"] == "abci_query" {
+                let response = &mut answer["result"]["response"];
+                (response["code"], response["height"]) = (json!("6"), json!("1"));
+            }
+        },
+        |request, answer| {
+            if request["method"] == "tx" {
+                answer["error"] = json!({"code": -32603, "message": "Internal error", "data": "tx not found"});
+            }
+        },
+    ];
+    for addition in additions {
+        liar.set(Mode::Edit(addition));
+        for order in [[&*liar, &*honest, &*third], [&*honest, &*liar, &*third]] {
+            assert_eq!(balance(sender(&order, true).queries()).await, Ok(3));
+            assert!(sender(&order, true).queries().transaction(sent.hash).await.unwrap().is_some());
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_false_height_does_not_make_a_payment_look_lost() {
+    let chain = chain(Mining::OnDemand);
+    let node = chain.rpc_url();
+    let no_index = |request: &Value, answer: &mut Value| {
+        if request["method"] == "tx" {
+            *answer = json!({"error": {"code": -32603, "message": "Internal error", "data": "tx not found"}});
+        }
+    };
+    let (liar, honest) = (Front::start(&node, Mode::Pass).await, Front::start(&node, Mode::Edit(no_index)).await);
+    let third = Front::start(&node, Mode::Edit(no_index)).await;
+    liar.set(Mode::Edit(|request, answer| {
+        if let Some(height) = answer.pointer_mut("/result/response/height").filter(|_| request["method"] != "tx") {
+            *height = json!((height.as_str().unwrap().parse::<u64>().unwrap() - 1).to_string());
+        }
+    }));
+    let recorded = Arc::new(Mutex::new(None));
+    let record = recorded.clone();
+    let payer = client(&chain, 0).with_recorder(move |signed| {
+        *record.lock().unwrap() = Some(signed.clone());
+        Ok(())
+    });
+    payer.send(&recipient(1), unym(3), "").await.unwrap();
+    let signed = recorded.lock().unwrap().take().unwrap();
+    let outcome = sender(&[&liar, &honest, &third], true).queries().outcome(&signed).await.unwrap();
+    assert!(!matches!(outcome, nyxd_client::Outcome::Dead), "{outcome:?}");
+}
+
 /// What the Cosmos SDK answers from a restart until the next block.
 fn restarted(request: &Value, answer: &mut Value) {
     if request["method"] == "abci_query" && request["params"]["height"].is_null() {

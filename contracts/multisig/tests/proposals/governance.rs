@@ -236,6 +236,8 @@ fn the_others_replace_a_lost_governance_key_at_once() {
     quorum.name_key(&server, 2, &lost).unwrap();
     let change = AnyExecuteMsg::SetGovernanceKey { member: server.to_string(), key: Some(new.to_string()) };
     let id = quorum.pass(call(&quorum.multisig, &change));
+    // A member who names that key as its own does not block the proposal.
+    quorum.name_key(&quorum.signers[1].clone(), 1, &new).unwrap();
     quorum.run(id).unwrap();
     let id = quorum.submit(0, vec![quorum.migration()]).unwrap();
     assert_eq!(quorum.vote_as(&lost, id), Err(MultisigError::Stock(StockError::Unauthorized {}).into()));

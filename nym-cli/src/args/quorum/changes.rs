@@ -251,7 +251,7 @@ impl Change {
             Self::GovernanceKey { member, account: key } => {
                 let member = account(&member)?;
                 builder.require_member(&member).await?;
-                Ok(vec![builder.key_of(&member, &key).await?])
+                Ok(vec![builder.key_of(&member, &key, None).await?])
             }
             Self::PausePayouts { duration } => {
                 one("ecash", json!({"pause_payouts": {"duration_secs": duration.as_secs()}}))
@@ -348,8 +348,20 @@ impl Builder<'_> {
         weight.map(drop).ok_or_else(|| CliError::value("the account", account, "it is not a member"))
     }
 
-    async fn key_of(&self, member: &AccountId, account: &str) -> Result<CosmosMsg, CliError> {
+    async fn key_of(
+        &self,
+        member: &AccountId,
+        account: &str,
+        leaving: Option<&AccountId>,
+    ) -> Result<CosmosMsg, CliError> {
         let key = governance_key(&self.chain, account).await?;
+        if let Some(owner) = self.quorum.multisig.owner_of_governance_key(&key).await?
+            && owner != *member
+            && Some(&owner) != leaving
+            && self.quorum.group.member(&owner).await?.is_some()
+        {
+            return Err(CliError::value("the key", key, format!("it is that of the member {owner}")));
+        }
         self.execute("multisig", &json!({"set_governance_key": {"member": member, "key": key}}))
     }
 
@@ -377,7 +389,7 @@ impl Builder<'_> {
         let mut messages =
             vec![self.execute("group", &json!({"update_members": {"remove": leaving.as_slice(), "add": add}}))?];
         match joining.zip(key.as_deref()) {
-            Some((member, key)) => messages.push(self.key_of(&member, key).await?),
+            Some((member, key)) => messages.push(self.key_of(&member, key, leaving.as_ref()).await?),
             None if !add.is_empty() => {
                 progress("note: without --governance-key, the key on the new member's server will govern")
             }

@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 
 use super::HttpClient;
 use crate::redacted;
-use crate::rpc::claim::Claim;
+use crate::rpc::claim::{Claim, Reply};
 use crate::rpc::endpoint::Silence;
 
 /// After this one more endpoint gets the request.
@@ -47,7 +47,9 @@ impl HttpClient {
             }
             let name = |index: usize| redacted(&self.pool.endpoints[index].url);
             return match round.claims.len() {
-                0 | 1 if round.refusals.len() > round.claims.len() => Ok(round.refusals.swap_remove(0).1),
+                0 | 1 if round.refusals.len() > round.claims.len().max(self.needs_two().into()) => {
+                    Ok(round.refusals.swap_remove(0).1)
+                }
                 0 => Err(round.silences.swap_remove(0).1),
                 1 if !self.needs_two() => {
                     let (index, claim) = round.claims.swap_remove(0);
@@ -101,8 +103,8 @@ impl HttpClient {
         while !sent.is_empty() {
             if let Ok(Some((index, answer))) = timeout(HEDGE_DELAY, sent.next()).await {
                 unanswered.retain(|other| *other != index);
-                match answer.map(|answer| (Claim::of(method, &answer.bytes), answer.bytes)) {
-                    Ok((Some(claim), _)) => {
+                match answer.and_then(|answer| Reply::of(method, &answer.bytes).ok_or(Silence::NotRpc)) {
+                    Ok(Reply::Claim(claim)) => {
                         pool.endpoints[index].note_success();
                         if let Some(at) = round.claims.iter().position(|(_, other)| other.confirms(&claim)) {
                             let first = round.claims.swap_remove(at);
@@ -110,7 +112,7 @@ impl HttpClient {
                         }
                         round.claims.push((index, claim));
                     }
-                    Ok((None, refusal)) => round.refusals.push((index, refusal)),
+                    Ok(Reply::Refusal(refusal)) => round.refusals.push((index, refusal)),
                     Err(silence) => {
                         pool.pass_over(index, &silence);
                         round.silences.push((index, silence));

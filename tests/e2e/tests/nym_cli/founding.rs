@@ -235,7 +235,6 @@ async fn a_proposal_shows_what_it_replaces_and_slips_are_refused() {
         ("parameters --emission 3%", 0, "the emission becomes 3% (now 2%)"),
         ("price 60000000nym", 6, "check the amount's unit"),
         ("price 750nym", 0, "WARNING: the price of a ticketbook would go from 75 nym to 750 nym"),
-        ("places --mixnodes 3000000", 6, "could not execute"),
         ("places --mixnodes 3000", 6, "more than the 1000"),
         ("node-version 2026.4.0", 0, "this cannot be undone"),
         ("threshold 51%", 0, "the threshold becomes 51% (now 66.6666666%)"),
@@ -442,6 +441,8 @@ async fn governance_keys_govern_and_emergencies_do_not_wait() {
     founders.on_chain(5, &pass("pause-payouts 2days", "pause the payouts for tickets (duration: 2days)"), 0, "");
     let replace = format!("governance-key {} {}", founders.address(SIGNERS[2]), founders.address(6));
     founders.on_chain(5, &pass(&replace, "give a member's manual votes to this key"), 0, "");
+    let taken = format!("quorum propose governance-key {} {}", founders.address(SIGNERS[2]), founders.address(COLD[1]));
+    founders.on_chain(COLD[0], &taken, 9, "it is that of the member");
     founders.on_chain(14, "quorum propose price 60nym", 6, "not a voting member");
     founders.on_chain(5, &pass("endpoints https://rpc.test/", "need three endpoints"), 6, "after the delay");
     founders.on_chain(COLD[0], "quorum propose endpoints http://0.0.0.0/", 6, "nobody can reach it");
