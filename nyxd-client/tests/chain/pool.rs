@@ -266,7 +266,7 @@ async fn a_false_height_does_not_make_a_payment_look_lost() {
     });
     payer.send(&recipient(1), unym(3), "").await.unwrap();
     let signed = recorded.lock().unwrap().take().unwrap();
-    let outcome = sender(&[&liar, &honest, &third], true).queries().outcome(&signed).await.unwrap();
+    let outcome = sender(&[&liar, &honest, &third], true).queries().outcome(&signed).await;
     assert!(!matches!(outcome, nyxd_client::Outcome::Dead), "{outcome:?}");
 }
 
