@@ -479,8 +479,8 @@ async fn neither_a_stranger_nor_one_signer_can_take_deposits() {
     };
     let (thief, commitment) = (founders.address(SIGNERS[0]), "1".repeat(32));
     let deposit = json!({"deposit_ticket_book_funds": {"identity_key": commitment}});
-    execute(5, deposit.clone(), " --funds 74nym", 6, "75000000");
-    execute(5, deposit, " --funds 75nym", 0, "");
+    execute(5, deposit.clone(), " 74nym", 6, "75000000");
+    execute(5, deposit, " 75nym", 0, "");
 
     let payment = json!({"pay_for_tickets": {"n": 50, "gw": thief, "commitment_bs58": commitment}});
     for sender in [6, SIGNERS[0]] {
