@@ -19,7 +19,7 @@ use crate::values::Reach;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Brings a founded network's description up to date. Everything is proved from the genesis, and confirmed by a second endpoint if
-/// the genesis is older than the trusting period. Endpoints on private addresses stay, and so do nym-apis that no founder ran.
+/// the genesis is older than the trusting period. Nym-apis and private endpoints that the operator has added stay.
 ///
 /// # Errors
 /// When no endpoint gives such an answer.
@@ -30,7 +30,9 @@ pub async fn renewed(founding: &Founding, mut network: Network, extra: Option<Ur
     let (published, _) = read(&network, &answering(&network, urls.clone()).await, genesis).await?;
     if !published.is_empty() {
         urls = endpoints(&network).into_iter().filter(|url| Reach::of_url(url) == Reach::Local).collect();
-        urls.retain(|url| !published.contains(url));
+        urls.retain(|url| {
+            !published.contains(url) && founding.operators().all(|founder| founder.rpc.as_ref() != Some(url))
+        });
         urls.extend(published.clone());
     } else {
         urls = endpoints(&network);
