@@ -272,14 +272,14 @@ impl Files {
     /// The folder's env file, if it is of this genesis: its owner may have added endpoints or a trust anchor.
     fn kept(&self, founding: &Founding, genesis: &[u8]) -> Result<Option<Network>, CliError> {
         let (env_file, network) = (self.out.join("network.env"), founding.network()?);
-        let (earlier, present) =
-            (std::fs::read(self.out.join("genesis.json")).ok(), Network::read_env_file(&env_file).ok());
+        let present = env_file.exists().then(|| Network::read_env_file(&env_file)).transpose()?;
+        let earlier = std::fs::read(self.out.join("genesis.json")).ok();
         if earlier.as_deref() == Some(genesis) && present.as_ref().is_some_and(|present| is_same(present, &network)) {
             return Ok(present);
         }
         // That of another genesis may name an operator who was left out.
         let derived = earlier.and_then(|earlier| Founding::from_genesis(&earlier, "").ok()?.network().ok());
-        if env_file.exists() && !present.is_some_and(|present| present == network || Some(present) == derived) {
+        if present.is_some_and(|present| present != network && Some(present) != derived) {
             let reason = "it is not of this genesis: move it away, or pass --out";
             return Err(CliError::value("the file", env_file.display(), reason));
         }

@@ -62,6 +62,9 @@ pub(super) enum Command {
     GovernanceKey {
         /// An address, which may be a Ledger's or a multisig account's, or a stored key's name
         account: String,
+        /// Do not ask for confirmation of an address
+        #[arg(short, long)]
+        yes: bool,
     },
     /// Show the pending sweep of unredeemed ticketbook deposits, and its amount
     Sweep,
@@ -126,7 +129,7 @@ impl Command {
                     table(&["Proposal", "Status", "Title", "Description"], found.iter().map(row)),
                 );
             }
-            Self::GovernanceKey { account } => return governance::name_key(session, &account).await,
+            Self::GovernanceKey { account, yes } => return governance::name_key(session, &account, yes).await,
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
             Self::Propose { description, matter } => return matter.propose(session, description).await,
             Self::Vote { proposal, ballot } => return vote(session, &signing()?.multisig, proposal, ballot).await,

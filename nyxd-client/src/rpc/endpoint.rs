@@ -47,6 +47,7 @@ struct Health {
     failures: u32,
     /// Until then other endpoints go first.
     rests_until: Option<Instant>,
+    contradicted_until: Option<Instant>,
     /// Until then it has asked not to be called.
     limited_until: Option<Instant>,
     status: Option<(Instant, Status)>,
@@ -152,7 +153,8 @@ impl Endpoint {
     }
 
     pub(super) fn is_resting(&self) -> bool {
-        self.health().rests_until.is_some_and(|end| Instant::now() < end)
+        let health = self.health();
+        health.rests_until.max(health.contradicted_until).is_some_and(|end| Instant::now() < end)
     }
 
     pub(super) fn note_success(&self) {
@@ -160,9 +162,10 @@ impl Endpoint {
         (health.failures, health.rests_until) = (0, None);
     }
 
-    /// It goes last for long, because its honest answers say nothing about its next one.
-    pub(super) fn note_contradiction(&self) {
-        self.health().rests_until = Some(Instant::now() + CONTRADICTION_REST);
+    /// It goes last for long, because its honest answers say nothing about its next one. False if that was so already.
+    pub(super) fn note_contradiction(&self) -> bool {
+        let now = Instant::now();
+        self.health().contradicted_until.replace(now + CONTRADICTION_REST).is_none_or(|end| end <= now)
     }
 
     pub(super) fn note_silence(&self, silence: &Silence) {

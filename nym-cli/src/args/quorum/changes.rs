@@ -6,10 +6,10 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
 use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
 use futures::TryStreamExt;
-use nym_founding::internals::{duration, longest_epoch, share};
+use nym_founding::internals::{advice, duration, longest_epoch, share};
 use nym_founding::{Addresses, CONTRACTS, addresses_of, migrate_message, objection_to_threshold};
 use nyxd_client::dkg::contract::types::EpochState;
-use nyxd_client::{AccountId, Code, QueryClient, QuorumContracts};
+use nyxd_client::{AccountId, Code, Config, QueryClient, QuorumContracts};
 use serde_json::{Value, json};
 use url::Url;
 
@@ -19,7 +19,7 @@ use crate::args::network::Contracts;
 use crate::output::progress;
 use crate::{Amount, CliError, Session, message};
 
-const ACCOUNT_BYTES: usize = 20;
+pub(super) const ACCOUNT_BYTES: usize = 20;
 
 #[derive(Debug, Subcommand)]
 pub(in crate::args) enum Change {
@@ -257,7 +257,10 @@ impl Change {
                 one("ecash", json!({"pause_payouts": {"duration_secs": duration.as_secs()}}))
             }
             Self::RevokeKey { epoch } => one("dkg", json!({"end_key_generation": {"epoch_id": epoch}})),
-            Self::Endpoints { urls } => one("multisig", json!({"set_rpc_endpoints": {"urls": urls}})),
+            Self::Endpoints { urls } => {
+                builder.try_endpoints(&urls).await?;
+                one("multisig", json!({"set_rpc_endpoints": {"urls": urls}}))
+            }
             Self::Threshold { share } => {
                 if let Some(reason) = objection_to_threshold(share, builder.quorum.group.total_weight().await?) {
                     return Err(CliError::value("the threshold", share, reason));
@@ -341,6 +344,18 @@ impl Builder<'_> {
         let (contract_addr, msg) =
             (self.address(contract)?.to_string(), Binary::from(message.to_string().into_bytes()));
         Ok(WasmMsg::Execute { contract_addr, msg, funds: vec![] }.into())
+    }
+
+    /// Only the proposer contacts them, so that a proposal does not learn the addresses of those who read it.
+    async fn try_endpoints(&self, urls: &[Url]) -> Result<(), CliError> {
+        let chain_id = self.chain.chain_id().await?;
+        for url in urls.iter().filter(|url| advice::on_endpoint(url).is_none_or(|(_, is_certain)| !is_certain)) {
+            let config = Config { request_timeout: Duration::from_secs(5), ..Config::new(url.clone()) };
+            if QueryClient::connect(config)?.chain_id().await.ok() != Some(chain_id) {
+                progress(&format!("WARNING: {} does not answer for this chain", nyxd_client::redacted(url)));
+            }
+        }
+        Ok(())
     }
 
     async fn require_member(&self, account: &AccountId) -> Result<(), CliError> {

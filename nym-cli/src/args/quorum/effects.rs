@@ -8,12 +8,12 @@ use nym_founding::addresses_of;
 use nym_founding::internals::{EPOCH_SECS, MAX_PLACES, advice, shortest_vote, weakness_of_threshold};
 use nym_mixnet_contract::types::{Interval, PendingIntervalEventKind, RewardedSetParams, RewardingParams};
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{QueryClient, QuorumContracts};
+use nyxd_client::{Ledger, QueryClient, QuorumContracts};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::explanation::{parsed, period};
-use crate::output::for_people;
+use crate::output::{for_people, moment};
 use crate::{CliError, Session};
 
 /// A change by this factor is doubtful.
@@ -91,6 +91,9 @@ impl Effects {
                         .to_owned(),
                 ),
                 Some("ecash") => {
+                    if let Some(seconds) = field(&message, "/pause_payouts/duration_secs") {
+                        effects.on_pause(&quorum, seconds).await?;
+                    }
                     if let Some(price) = field(&message, "/update_default_deposit_value/new_deposit") {
                         effects.amount("the price of a ticketbook", &price, &quorum.ecash.default_deposit().await?);
                     }
@@ -139,6 +142,19 @@ impl Effects {
             self.doubts.push(format!(
                 "this cannot be undone, and every node below {version} loses score: check that the release exists"
             ));
+        }
+        Ok(())
+    }
+
+    async fn on_pause(&mut self, quorum: &QuorumContracts<QueryClient>, seconds: u64) -> Result<(), CliError> {
+        let now = Ledger::latest_block(quorum.ecash.ledger()).await?.time;
+        let Some(pause) = quorum.ecash.payout_pause().await?.filter(|pause| pause.until > now) else { return Ok(()) };
+        let end = moment(pause.until.cast_signed());
+        self.changes.push(format!("payouts are paused until {end} now"));
+        if now.saturating_add(seconds) < pause.until {
+            self.doubts.push(
+                "this ends the pause earlier: its duration counts from the execution, and replaces the rest".to_owned(),
+            );
         }
         Ok(())
     }

@@ -13,12 +13,13 @@ use nyxd_client::{
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
-use super::changes::Change;
+use super::changes::{ACCOUNT_BYTES, Change};
 use super::effects::Effects;
 use super::explanation::{actions, standing, stored_code};
 use crate::args::Ran;
+use crate::invocation::Mode;
 use crate::keys::address_or_key;
-use crate::output::{Output, once_sent, progress, say};
+use crate::output::{Output, confirm, once_sent, progress, say};
 use crate::{CliError, Done, Receipt, Session};
 
 pub(super) async fn propose(session: &Session, change: Change, reason: String) -> Ran {
@@ -52,10 +53,13 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
     Ok(Output::json(&result)?.with_text(text))
 }
 
-pub(super) async fn name_key(session: &Session, account: &str) -> Ran {
+pub(super) async fn name_key(session: &Session, account: &str, yes: bool) -> Ran {
     let client = session.signing()?;
     let multisig = QuorumContracts::of(&session.network()?, client.clone())?.multisig;
     let (member, key) = (member_of(&multisig).await?, governance_key(client.queries(), account).await?);
+    if !yes && Mode::sends() && key.as_ref() == account {
+        confirm(&format!("Only the holder of {key} will be able to vote for {member}, or to undo this. Is that you?"))?;
+    }
     let message = AnyExecuteMsg::SetGovernanceKey { member: member.to_string(), key: Some(key.to_string()) };
     let sent = client.execute(multisig.address(), &message, vec![], "naming a governance key").await?;
     Output::of(&Done::new(format!("{key} now casts the manual votes of {member}"), &sent))
@@ -64,6 +68,9 @@ pub(super) async fn name_key(session: &Session, account: &str) -> Ran {
 /// An account that can take over a member's vote. One without fees would leave that member unable to vote.
 pub(super) async fn governance_key(chain: &QueryClient, account: &str) -> Result<AccountId, CliError> {
     let key = address_or_key(account, chain.prefix())?;
+    if key.to_bytes().len() != ACCOUNT_BYTES {
+        return Err(CliError::value("the account", key, "it is a contract, which has no key"));
+    }
     if chain.balance(&key, chain.mix_denom()).await?.amount.is_zero() {
         return Err(CliError::value("the account", key, "it could not pay the fee of a vote: send it NYM first"));
     }

@@ -144,11 +144,10 @@ impl HttpClient {
         let [(one, claim), (other, _)] = pair;
         for (index, _) in round.claims.iter().filter(|(_, outvoted)| outvoted.contradicts(&claim, method)) {
             let endpoint = &pool.endpoints[*index];
-            tracing::warn!(
-                node = redacted(&endpoint.url),
-                "two other RPC nodes contradict this one: it is faulty or dishonest"
-            );
-            endpoint.note_contradiction();
+            if endpoint.note_contradiction() {
+                let node = redacted(&endpoint.url);
+                tracing::warn!(node, "two other RPC nodes contradict this one: it is faulty or dishonest");
+            }
         }
         for index in slow {
             pool.endpoints[*index].note_silence(&Silence::Failed("it is slower than two others".into()));

@@ -427,7 +427,8 @@ async fn governance_keys_govern_and_emergencies_do_not_wait() {
     let last = founders.address(14);
     founders.on_chain(SIGNERS[2], &format!("quorum governance-key {last}"), 9, "send it NYM first");
     founders.on_chain(5, &format!("account send {last} 5nym"), 0, "");
-    founders.on_chain(SIGNERS[2], &format!("quorum governance-key {last}"), 0, "now casts the manual votes");
+    founders.on_chain(SIGNERS[2], &format!("quorum governance-key {last}"), 2, "--yes");
+    founders.on_chain(SIGNERS[2], &format!("quorum governance-key {last} --yes"), 0, "now casts the manual votes");
     founders.on_chain(5, "network check", 11, "migrations and changes to money wait");
 
     let pass = |change: &str, shown: &str| {
@@ -439,12 +440,14 @@ async fn governance_keys_govern_and_emergencies_do_not_wait() {
         format!("quorum execute {id}")
     };
     founders.on_chain(5, &pass("pause-payouts 2days", "pause the payouts for tickets (duration: 2days)"), 0, "");
+    founders.on_chain(COLD[0], "quorum propose pause-payouts 12h --dry-run", 0, "this ends the pause earlier");
+    founders.on_chain(COLD[0], "quorum propose endpoints http://127.0.0.1:1/ --dry-run", 0, "does not answer");
     let replace = format!("governance-key {} {}", founders.address(SIGNERS[2]), founders.address(6));
     founders.on_chain(5, &pass(&replace, "give a member's manual votes to this key"), 0, "");
     let taken = format!("quorum propose governance-key {} {}", founders.address(SIGNERS[2]), founders.address(COLD[1]));
     founders.on_chain(COLD[0], &taken, 9, "it is that of the member");
     founders.on_chain(14, "quorum propose price 60nym", 6, "not a voting member");
-    founders.on_chain(5, &pass("endpoints https://rpc.test/", "need three endpoints"), 6, "after the delay");
+    founders.on_chain(5, &pass("endpoints http://127.0.0.1:1/", "need three endpoints"), 6, "after the delay");
     founders.on_chain(COLD[0], "quorum propose endpoints http://0.0.0.0/", 6, "nobody can reach it");
 
     // No key has been replaced yet, so only the raw message gets past the dry run.
