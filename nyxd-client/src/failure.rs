@@ -157,10 +157,11 @@ impl ChainFailure {
         self.is_not_found() || self.contract_words().is_some() || self.unknown_message().is_some()
     }
 
-    /// The name of the query or message that a contract does not know. There is no code for that, only serde's words.
+    /// The name of the query or message that a contract does not know. There is no code for that, only the words of serde
+    /// or of the Sylvia framework.
     pub(crate) fn unknown_message(&self) -> Option<&str> {
-        let (_, rest) = self.log.split_once("unknown variant `")?;
-        Some(rest.split_once('`')?.0)
+        let between = |start: &str, end: char| Some(self.log.split_once(start)?.1.split_once(end)?.0);
+        between("unknown variant `", '`').or_else(|| between("Unsupported message received: {\"", '"'))
     }
 
     /// A refusal with the code that a node's check gives it.

@@ -1,12 +1,14 @@
 //! For this project's programs alone. These items may change in any release.
 
 mod chain_proposals;
+mod upstream_ledger;
 
 pub use chain_proposals::ChainProposal;
 use cosmrs::proto::traits::Message;
 use cosmwasm_std::Decimal;
 use nym_network::TrustAnchor;
 use tendermint::validator::{Info, Set};
+pub use upstream_ledger::UpstreamLedger;
 
 use crate::proofs::light;
 use crate::rpc::gas;

@@ -1,23 +1,29 @@
 //! Tells upstream's contracts from ours. All programs decide that here.
 //!
-//! Each check is one query that only our contract has. Its answer changes only when the contract is migrated. A refusal is not
-//! proved, so `true` must never lead to anything that gives away money.
+//! Upstream's have the names and version numbers of our first releases, so a storage key that only ours write decides. Our first
+//! contracts lack some of these keys, and are recognised by a query that they answer. A refusal is not proved, so `true` must never
+//! lead to anything that gives away money.
 
-use nym_dkg_contract::types::KeyGeneration;
+use cosmwasm_std::Timestamp;
+use futures::TryStreamExt as _;
+use nym_dkg_contract::msg::{KeyGenerationsResponse, RunningCeremony};
+use nym_dkg_contract::types::{ContractVKShare, KeyGeneration};
 
 use crate::dkg::Dkg;
 use crate::ecash::Ecash;
 use crate::mixnet::Mixnet;
-use crate::{ClientError, Ledger};
+use crate::{ClientError, Contract, Ledger};
 
-/// Epochs before the current one whose keys are accepted on upstream's DKG contract, which does not say when keys end.
-const EARLIER_EPOCHS: u64 = 2;
+/// Generations whose keys are accepted on upstream's DKG contract, which does not say when keys end.
+const ACCEPTED_GENERATIONS: usize = 3;
+/// Epochs that are searched for them. Each failed ceremony leaves one without keys.
+const SEARCHED_EPOCHS: usize = 32;
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Mixnet<L> {
     /// Whether this is upstream's contract, which keeps no digest and takes no approvals.
     pub async fn is_upstream(&self) -> Result<bool, ClientError> {
-        is_unknown(self.totals().await)
+        lacks(self, nym_mixnet_contract::state::TOTALS.as_slice(), self.totals()).await
     }
 }
 
@@ -25,47 +31,78 @@ impl<L: Ledger> Mixnet<L> {
 impl<L: Ledger> Ecash<L> {
     /// Whether this is upstream's contract, which counts redeemed tickets and pays nothing for them.
     pub async fn is_upstream(&self) -> Result<bool, ClientError> {
-        is_unknown(self.pool().await)
+        lacks(self, nym_ecash_contract::state::UNRECORDED_WORTH.as_slice(), self.pool()).await
     }
 }
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Dkg<L> {
-    /// Whether this is upstream's contract, which has no keys in service while a ceremony runs.
+    /// Whether this is upstream's contract, whose signers issue nothing while a ceremony runs.
     pub async fn is_upstream(&self) -> Result<bool, ClientError> {
-        is_unknown(self.key_generations().await)
+        lacks(self, nym_dkg_contract::state::RULES.as_slice(), self.key_generations()).await
     }
 
     /// The keys in service and the earlier ones that are still accepted, on either kind of contract. Signers must use
     /// [`Dkg::key_generations`] instead: an endpoint that feigns upstream's contract would bring revoked keys back.
     pub async fn accepted_keys(&self) -> Result<(Option<KeyGeneration>, Vec<KeyGeneration>), ClientError> {
-        match self.key_generations().await {
-            Err(error) if error.is_unknown_message() => {}
+        let mut listed = match self.key_generations().await {
+            Err(ClientError::Chain(_)) if self.is_upstream().await? => self.upstream_generations().await?,
             listed => return listed.map(|listed| (listed.in_service, listed.outgoing)),
-        }
-        let current = self.current_epoch().await?;
-        let generation = async |epoch_id: u64| {
-            Ok::<_, ClientError>(self.threshold(epoch_id).await?.map(|threshold| KeyGeneration {
-                epoch_id,
-                threshold,
-                verified_keys: current.state_progress.verified_keys,
-                resharing: false,
-                in_service_since: cosmwasm_std::Timestamp::default(),
-                retired_at: None,
-                usable_until: (epoch_id < current.epoch_id).then_some(cosmwasm_std::Timestamp::from_nanos(u64::MAX)),
-            }))
         };
-        let mut earlier = Vec::new();
-        for epoch_id in (current.epoch_id.saturating_sub(EARLIER_EPOCHS)..current.epoch_id).rev() {
-            earlier.extend(generation(epoch_id).await?);
+        if listed.ceremony.is_some() {
+            listed.outgoing.splice(..0, listed.in_service.take().map(outgoing));
         }
-        Ok((if current.state.is_in_progress() { generation(current.epoch_id).await? } else { None }, earlier))
+        Ok((listed.in_service, listed.outgoing))
+    }
+
+    /// What our contract would say, from upstream's: the latest epoch with enough verified shares is in service.
+    pub(crate) async fn upstream_generations(&self) -> Result<KeyGenerationsResponse, ClientError> {
+        let (current, mut generations) = (self.current_epoch().await?, Vec::new());
+        let (epoch_id, state, deadline) = (current.epoch_id, current.state, current.deadline);
+        for epoch_id in (0..epoch_id.saturating_add(state.is_in_progress().into())).rev().take(SEARCHED_EPOCHS) {
+            let Some(threshold) = self.threshold(epoch_id).await? else { continue };
+            let shares: Vec<ContractVKShare> = self.verification_keys(epoch_id).try_collect().await?;
+            let verified_keys = u32::try_from(shares.iter().filter(|share| share.verified).count()).unwrap_or(0);
+            if u64::from(verified_keys) >= threshold.max(1) {
+                generations.push(KeyGeneration {
+                    epoch_id,
+                    threshold,
+                    verified_keys,
+                    resharing: false,
+                    in_service_since: Timestamp::default(),
+                    retired_at: None,
+                    usable_until: None,
+                });
+            }
+            if generations.len() == ACCEPTED_GENERATIONS {
+                break;
+            }
+        }
+        let mut generations = generations.into_iter();
+        Ok(KeyGenerationsResponse {
+            in_service: generations.next(),
+            outgoing: generations.map(outgoing).collect(),
+            ceremony: state.resharing().map(|_| RunningCeremony { epoch_id, state, deadline }),
+            retry: None,
+        })
     }
 }
 
-fn is_unknown<T>(answer: Result<T, ClientError>) -> Result<bool, ClientError> {
-    match answer {
-        Err(error) if error.is_unknown_message() => Ok(true),
+fn outgoing(generation: KeyGeneration) -> KeyGeneration {
+    KeyGeneration { usable_until: Some(Timestamp::from_nanos(u64::MAX)), ..generation }
+}
+
+/// Whether the contract has no such key and refuses the query, in whatever words.
+async fn lacks<M, T>(
+    contract: &Contract<M, impl Ledger>,
+    key: &[u8],
+    query: impl Future<Output = Result<T, ClientError>>,
+) -> Result<bool, ClientError> {
+    if !contract.ledger().stored(contract.address(), key).await?.is_empty() {
+        return Ok(false);
+    }
+    match query.await {
+        Err(ClientError::Chain(failure)) if !failure.concerns_node() && !failure.is_out_of_gas() => Ok(true),
         answer => answer.map(|_| false),
     }
 }

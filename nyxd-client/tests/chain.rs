@@ -10,6 +10,8 @@ mod pool;
 mod proxy;
 #[path = "chain/sending.rs"]
 mod sending;
+#[path = "chain/upstream.rs"]
+mod upstream;
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -10,7 +10,9 @@ use nym_ecash_contract::msg::{
     PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg, SubsidyResponse, SweepResponse,
     WhitelistedAccountsResponse,
 };
-use nym_ecash_contract::state::{LAST_PAYOUT_OF, PAYOUT_PAUSE, PAYOUT_RESTRICTION, PRICE_FALLS, PayoutPause};
+use nym_ecash_contract::state::{
+    LAST_PAYOUT_OF, NEXT_DEPOSIT, PAYOUT_PAUSE, PAYOUT_RESTRICTION, PRICE_FALLS, PayoutPause,
+};
 use nym_ecash_contract::types::{
     BlacklistProposal, Blacklisting, Deposit, DepositId, ForfeitProposal, ForfeitedDeposit, OpenProposal, PastPrice,
     Payout, ProposalId, ProposalKind, WhitelistedAccount,
@@ -63,7 +65,15 @@ impl<L: Ledger> Ecash<L> {
 
     /// The last deposit.
     pub async fn latest_deposit(&self) -> Result<Option<DepositData>, ClientError> {
-        Ok(self.ask::<LatestDepositResponse>(&QueryMsg::GetLatestDeposit {}).await?.deposit)
+        if let Some(latest) = self.ask::<LatestDepositResponse>(&QueryMsg::GetLatestDeposit {}).await?.deposit {
+            return Ok(Some(latest));
+        }
+        // Upstream's contract answers that query with null whatever it holds, and has the same counter.
+        let next: Option<DepositId> = self.stored_value(NEXT_DEPOSIT.as_slice(), "the number of deposits").await?;
+        let Some(id) = next.and_then(|next| next.checked_sub(1)) else { return Ok(None) };
+        let deposit = self.deposit_of(id).await?;
+        let deposit = deposit.ok_or_else(|| ClientError::answer("the latest deposit", "it is counted, but missing"))?;
+        Ok(Some(DepositData { id, deposit }))
     }
 
     /// Deposits after one, by ascending number; all when there is none given.

@@ -239,7 +239,15 @@ impl<L: Ledger> Mixnet<L> {
 
     /// How long packet keys are valid, and when they change next.
     pub async fn key_validity(&self) -> Result<KeyValidity, ClientError> {
-        self.ask(&QueryMsg::GetKeyValidity {}).await
+        match self.ask(&QueryMsg::GetKeyValidity {}).await {
+            // On upstream's contract no change of the validity can be waiting.
+            Err(ClientError::Chain(_)) if self.is_upstream().await? => {
+                let (rotation, now) = (self.key_rotation_state().await?, self.current_interval().await?.interval);
+                let next_rotation_start = rotation.next_rotation_start(now.current_epoch_absolute_id());
+                Ok(KeyValidity { epochs: rotation.validity_epochs, next_rotation_start })
+            }
+            answer => answer,
+        }
     }
 
     /// How many nodes and delegations there are, and what is staked.
