@@ -163,6 +163,9 @@ impl Ceremony {
     /// their secrets can come to that.
     pub fn copies(&self, contributions: &BTreeMap<u64, Contribution>) -> Vec<CopiedDealing> {
         let mut copies = Vec::new();
+        if self.session.is_lenient {
+            return copies;
+        }
         for component in 0..self.key_size {
             let mut holders = HashMap::new();
             for (dealer, given) in contributions {
@@ -197,5 +200,43 @@ impl Ceremony {
             Component::new(index, needed, counted)
         });
         Ok(Keys::combine(&components.collect::<Result<Vec<_>, _>>()?, self.threshold, &self.receivers))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+    use nym_curve::Polynomial;
+    use rand::SeedableRng as _;
+    use rand_chacha::ChaCha20Rng;
+
+    use super::*;
+    use crate::{KeyPair, PublicKeyWithProof};
+
+    /// Node 2 copies the key and the dealing of node 1. Node 3 registers the identity, and shares the secret zero.
+    #[test]
+    fn among_upstreams_signers_copies_and_identity_points_count() {
+        let (mut rng, binding) = (ChaCha20Rng::seed_from_u64(1), Binding::FORMAT_1);
+        let (own, zero) = (KeyPair::generate(&binding, &mut rng), Scalar::from(0u64));
+        let identity = PublicKeyWithProof::prove(&binding, &zero, &Scalar::random(&mut rng));
+        let keys = [own.public.to_base58(), own.public.to_base58(), identity.to_base58()];
+        let registered = || (1..).zip(&keys).map(|(node, key)| Registration { node, account: "", key });
+        assert_eq!(Receivers::admit(&Session::FORMAT_1, registered()).1.len(), 2);
+        let ceremony = Ceremony::new(Session::UPSTREAM, registered(), 2, 1, None).unwrap();
+        assert_eq!(ceremony.receivers().len(), 3);
+
+        let first = NodeIndex::new(1).unwrap();
+        let honest = ceremony.deal(first, None, &mut rng).unwrap().remove(0);
+        let mut polynomial = Polynomial::random(2, &mut rng);
+        polynomial.set_constant_term(zero);
+        let of_zero = Dealing::share(&binding, ceremony.receivers(), &polynomial, |_| {}, &mut rng).unwrap();
+        let judged = (1..).zip([&honest, &honest, &of_zero]).map(|(node, dealing)| {
+            let (dealer, receiver) = (NodeIndex::new(node).unwrap(), Some((first, &own.decryption)));
+            (node, ceremony.judge(dealer, &[Some(dealing.to_bytes())], receiver, &mut rng).unwrap())
+        });
+        let keys = ceremony.conclude(&judged.collect()).unwrap();
+        // The Lagrange coefficients of 1, 2 and 3 are 3, -3 and 1, so the copy cancels its original.
+        assert!(keys.public.master[0].is_identity());
+        assert!(keys.secret.unwrap().is_ok());
     }
 }

@@ -87,7 +87,7 @@ impl Ciphertexts {
         if expected != got {
             return Err(DkgError::WrongCount { what: "the list of ciphertext rows", expected, got });
         }
-        no_identity(&self.r, "R of a ciphertext")
+        if receivers.is_lenient { Ok(()) } else { no_identity(&self.r, "R of a ciphertext") }
     }
 
     /// R ‖ S ‖ Z ‖ BE32(n) ‖ C row by row: 3076 + 768n bytes.

@@ -57,10 +57,13 @@ impl PublicCoefficients {
     }
 
     /// t coefficients, and neither the secret nor the leading coefficient is zero.
-    pub(crate) fn check(&self, threshold: usize) -> Result<(), DkgError> {
+    pub(crate) fn check(&self, threshold: usize, allows_zero: bool) -> Result<(), DkgError> {
         if self.0.len() != threshold {
             let (expected, got) = (threshold, self.0.len());
             return Err(DkgError::WrongCount { what: "the list of public coefficients", expected, got });
+        }
+        if allows_zero {
+            return Ok(());
         }
         if self.0.first().is_some_and(G2Affine::is_identity) {
             return Err(DkgError::Identity { what: "the constant coefficient" });

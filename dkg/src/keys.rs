@@ -46,7 +46,7 @@ impl PublicKeyWithProof {
     pub const LEN: usize = 128;
 
     /// Proves knowledge of `x` behind y = x·g1 with the nonce `k`.
-    fn prove(binding: &Binding, x: &Scalar, k: &Scalar) -> Self {
+    pub(crate) fn prove(binding: &Binding, x: &Scalar, k: &Scalar) -> Self {
         let points = G1::batch_to_affine(&[setup().g1.mul(x), setup().g1.mul(k)]);
         let (y, commitment) = (points[0], points[1]);
         let challenge = challenge(binding, &y, &commitment);
@@ -80,8 +80,13 @@ impl PublicKeyWithProof {
     /// # Errors
     /// Wrong length, a malformed element, or the identity as key. The proof is not checked.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DkgError> {
+        Self::read(bytes, false)
+    }
+
+    fn read(bytes: &[u8], allows_identity: bool) -> Result<Self, DkgError> {
         let mut reader = Reader::new(bytes);
-        let key = PublicKey::new(reader.g1("the encryption key")?)?;
+        let point = reader.g1("the encryption key")?;
+        let key = if allows_identity { PublicKey(point) } else { PublicKey::new(point)? };
         let commitment = reader.g1("the commitment of the key's proof")?;
         let response = reader.scalar("the response of the key's proof")?;
         reader.finish("an encryption key with proof")?;
@@ -96,6 +101,10 @@ impl PublicKeyWithProof {
     /// # Errors
     /// As [`Self::from_bytes`]; [`DkgError::NotBase58`].
     pub fn from_base58(text: &str) -> Result<Self, DkgError> {
+        Self::read_base58(text, false)
+    }
+
+    pub(crate) fn read_base58(text: &str, allows_identity: bool) -> Result<Self, DkgError> {
         // A fixed buffer bounds the work that a long text can ask for.
         let mut bytes = [0u8; Self::LEN + 1];
         let length = bs58::decode(text).onto(&mut bytes).map_err(|error| match error {
@@ -104,7 +113,7 @@ impl PublicKeyWithProof {
             }
             _ => DkgError::NotBase58,
         })?;
-        Self::from_bytes(&bytes[..length])
+        Self::read(&bytes[..length], allows_identity)
     }
 
     /// PEM, tag `DKG PUBLIC KEY WITH PROOF`.

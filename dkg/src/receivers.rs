@@ -7,7 +7,7 @@ use nym_curve::{Comb, G1, G1Affine};
 
 use crate::{DkgError, NodeIndex, PublicKey, PublicKeyWithProof, Session};
 
-/// The receivers of a ceremony, ascending by node index, with distinct indices and distinct keys.
+/// The receivers of a ceremony, ascending by node index, with distinct indices and, except among upstream's signers, distinct keys.
 ///
 /// A receiver's position in this list, not in the list of everyone who registered, is the row of its ciphertexts.
 #[derive(Clone, Debug, Default)]
@@ -16,6 +16,8 @@ pub struct Receivers {
     keys: Vec<G1Affine>,
     /// The same keys with tables for secret multiples, built by the first dealing: 20 KiB each.
     tables: OnceLock<Vec<Comb<G1>>>,
+    /// As in the session that they were admitted to.
+    pub(crate) is_lenient: bool,
 }
 
 impl PartialEq for Receivers {
@@ -72,12 +74,12 @@ impl Receivers {
     ) -> (Self, Vec<Refused>) {
         let mut registrations: Vec<_> = registrations.into_iter().collect();
         registrations.sort_by_key(|registration| registration.node);
-        let mut receivers = Self::default();
+        let mut receivers = Self { is_lenient: session.is_lenient, ..Self::default() };
         let mut holders = HashMap::with_capacity(registrations.len());
         let mut refused = Vec::new();
         for Registration { node, account, key } in registrations {
             let admitted = NodeIndex::new(node).and_then(|index| {
-                let registered = PublicKeyWithProof::from_base58(key)?;
+                let registered = PublicKeyWithProof::read_base58(key, session.is_lenient)?;
                 registered.verify(&session.key_of(account))?;
                 receivers.push(index, registered.key(), &mut holders)
             });
@@ -97,7 +99,7 @@ impl Receivers {
         if self.indices.last() == Some(&index) {
             return Err(DkgError::DuplicateNode(index));
         }
-        if let Some(holder) = holders.get(&key.point().to_bytes()) {
+        if let Some(holder) = holders.get(&key.point().to_bytes()).filter(|_| !self.is_lenient) {
             return Err(DkgError::DuplicateKey { node: index, holder: *holder });
         }
         holders.insert(key.point().to_bytes(), index);

@@ -11,12 +11,21 @@ const DEALING: u8 = 2;
 
 /// One key generation, as the proofs of its keys and dealings name it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Session(Option<[u8; 32]>);
+pub struct Session {
+    digest: Option<[u8; 32]>,
+    /// Whether copies and identity points count.
+    pub(crate) is_lenient: bool,
+}
 
 impl Session {
     /// Format 1, in which the published crate (1.21) proves: nothing is bound, so that whoever sees a key or a dealing can
     /// hand it in as its own. All parties of a key generation must speak the same format.
-    pub const FORMAT_1: Self = Self(None);
+    pub const FORMAT_1: Self = Self { digest: None, is_lenient: false };
+
+    /// Format 1 among upstream's signers. They count copied keys and dealings, and identity points. Whoever left those out
+    /// would derive another key than they do.
+    #[doc(hidden)]
+    pub const UPSTREAM: Self = Self { digest: None, is_lenient: true };
 
     /// The attempt number `epoch` under a contract of a chain.
     pub fn new(chain_id: &str, contract: &str, epoch: u64) -> Self {
@@ -26,7 +35,7 @@ impl Session {
             digest.update(text);
         }
         digest.update(epoch.to_be_bytes());
-        Self(Some(digest.finalize().into()))
+        Self { digest: Some(digest.finalize().into()), is_lenient: false }
     }
 
     /// For the encryption key that an account registers. It has no node index yet when it proves that it can decrypt.
@@ -40,7 +49,7 @@ impl Session {
     }
 
     fn bind(&self, kind: u8, parts: &[&[u8]]) -> Binding {
-        Binding(self.0.map(|session| {
+        Binding(self.digest.map(|session| {
             let mut digest = Sha256::new_with_prefix(session).chain_update([kind]);
             parts.iter().for_each(|part| digest.update(part));
             digest.finalize().into()

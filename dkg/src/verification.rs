@@ -30,7 +30,7 @@ impl Dealing {
     fn check(&self, receivers: &Receivers, threshold: usize, previous: Option<&G2Affine>) -> Result<(), DkgError> {
         receivers.check_threshold(threshold)?;
         self.ciphertexts.check(receivers)?;
-        self.coefficients.check(threshold)?;
+        self.coefficients.check(threshold, receivers.is_lenient)?;
         self.proof_of_chunking.check(receivers.len())?;
         match previous {
             Some(previous) if self.coefficients.points().first() != Some(previous) => Err(DkgError::NotTheSameSecret),
