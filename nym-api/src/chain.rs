@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 
 use futures::{StreamExt, TryStreamExt};
 use nym_api_requests::quorum::{KeyGeneration, KeyGenerationError, announced_api, if_usable, key_of_base58};
-use nyxd_client::dkg::contract::msg::KeyGenerationsResponse;
 use nyxd_client::dkg::contract::types::{DealerDetails, KeyGeneration as Listed};
 use nyxd_client::{ClientError, Ledger, QuorumContracts};
 use parking_lot::Mutex;
@@ -66,19 +65,12 @@ pub struct QuorumChain {
     /// Generations read lately, by epoch.
     read: Arc<Mutex<BTreeMap<u64, Read>>>,
     read_again: Duration,
-    /// Whether keys may also come from upstream's DKG contract.
-    takes_upstream: bool,
 }
 
 impl QuorumChain {
     /// Asks again after a time where signers are: so long may it take until a new address is noticed.
     pub fn new(contracts: QuorumContracts<Arc<dyn Ledger>>, read_again: Duration) -> Self {
-        Self { contracts, read: Arc::default(), read_again, takes_upstream: false }
-    }
-
-    /// For a nym-api that only serves the public keys.
-    pub(crate) fn for_non_signer(self) -> Self {
-        Self { takes_upstream: true, ..self }
+        Self { contracts, read: Arc::default(), read_again }
     }
 
     /// The chain that the contracts are on.
@@ -91,13 +83,7 @@ impl QuorumChain {
     /// # Errors
     /// [`KeyGenerationError`], also if the generation in service cannot be used. Outgoing ones are then left out.
     pub async fn quorum(&self) -> Result<Quorum, KeyGenerationError> {
-        let generations = match self.contracts.dkg.key_generations().await {
-            Err(error) if self.takes_upstream && error.is_unknown_message() => {
-                let (in_service, outgoing) = self.contracts.dkg.accepted_keys().await?;
-                KeyGenerationsResponse { in_service, outgoing, ceremony: None, retry: None }
-            }
-            generations => generations?,
-        };
+        let generations = self.contracts.dkg.key_generations().await?;
         // Whoever takes part in a ceremony that runs has registered its address anew there. After one that failed it
         // announces the address for its keys in service, which is the later word.
         let dealers = match generations.ceremony {

@@ -6,6 +6,7 @@ mod failure;
 mod score;
 mod settings;
 mod upkeep;
+mod upstream;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -19,13 +20,13 @@ pub(crate) use failure::exit_of;
 use nym_api::config::{Config, ConfigError, MonitorPurchases, Secret, default_folder};
 use nym_api::dkg::doctor::{CheckResult, Checkup, check_contract_versions, check_up};
 use nym_api::dkg::{Reader, Store, status};
-use nym_api::{Service, identity, instance, node, openapi_json};
+use nym_api::{QuorumKind, Service, identity, instance, node, openapi_json};
 use nym_api_requests::directory::BuildInformation;
 use nym_api_requests::scores::MonitorId;
 use nym_input::Kind;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
 use nym_program::{COMMIT, Common, Exit, Format, VERSION, end_of_stdin, stop_signal};
-use nyxd_client::AccountKey;
+use nyxd_client::{AccountKey, QuorumContracts};
 use serde_json::json;
 use settings::Settings;
 use upkeep::IdentityCommand;
@@ -103,6 +104,11 @@ enum Command {
         /// Receiving account; must already be a voting member of the group
         #[arg(long, value_name = "ADDRESS")]
         to: String,
+    },
+    /// Work in a quorum with upstream's signers or contracts, or go back to upstream's program
+    Upstream {
+        #[command(subcommand)]
+        command: upstream::Command,
     },
     /// Print the OpenAPI document
     Openapi,
@@ -222,6 +228,7 @@ impl Cli {
             Command::Restore { instance, backup } => upkeep::restore(&instance, &backup, output).await,
             Command::Identity { command } => command.run(env_file, output).await,
             Command::Transfer { instance, to } => upkeep::transfer(&instance, env_file, &to, output).await,
+            Command::Upstream { command } => command.run(output).await,
             Command::Openapi => {
                 let document = openapi_json();
                 output.print(&document, &serde_json::from_str(&document)?);
@@ -343,6 +350,7 @@ async fn doctor(instance: &Instance, env_file: Option<PathBuf>, output: Format) 
     if config.ecash_signer.enabled || !config.validator_rewarder.enabled {
         checks.push(identity::check(&queries, &checkup.dkg_contract, &account, &key).await);
         checks.extend(check_up(&queries, &http, &checkup).await);
+        checks.extend(QuorumKind::of(&config).check(&QuorumContracts::of(&network, queries.clone())?).await);
     }
     if config.network_monitor.enabled {
         checks.push(score::check(&config, &queries, &network, MonitorId(key.to_bytes())).await);
@@ -377,7 +385,7 @@ async fn dkg_status(
         if instance.folder.is_some() || instance.file().exists() { instance.load().await? } else { Config::default() };
     let network = network(env_file, &config)?;
     let config = node::settle(config, &network, Duration::ZERO).await;
-    let ledger = Arc::new(node::connect(&config, &network)?);
+    let ledger = QuorumKind::ledger(&config, &network, Arc::new(node::connect(&config, &network)?))?;
     let records = config.dkg_folder();
     let records = records.exists().then(|| Store::at(&records));
     let every = watch.then_some(Duration::from_secs(1));

@@ -65,6 +65,7 @@ pub mod metrics;
 mod monitor;
 pub mod node;
 mod proposals;
+mod quorum_kind;
 mod scores;
 pub mod service;
 pub mod shutdown;
@@ -85,6 +86,8 @@ pub use error::{ApiError, ApiResult};
 pub use http::openapi_json;
 pub use monitor::check_purchases;
 pub use nym_api_requests::Clock;
+#[doc(hidden)]
+pub use quorum_kind::QuorumKind;
 pub use service::{Handle, Service, ServiceError};
 
 /// The path of a fixture that commit `96829f30` wrote.

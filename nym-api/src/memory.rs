@@ -29,6 +29,7 @@ use peers::{FORMER_RETENTION_DAYS, History};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub(crate) use votes::EarlierVotes;
 
+use crate::QuorumKind;
 use crate::chain::{Outlook, QuorumChain};
 use crate::config::EcashDebug;
 use crate::context::Context;
@@ -61,6 +62,7 @@ pub struct Memory {
     pub(crate) workers: Workers,
     pub(crate) metrics: Metrics,
     pub(crate) settings: EcashDebug,
+    pub(crate) kind: QuorumKind,
     pub(crate) state: State,
 }
 
@@ -138,7 +140,13 @@ impl Memory {
                     return Err(keys_changing());
                 }
                 let former = self.chain.generation_before(epoch_id).await?;
-                let first_deposit = if former.is_some() { outlook.next_deposit } else { 0 };
+                let continued = |former: &KeyGeneration| {
+                    let earlier = memories.iter().find(|memory| memory.epoch_id == former.epoch_id);
+                    earlier
+                        .filter(|_| !self.kind.shares_records())
+                        .map_or(outlook.next_deposit, |memory| memory.first_deposit)
+                };
+                let first_deposit = former.as_ref().map_or(0, continued);
                 // Others have voted in its place if it did not sign just before, and it may have on record what they voted for.
                 let was_signer = |epoch_id| memories.iter().any(|memory| memory.epoch_id == epoch_id);
                 let has_shrunk = |earlier: &KeyGeneration| !always_meets(&generation.public, earlier);
@@ -205,7 +213,7 @@ impl Memory {
     /// How many others have to be heard before this signer's database counts as the latest: one of them tells the truth.
     fn confirming(&self, generation: &Generation) -> usize {
         let others = generation.public.signers.iter().filter(|signer| !self.context.is_this(signer)).count();
-        self.witnesses(&generation.public).honest.min(others)
+        if self.kind.shares_records() { self.witnesses(&generation.public).honest.min(others) } else { 0 }
     }
 
     /// How much this signer has recorded, as far as that is confirmed.

@@ -4,6 +4,7 @@
 //! anew, and whatever fails is tried again in a later one.
 
 mod blacklisting;
+mod counting;
 mod evidence;
 mod redemption;
 mod verdicts;
@@ -68,6 +69,9 @@ impl Proposals {
             }
             if let Err(error) = self.keep_promises(&mut agenda).await {
                 tracing::warn!(%error, "cannot cast promised votes; retrying");
+            }
+            if !self.memory.kind.blacklists() {
+                continue;
             }
             let open = match self.chain.undecided_proposals().await {
                 Ok(open) => open,

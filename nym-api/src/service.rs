@@ -38,7 +38,7 @@ use crate::status::Status;
 use crate::storage::{Storage, StorageError, upstream};
 use crate::validator_rewarder::{RewarderError, ValidatorRewarder};
 use crate::vitals::Vitals;
-use crate::{Clock, availability, format, node, tasks};
+use crate::{Clock, QuorumKind, availability, format, node, tasks};
 
 /// Rounds of looking at the chain after which the signers' addresses are read again.
 const ADDRESSES_EVERY: u32 = 6;
@@ -112,12 +112,13 @@ impl Service {
     ///
     /// # Errors
     /// [`ServiceError`]; nothing is left running.
-    pub fn start(config: Config, network: &Network) -> BoxFuture<'_, Result<Handle, ServiceError>> {
+    pub fn start(mut config: Config, network: &Network) -> BoxFuture<'_, Result<Handle, ServiceError>> {
         // Boxed: so it is compiled here, and not once more in every program and test that calls it.
         async move {
             config.check()?;
             let metrics = Metrics::new();
-            let ledger = node::ledger(&config, network, &metrics)?;
+            QuorumKind::of(&config).adjust(&mut config);
+            let ledger = QuorumKind::ledger(&config, network, node::ledger(&config, network, &metrics)?)?;
             let contracts = QuorumContracts::of(network, ledger.clone())?;
             let clock = if config.base.chain_time { Clock::of_chain(ledger.clone()) } else { Clock::system() };
             let answer = if config.ecash_signer.enabled {
@@ -200,7 +201,6 @@ impl Service {
             let purchases = MonitorPurchases::load(&config)?;
             let (ledger, ecash) = (contracts.dkg.ledger().clone(), contracts.ecash.clone());
             let chain = QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate);
-            let chain = if config.ecash_signer.enabled { chain } else { chain.for_non_signer() };
             let generations =
                 Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &config.generations_file())?;
             let configured = &config.node_status_api.storage_paths.database_path;
@@ -356,8 +356,8 @@ async fn require_own_contracts(
     network: &Network,
     contracts: &QuorumContracts<Arc<dyn Ledger>>,
 ) -> Result<(), ConfigError> {
-    let (signs, mixnet) = (config.ecash_signer.enabled, mixnet_of(network, contracts.dkg.ledger().clone()).ok());
-    let mixnet = mixnet.filter(|_| config.rewarding.enabled);
+    let signs = config.ecash_signer.enabled && QuorumKind::of(config) == QuorumKind::Own;
+    let mixnet = mixnet_of(network, contracts.dkg.ledger().clone()).ok().filter(|_| config.rewarding.enabled);
     let (dkg, ecash, mixnet) = tokio::join!(
         async { signs && contracts.dkg.is_upstream().await.unwrap_or(false) },
         async { signs && contracts.ecash.is_upstream().await.unwrap_or(false) },
@@ -369,8 +369,9 @@ async fn require_own_contracts(
         return Ok(());
     }
     Err(ConfigError::Invalid(format!(
-        "this nym-api cannot sign or advance epochs on upstream's contracts ({}): have their admin migrate them first \
-         (docs/upgrade.md, \"From upstream's contracts\"), or run with --enable-zk-nym false --enable-rewarding false",
+        "the network has upstream's contracts ({}): to sign there, run `nym-api upstream enable` first; to advance epochs, have \
+         their admin migrate them (docs/upgrade.md, \"From upstream's contracts\"); or run with --enable-zk-nym false \
+         --enable-rewarding false",
         names.join(", ")
     )))
 }

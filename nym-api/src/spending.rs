@@ -66,7 +66,7 @@ impl Spending {
         }
         let provider = *credential.pay_info.provider();
         let is_proven = !credential.payment.zk_proof.responses_r_k.is_empty();
-        let (mut verdict, payee) = self.record_ticket(credential).await?;
+        let (mut verdict, payee) = self.record_ticket(credential, &asker).await?;
         if matches!(verdict.verified, Ok(()) | Err(TicketRejection::ReplayedTicket)) {
             let mut standing = self.payees.of_ticket(&provider, payee, payee_statement, &asker).await;
             if !is_proven {
@@ -78,7 +78,11 @@ impl Spending {
     }
 
     /// The verdict on a ticket, and who is paid for the payment on record.
-    async fn record_ticket(&self, credential: CredentialSpendingData) -> ApiResult<(Verdict, Option<Payee>)> {
+    async fn record_ticket(
+        &self,
+        credential: CredentialSpendingData,
+        asker: &str,
+    ) -> ApiResult<(Verdict, Option<Payee>)> {
         let now = self.context.now().await;
         if credential.payment.spend_value != 1 {
             return Ok((refused(TicketRejection::MultipleTickets, Consumed::No), None));
@@ -111,7 +115,9 @@ impl Spending {
         };
         let (mut earlier, mut payee) = (None, None);
         if verified.is_ok() {
-            let stored = self.storage.store_spending(TicketRecord { serial, data: presented.clone(), now }).await;
+            let presenter = self.memory.kind.counts_tickets().then(|| asker.to_owned());
+            let stored =
+                self.storage.store_presented(TicketRecord { serial, data: presented.clone(), now }, presenter).await;
             match stored.map_err(|error| ApiError::from(error).with_consumed(Consumed::Unknown))? {
                 SpendOutcome::Stored { position, payee: stated } => {
                     shards.append(presented.spend_date, position, fingerprint);

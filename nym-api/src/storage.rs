@@ -8,6 +8,7 @@
 mod buyers;
 mod counts;
 mod deposits;
+pub(crate) mod export;
 mod globals;
 mod marks;
 mod memory;
@@ -15,6 +16,7 @@ mod migration;
 mod obstacles;
 mod payees;
 mod payouts;
+mod presenters;
 mod quorum;
 mod redemptions;
 mod shards;

@@ -218,7 +218,8 @@ async fn a_switched_signer_closes_only_the_deposits_that_upstream_may_have_forgo
         CREATE TABLE issued_ticketbook (deposit_id, dkg_epoch_id, blinded_partial_credential, joined_private_commitments,
             expiration_date, ticketbook_type_repr, merkle_leaf, merkle_index);
         CREATE TABLE issued_ticketbooks_count AS SELECT '2026-01-01' AS issuance_date, '2026-01-07' AS expiration_date, 1 AS count;
-        CREATE TABLE verified_tickets (id, ticket_data, serial_number, spending_date, verified_at);";
+        CREATE TABLE verified_tickets (id, ticket_data, serial_number, spending_date, verified_at, gateway_id);
+        CREATE TABLE ticket_providers (id, gateway_address, last_batch_verification);";
     sqlx::raw_sql(purged).execute(&mut upstream).await.unwrap();
     upstream.close().await.unwrap();
 

@@ -2,6 +2,8 @@
 
 mod contracts;
 mod nodes;
+mod programs;
+mod signers;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -75,6 +75,8 @@ pub(crate) struct PayoutTerms {
     pub(crate) payee: Option<String>,
     /// Unix seconds by which every ticket must have been served.
     pub(crate) served_by: Option<u64>,
+    /// Whether it is upstream's redemption, which only counts the tickets.
+    pub(crate) pays_nothing: bool,
 }
 
 impl Proposal {
@@ -101,10 +103,13 @@ impl QuorumChain {
         };
         let terms = match self.only_message(&proposal.msgs) {
             Some(AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { payee, .. })) => {
-                PayoutTerms { payee: Some(payee), served_by: None }
+                PayoutTerms { payee: Some(payee), ..PayoutTerms::default() }
             }
             Some(AnyExecuteMsg::Payout(PayoutMsg::PayForDatedTickets { payee, served_by, .. })) => {
-                PayoutTerms { payee, served_by: Some(served_by.seconds()) }
+                PayoutTerms { payee, served_by: Some(served_by.seconds()), pays_nothing: false }
+            }
+            Some(AnyExecuteMsg::Base(ExecuteMsg::RedeemTickets { .. })) => {
+                PayoutTerms { pays_nothing: true, ..PayoutTerms::default() }
             }
             _ => PayoutTerms::default(),
         };

@@ -7,14 +7,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_dkg::KeyPair;
+use nym_dkg::{KeyPair, Session};
 use nym_dkg_contract::msg::ExecuteMsg;
 use nyxd_client::{AccountId, ClientError, Execution, Ledger, Terms};
 use rand::rngs::OsRng;
 
 use super::CeremonyError;
 use super::facts::{Facts, Phase};
-use super::machine::{Holdings, Plan, Planner, Turns};
+use super::machine::{Elapsed, Holdings, Plan, Planner, Turns};
 use super::memory::Memory;
 use super::messages::{Batches, votes};
 use super::reader::Reader;
@@ -22,7 +22,7 @@ use super::record::Record;
 use super::step::{Step, StepKind};
 use super::store::{ChainIdentity, Store};
 use crate::keys::Generations;
-use crate::tasks;
+use crate::{QuorumKind, tasks};
 
 /// Who this signer is, and how it takes part.
 #[derive(Clone, Debug)]
@@ -72,6 +72,8 @@ pub struct Controller {
     clock: Clock,
     memory: Memory,
     batches: Batches,
+    /// How long it leaves to other signers what any may do.
+    delay: Duration,
 }
 
 impl Controller {
@@ -108,7 +110,15 @@ impl Controller {
             clock,
             memory: Memory::default(),
             batches: Batches::new(),
+            delay: Duration::ZERO,
         })
+    }
+
+    pub(crate) fn in_quorum(mut self, kind: QuorumKind) -> Self {
+        if kind == QuorumKind::Upstream {
+            self.reader.fixed_session = Some(Session::UPSTREAM);
+        }
+        Self { delay: kind.turn_delay(), ..self }
     }
 
     /// The phase that the last pass saw.
@@ -194,7 +204,14 @@ impl Controller {
             announce_address: &self.settings.announce_address,
             turns: Turns { stagger: self.settings.stagger },
         };
-        Ok(signer.plan(facts, &holdings, &self.memory.elapsed(now)))
+        let Elapsed { in_phase, can_advance } = self.memory.elapsed(now);
+        let elapsed = Elapsed {
+            in_phase: in_phase.saturating_sub(self.delay),
+            can_advance: can_advance.saturating_sub(self.delay),
+        };
+        let mut plan = signer.plan(facts, &holdings, &elapsed);
+        plan.steps.retain(|step| can_advance >= self.delay || *step != Step::Advance);
+        Ok(plan)
     }
 
     async fn perform(&mut self, step: Step, facts: &Facts, record: &mut Record) -> Result<(), CeremonyError> {

@@ -26,8 +26,8 @@ type AnyLedger = Arc<dyn Ledger>;
 #[derive(Debug)]
 pub struct Reader {
     dkg: Dkg<AnyLedger>,
-    /// Whether proofs are of format 1, which binds them to nothing.
-    format_1: bool,
+    /// That of all ceremonies, if proofs are of format 1, which binds them to nothing.
+    pub(super) fixed_session: Option<Session>,
     chain_id: Option<String>,
     /// Settings that never change, asked for once.
     settings: Option<State>,
@@ -42,7 +42,8 @@ impl Reader {
     /// 1.21.1 do, and must do so together with all others.
     pub fn new(ledger: AnyLedger, dkg_contract: AccountId, format_1: bool) -> Self {
         let dkg = Dkg::new(ledger, dkg_contract);
-        Self { dkg, format_1, chain_id: None, settings: None, in_service: None, last: None }
+        let fixed_session = format_1.then_some(Session::FORMAT_1);
+        Self { dkg, fixed_session, chain_id: None, settings: None, in_service: None, last: None }
     }
 
     /// The DKG contract.
@@ -80,8 +81,8 @@ impl Reader {
     }
 
     async fn session(&mut self, epoch: u64) -> Result<Session, ClientError> {
-        if self.format_1 {
-            return Ok(Session::FORMAT_1);
+        if let Some(session) = self.fixed_session {
+            return Ok(session);
         }
         if self.chain_id.is_none() {
             self.chain_id = Some(self.dkg.ledger().chain_id().await?);

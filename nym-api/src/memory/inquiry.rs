@@ -191,7 +191,7 @@ impl Memory {
         let same_key = generations.filter(|generation| generation.master().key() == stated.master().key());
         let is_remembered = |peers: &Peers| {
             let meets = peers.generation.epoch_id == stated.epoch_id || always_meets(stated, &peers.generation);
-            has_records && peers.is_member && meets
+            has_records && (peers.is_member && meets || !self.kind.shares_records())
         };
         Ok(same_key.map(|generation| self.peers(generation)).filter(|peers| !is_remembered(peers)).collect())
     }

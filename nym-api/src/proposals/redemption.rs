@@ -30,6 +30,12 @@ impl Proposals {
         let generation = self.context.require_signer()?;
         let refused = |reason: String| ApiError::refused(ErrorCode::Redemption, reason);
         let (account, proposal_id) = (body.gateway_cosmos_addr.clone(), body.proposal_id);
+        if self.memory.kind.counts_tickets()
+            && let Some((proposal, PayoutTerms { pays_nothing: true, .. })) =
+                self.chain.proposal_and_terms(proposal_id).await?
+        {
+            return self.count(&body, &proposal).await;
+        }
         let provider = approval.and_then(|approval| approval.provider(&body));
         if let Some(statement) = body.payee_statement.clone() {
             self.payees.state(statement).await?;
@@ -53,7 +59,7 @@ impl Proposals {
         if body.digest != digest {
             return Err(refused("the digest does not match the included serial numbers".into()));
         }
-        let (proposal, PayoutTerms { payee, served_by }) = self
+        let (proposal, PayoutTerms { payee, served_by, .. }) = self
             .chain
             .proposal_and_terms(proposal_id)
             .await?
@@ -184,7 +190,7 @@ fn next_page(page: &[u64]) -> u64 {
     page.last().copied().filter(|_| page.len() == PAGE).unwrap_or_default()
 }
 
-fn distinct_serials(body: &BatchRedeemTicketsBody) -> ApiResult<Vec<[u8; 48]>> {
+pub(super) fn distinct_serials(body: &BatchRedeemTicketsBody) -> ApiResult<Vec<[u8; 48]>> {
     let malformed = |reason: &str| ApiError::refused(ErrorCode::Malformed, reason);
     if body.included_serial_numbers.is_empty() || body.included_serial_numbers.len() > MAX_BATCH {
         return Err(malformed("a batch holds 1 to 10000 tickets"));
@@ -202,7 +208,7 @@ fn distinct_serials(body: &BatchRedeemTicketsBody) -> ApiResult<Vec<[u8; 48]>> {
     Ok(serials)
 }
 
-fn check_proposal(proposal: &Proposal, body: &BatchRedeemTicketsBody, digest: &[u8; 32]) -> ApiResult<()> {
+pub(super) fn check_proposal(proposal: &Proposal, body: &BatchRedeemTicketsBody, digest: &[u8; 32]) -> ApiResult<()> {
     let refused = |reason: &str| Err(ApiError::refused(ErrorCode::Redemption, reason));
     // One that others have passed already is counted here as well, so that its tickets are claimed at every signer.
     if !proposal.open && !proposal.executed {

@@ -11,7 +11,7 @@ use super::{Handle, ServiceError};
 use crate::config::{Config, ConfigError};
 use crate::dkg::{Controller, Pace, Settings, driver};
 use crate::shutdown::Shutdown;
-use crate::{node, tasks};
+use crate::{QuorumKind, node, tasks};
 
 /// Takes part until the end. Without the `chain_id` it begins once the chain tells it.
 pub(super) fn start(
@@ -25,10 +25,11 @@ pub(super) fn start(
     let pace = Pace { running: rate.min(Duration::from_secs(1)), idle: rate };
     let (settings, generations) = (settings(config, network, handle)?, handle.generations().clone());
     let shutdown = handle.shutdown.clone();
-    let chain = ledger.clone();
+    let (chain, kind) = (ledger.clone(), QuorumKind::of(config));
     let begin = move |chain_id: String| {
         let (settings, started) = (Settings { chain_id, ..settings }, Instant::now());
         Controller::new(ledger, settings, generations, Arc::new(move || started.elapsed()))
+            .map(|controller| controller.in_quorum(kind))
     };
     if let Some(chain_id) = chain_id {
         return Ok(tasks::spawn(driver::run(begin(chain_id)?, pace, shutdown)));

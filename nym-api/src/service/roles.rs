@@ -25,8 +25,8 @@ use crate::shutdown::Shutdown;
 use crate::signatures::{self, Signatures};
 use crate::spending::{Batches, Limits, Payees, Spending, SpentTickets};
 use crate::storage::{Result, Storage};
-use crate::tasks;
 use crate::workers::Workers;
+use crate::{QuorumKind, tasks};
 
 /// The roles of a service. Clones share them.
 #[derive(Clone, Debug)]
@@ -76,7 +76,7 @@ impl Roles {
         directory: Directory,
     ) -> Result<Self> {
         let settings = &config.ecash_signer.debug;
-        let coin_index_proof = coin_index_proof(settings);
+        let (coin_index_proof, kind) = (coin_index_proof(settings), QuorumKind::of(config));
         let workers = Workers::new(settings.workers);
         let keys = KeyFollower::new(context.clone(), chain.clone(), storage.clone(), metrics.clone());
         let keys = Arc::new(keys);
@@ -88,6 +88,7 @@ impl Roles {
             workers: workers.clone(),
             metrics: metrics.clone(),
             settings: settings.clone(),
+            kind,
             state: memory::State::restore(storage, context).await?,
         });
         let signatures = Arc::new(Signatures {

@@ -66,7 +66,16 @@ impl Storage {
     /// # Errors
     /// Of the database; the ticket is then not accepted.
     pub async fn store_spending(&self, record: TicketRecord) -> Result<SpendOutcome> {
-        self.writer.write(move |connection| Box::pin(async move { store(connection, record).await })).await
+        self.store_presented(record, None).await
+    }
+
+    /// The same, with the account that has had it verified.
+    pub(crate) async fn store_presented(
+        &self,
+        record: TicketRecord,
+        presenter: Option<String>,
+    ) -> Result<SpendOutcome> {
+        self.writer.write(move |connection| Box::pin(async move { store(connection, record, presenter).await })).await
     }
 
     /// Removes tickets spent before a day with what belongs to them, and providers that had none for long; returns how
@@ -116,7 +125,11 @@ fn spending(row: &SqliteRow) -> Result<Spending> {
     Ok(Spending { data, payee: payee(row)? })
 }
 
-async fn store(connection: &mut SqliteConnection, record: TicketRecord) -> Result<SpendOutcome> {
+async fn store(
+    connection: &mut SqliteConnection,
+    record: TicketRecord,
+    presenter: Option<String>,
+) -> Result<SpendOutcome> {
     let TicketRecord { serial, data, now } = record;
     // In one call, like a ticketbook. Nothing runs after the first row, which is the earlier payment or else comes of the last
     // statement. And a second payment could not be inserted: serial numbers are unique.
@@ -124,8 +137,9 @@ async fn store(connection: &mut SqliteConnection, record: TicketRecord) -> Resul
         "{FIND};
          INSERT INTO provider (identity, last_spent) VALUES ($2, $3)
          ON CONFLICT (identity) DO UPDATE SET last_spent = $3 WHERE last_spent < $3;
-         INSERT INTO verified_tickets (serial_number, provider_id, spending_date, ticket_data, verified_at, coin_index_proof)
-         VALUES ($1, (SELECT id FROM provider WHERE identity = $2), $3, $4, $5, $6);
+         INSERT INTO verified_tickets
+            (serial_number, provider_id, spending_date, ticket_data, verified_at, coin_index_proof, presenter)
+         VALUES ($1, (SELECT id FROM provider WHERE identity = $2), $3, $4, $5, $6, $9);
          {COUNT_RECORD};
          INSERT INTO spent_shard (spending_day, position, fingerprint)
          SELECT $7, COALESCE(MAX(position) + 1, 0), $8 FROM spent_shard WHERE spending_day = $7
@@ -140,6 +154,7 @@ async fn store(connection: &mut SqliteConnection, record: TicketRecord) -> Resul
     .bind(!data.payment.zk_proof.responses_r_k.is_empty())
     .bind(data.spend_date.julian_day())
     .bind(signed(fingerprint(&serial)))
+    .bind(presenter)
     .fetch_one(connection)
     .await?;
     if row.try_column("position").is_err() {

@@ -1,4 +1,4 @@
-//! Takes over from the database of upstream's nym-api, which is only read (`docs/protocol/signer-memory.md` §8).
+//! Takes over from the database of upstream's nym-api, which this only reads (`docs/protocol/signer-memory.md` §8).
 //!
 //! Ours is then a second file beside it. Importing again adds only what is new.
 
@@ -129,6 +129,13 @@ async fn import(copy: &Path, own: &Path, retention: u32, ends: [u64; 2], is_firs
     sqlx::query("ATTACH ? AS upstream").bind(copy.to_string_lossy().as_ref()).execute(&mut connection).await?;
     let mut transaction = connection.begin().await?;
     let (ticketbooks, tickets) = (ticketbooks(&mut transaction).await?, tickets(&mut transaction).await?);
+    sqlx::query(
+        "INSERT INTO counted_redemption SELECT gateway_address, unixepoch(last_batch_verification)
+            FROM upstream.ticket_providers WHERE unixepoch(last_batch_verification) IS NOT NULL
+         ON CONFLICT DO UPDATE SET voted_at = MAX(voted_at, excluded.voted_at)",
+    )
+    .execute(&mut *transaction)
+    .await?;
     let is_empty: bool =
         sqlx::query_scalar("SELECT NOT EXISTS (SELECT 1 FROM deposit_request)").fetch_one(&mut *transaction).await?;
     // A file that was only touched says nothing new about deposits.
@@ -177,8 +184,9 @@ async fn ticketbooks(connection: &mut SqliteConnection) -> Result<u64> {
         "INSERT OR IGNORE INTO main.issued_ticketbook
             SELECT deposit_id, dkg_epoch_id, blinded_partial_credential, joined_private_commitments, expiration_date,
                 ticketbook_type_repr, merkle_leaf, merkle_index FROM upstream.issued_ticketbook;
-         INSERT OR IGNORE INTO main.issued_ticketbooks_count
-            SELECT issuance_date, expiration_date, count FROM upstream.issued_ticketbooks_count",
+         INSERT INTO main.issued_ticketbooks_count
+            SELECT issuance_date, expiration_date, count FROM upstream.issued_ticketbooks_count WHERE true
+            ON CONFLICT DO UPDATE SET count = MAX(count, excluded.count)",
     )
     .execute(connection)
     .await?;
@@ -208,7 +216,8 @@ async fn tickets(connection: &mut SqliteConnection) -> Result<u64> {
     let (mut has_proof, mut after, mut new) = (HashMap::new(), -1, 0);
     loop {
         let rows = sqlx::query(
-            "SELECT id, serial_number, spending_date, ticket_data, COALESCE(unixepoch(verified_at), unixepoch())
+            "SELECT id, serial_number, spending_date, ticket_data, COALESCE(unixepoch(verified_at), unixepoch()),
+                (SELECT gateway_address FROM upstream.ticket_providers p WHERE p.id = gateway_id)
              FROM upstream.verified_tickets WHERE id > ?
                 AND serial_number NOT IN (SELECT serial_number FROM main.verified_tickets) ORDER BY id LIMIT ?",
         );
@@ -229,8 +238,8 @@ async fn tickets(connection: &mut SqliteConnection) -> Result<u64> {
                 "INSERT INTO provider (identity, last_spent) VALUES (substr($3, -44, 32), $2)
                  ON CONFLICT (identity) DO UPDATE SET last_spent = $2 WHERE last_spent < $2;
                  INSERT INTO main.verified_tickets
-                    (serial_number, provider_id, spending_date, ticket_data, verified_at, coin_index_proof)
-                 VALUES ($1, (SELECT id FROM provider WHERE identity = substr($3, -44, 32)), $2, $3, $4, $5);
+                    (serial_number, provider_id, spending_date, ticket_data, verified_at, coin_index_proof, presenter)
+                 VALUES ($1, (SELECT id FROM provider WHERE identity = substr($3, -44, 32)), $2, $3, $4, $5, $8);
                  INSERT INTO spent_shard (spending_day, position, fingerprint)
                  SELECT $6, COALESCE(MAX(position) + 1, 0), $7 FROM spent_shard WHERE spending_day = $6",
             )
@@ -241,6 +250,7 @@ async fn tickets(connection: &mut SqliteConnection) -> Result<u64> {
             .bind(has_proof[&payment.len()])
             .bind(spent.julian_day())
             .bind(signed(fingerprint(&serial)))
+            .bind(row.try_get::<Option<String>, _>(5)?)
             .execute(&mut *connection)
             .await?;
             (after, new) = (row.try_get::<i64, _>(0)?, new + 1);
