@@ -24,9 +24,9 @@ use crate::types::{
 };
 use crate::vesting::Party;
 use crate::{
-    admin, approvals, delegations, directory, epochs, exits, funds, handover, intervals, key_rotation, migration,
-    moves, nodes, params, payments, pledges, queries, removals, rewarders, rewards, roles, settings, stakes, undo,
-    versions, vesting,
+    admin, approvals, delegations, directory, epochs, exits, funds, handover, intervals, key_rotation, listeners,
+    migration, moves, nodes, params, payments, pledges, queries, removals, rewarders, rewards, roles, settings, stakes,
+    undo, versions, vesting,
 };
 
 /// Begins a contract (`docs/protocol/mixnet-contract.md` §2.1).
@@ -311,6 +311,9 @@ fn execute_legacy(deps: DepsMut, env: &Env, info: MessageInfo, msg: ExecuteMsg) 
 /// When nobody asked for the reply.
 #[cfg_attr(feature = "entry-points", entry_point)]
 pub fn reply(deps: DepsMut, _env: Env, reply: Reply) -> Result<Response, ContractError> {
+    if reply.id == listeners::FAILED_CALL {
+        return Ok(Response::new());
+    }
     payments::answered(deps.storage, reply)
 }
 
@@ -348,6 +351,7 @@ pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> Result<Binary, ContractErro
 pub fn migrate(mut deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response, ContractError> {
     store_build_information(deps.storage, PACKAGE_NAME, CONTRACT_VERSION)?;
     check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
+    listeners::keep(deps.storage)?;
     if msg.unsafe_skip_state_updates == Some(false) || msg.key_validity_in_epochs.is_some() {
         key_rotation::reset(deps.storage, msg.key_validity_in_epochs)?;
     }

@@ -55,8 +55,12 @@ pub(crate) fn execute_queued(
     let Some(event) = queue::take_epoch_event(storage, id)? else {
         return Ok(moves::execute(storage, env, id, response)?);
     };
+    let leaving = if let PendingEpochEventKind::UnbondNymNode { node_id } = event.kind { Some(node_id) } else { None };
     let EpochExecution { payment, event } = execute_epoch_event(storage, env, event)?;
     response.messages.extend(payment);
+    if let Some(node_id) = leaving {
+        crate::listeners::tell_of_unbonding(storage, node_id, &mut response.messages)?;
+    }
     response.events.extend(event);
     Ok(())
 }

@@ -41,6 +41,7 @@ mod funds;
 mod handover;
 mod intervals;
 mod key_rotation;
+mod listeners;
 mod migration;
 mod moves;
 mod nodes;

@@ -18,7 +18,7 @@ use crate::state::{EPOCH_EVENTS, OWED, TOTALS, UNPAID, UNPAID_VESTED};
 use crate::types::{Matter, NodeId, Payment, PendingEpochEventKind};
 use crate::vesting::Party;
 
-/// The number of the only reply that is asked for.
+/// The number of the reply to a payment.
 const FAILED_PAYMENT: u64 = 1;
 
 /// Characters of a failure that are reported.

@@ -165,15 +165,18 @@ pub struct ContractState {
     pub rewarding_validator_address: Addr,
     /// Address of the vesting contract, which stakes for its accounts.
     pub vesting_contract_address: Addr,
-    /// Address of the contract of node families, empty where there is none. Published clients require the member; it
-    /// plays no role here.
-    #[serde(default = "no_contract")]
+    /// Address of the contract of node families, empty where there is none. Published clients require the member.
+    #[serde(default = "no_contract", deserialize_with = "contract_or_none")]
     pub node_families_contract_address: Addr,
     /// Denomination of pledges, delegations and rewards.
     pub rewarding_denom: String,
     /// Settings.
     #[cfg_attr(target_arch = "wasm32", serde(deserialize_with = "crate::msg::tree::via_tree"))]
     pub params: ContractStateParams,
+}
+
+fn contract_or_none<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Addr, D::Error> {
+    Ok(<Option<Addr> as serde::Deserialize>::deserialize(deserializer)?.unwrap_or_else(no_contract))
 }
 
 fn no_contract() -> Addr {
