@@ -28,6 +28,7 @@ pub(crate) struct Description {
     pub(crate) build: BuildInformation,
     pub(crate) roles: Roles,
     pub(crate) details: AuxiliaryDetails,
+    pub(crate) account: Option<String>,
     pub(crate) websockets: Websockets,
     pub(crate) enforces_zk_nyms: bool,
     pub(crate) words: NodeDescription,
@@ -156,6 +157,7 @@ impl Description {
                 announced,
             },
             build: build_information(),
+            account: None,
             roles,
             details: AuxiliaryDetails {
                 location: about.location.clone(),

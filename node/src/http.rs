@@ -156,5 +156,7 @@ fn api() -> OpenApiRouter<Arc<Told>> {
         .routes(routes!(metrics::sessions))
         .routes(routes!(metrics::verloc))
         .routes(routes!(prometheus::prometheus));
-    OpenApiRouter::with_openapi(Document::openapi()).nest("/api/v1", routes)
+    OpenApiRouter::with_openapi(Document::openapi())
+        .nest("/api/v1", routes)
+        .routes(routes!(about::auxiliary_details_v2))
 }

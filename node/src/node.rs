@@ -127,6 +127,8 @@ impl Node {
             upgrade_mode,
             vpn,
             waits_for_network,
+            announced_version,
+            account,
         } = options;
         if config.public_ips.is_empty() {
             return Err(NodeError::NoPublicIp);
@@ -166,7 +168,7 @@ impl Node {
         packet_keys.remember()?;
         let vpn = vpn::Ports::open(&config, vpn, &keys.services, next_hops.clone()).await?;
         let peers = vpn.as_ref().map(|vpn| vpn.peers.clone());
-        let description = Description::new(
+        let mut description = Description::new(
             &config,
             &keys.services,
             keys.link.public_key(),
@@ -174,6 +176,10 @@ impl Node {
             (mixnet_address.port(), ws_port, verloc_port),
             vpn.as_ref().map(|vpn| vpn.told.clone()),
         );
+        description.account = account.map(|account| account.to_string());
+        if let Some(version) = announced_version {
+            description.build.build_version = version;
+        }
 
         let (store, clients, ledger) = match &clients_file {
             Some(path) => Store::open(path, peers.clone())?,

@@ -33,6 +33,9 @@ pub(super) struct Arguments {
     /// Agree to the network's terms for operators; without this the node's score is 0
     #[arg(long, alias = "accept-operator-terms", env = "NYMNODE_ACCEPT_OPERATOR_TERMS")]
     accept_operator_terms_and_conditions: bool,
+    /// Release of upstream's node to announce, which decides the version score [default: the one that this node was checked against]
+    #[arg(long, env = "NYMNODE_ANNOUNCED_VERSION", value_name = "VERSION")]
+    announced_version: Option<String>,
     /// nym-api endpoints that serve the node directory [default: from the env file]
     #[arg(long, env = "NYMNODE_NYM_APIS", value_delimiter = ',', value_name = "URL,…")]
     nym_api_urls: Vec<Url>,
@@ -154,6 +157,7 @@ impl Arguments {
         let location = self.location.as_deref().map(|text| nym_input::country(text).unwrap_or(text));
         set(&mut host.hostname, self.hostname.as_deref().map(unless_empty));
         set(&mut host.location, location.map(unless_empty));
+        set(&mut host.announced_version, self.announced_version.as_deref().map(unless_empty));
     }
 
     pub(super) fn apply(self, settings: &mut Settings) -> anyhow::Result<()> {

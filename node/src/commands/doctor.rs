@@ -11,10 +11,12 @@ use std::time::Duration;
 
 use anyhow::Context;
 use ed25519_dalek::SigningKey;
+use futures::TryStreamExt as _;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
 use nym_io::health::Verdict;
 use nym_mixnet_contract::constants::CONTRACT_VERSION;
+use nym_mixnet_contract::performance::version_score;
 use nym_network::TrustAnchor;
 use nym_node::standing::{Standing, be_asked};
 use nym_node::{COMPATIBLE_RELEASE, unix_time};
@@ -203,12 +205,23 @@ async fn check_chain(settings: &Settings, data: &Path, checks: &mut Checks) -> a
 }
 
 async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Result<()> {
-    let current =
-        contract(settings)?.current_node_version().await?.context("the mixnet contract has no node version")?;
-    let current = Version::parse(&current.version_information.semver)?;
+    let contract = contract(settings)?;
+    let releases: Vec<_> =
+        contract.node_version_history().map_ok(|entry| entry.version_information).try_collect().await?;
+    let current = &releases.last().context("the mixnet contract has no node version")?.semver;
+    let announced = Version::parse(settings.host.announced_version.as_deref().unwrap_or(COMPATIBLE_RELEASE))?;
+    let params = contract.state_params().await?.config_score_params;
+    let behind = params.version_weights.versions_behind(&releases, &announced);
+    let score = behind.map_or(0.0, |behind| version_score(&params.version_score_formula_params, behind));
     let found = format!("{}; the network asks for {current}", own_version());
-    if Version::parse(COMPATIBLE_RELEASE)? < current {
-        checks.doubtful("version", format!("{found}: upgrade, because an outdated node loses score"));
+    if score < 1.0 {
+        let advice = "upgrade, or set --announced-version if this node works with that release's clients";
+        checks.doubtful(
+            "version",
+            format!("{found}, so announcing {announced} multiplies the score by {score:.4}: {advice}"),
+        );
+    } else if settings.host.announced_version.is_some() {
+        checks.good("version", format!("{found}, and the node announces {announced}"));
     } else {
         checks.good("version", found);
     }

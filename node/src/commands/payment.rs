@@ -37,9 +37,9 @@ impl Accounts {
         let prefix = example.as_ref().map_or("n", AccountId::prefix);
         let payee = payee.map(|payee| parse_address(payee, prefix)).transpose();
         let payee = payee.context("correct --payee or gateway_tasks.payee")?;
+        let has_account = settings.modes.entry || settings.review.is_upstream;
         let stored = || {
-            let words =
-                (settings.modes.entry && settings.files.path(MNEMONIC_FILE).exists()).then(|| words(settings))?.ok()?;
+            let words = (has_account && settings.files.path(MNEMONIC_FILE).exists()).then(|| words(settings))?.ok()?;
             Some(AccountKey::from_mnemonic(&words, 0, prefix).ok()?.address().clone())
         };
         Ok(Self { own: own.or_else(stored).or_else(|| recorded(settings).ok()?), payee })

@@ -165,6 +165,7 @@ impl Run {
         exits.iter_mut().for_each(limit_sockets);
         let mut options = settings.options();
         options.waits_for_network = true;
+        options.account = accounts.own;
         (options.payee, options.vpn) = (accounts.payee, settings.vpn_options()?);
         let config = Config { tickets, exits, vpn, ..settings.config()? };
         let (signal, until_stdin_ends) = (stop_signal()?, self.until_stdin_ends);

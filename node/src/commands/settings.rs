@@ -74,6 +74,8 @@ pub(super) struct Host {
     #[serde(with = "empty_is_none")]
     pub(super) location: Option<String>,
     pub(super) accepted_operator_terms_and_conditions: bool,
+    #[serde(with = "empty_is_none")]
+    pub(super) announced_version: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -213,13 +215,21 @@ pub(super) fn description(files: &NodeFiles) -> Result<NodeDescription, Settings
 }
 
 impl Host {
-    /// What is wrong with the location and the hostname. A node can run with either mistake.
+    /// What is wrong with the location, the hostname and the announced version. A node can run with any of these mistakes.
     pub(super) fn mistakes(&self) -> impl Iterator<Item = String> {
         let location =
             |text: &str| country(text).err().map(|error| format!("invalid location {}: {error}", quote(text)));
         let hostname =
             |text: &str| check_host(text).err().map(|error| format!("invalid hostname {}: {error}", quote(text)));
-        self.location.as_deref().and_then(location).into_iter().chain(self.hostname.as_deref().and_then(hostname))
+        let version = self.announced_version.as_deref().filter(|text| semver::Version::parse(text).is_err());
+        let version = version
+            .map(|text| format!("invalid announced version {}: write it as 1.37.0, or the score is 0", quote(text)));
+        self.location
+            .as_deref()
+            .and_then(location)
+            .into_iter()
+            .chain(self.hostname.as_deref().and_then(hostname))
+            .chain(version)
     }
 }
 
@@ -253,6 +263,7 @@ impl Settings {
         (options.verloc_address, options.verloc_port) = (self.verloc.bind_address, port(self.verloc.announce_port));
         options.landing_page =
             Some(self.http.landing_page_assets_path.clone()).filter(|path| !path.as_os_str().is_empty());
+        options.announced_version.clone_from(&self.host.announced_version);
         options.upgrade_mode.clone_from(&self.review.upgrade_mode);
         options
     }

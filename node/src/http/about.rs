@@ -1,6 +1,7 @@
 //! Who and where the node is.
 
-use axum::response::Response;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse as _, Response};
 use nym_io::clock;
 use nym_node_requests::{
     Announcement, AuxiliaryDetails, BuildInformation, Health, NodeDescription, Roles, Signed, SignedHostInformation,
@@ -49,6 +50,16 @@ pub(super) async fn roles(told: State, output: Output) -> Response {
     responses((status = 200, body = AuxiliaryDetails)))]
 pub(super) async fn auxiliary_details(told: State, output: Output) -> Response {
     output.write(&told.description.details)
+}
+
+/// The same with the node's account, whose balance upstream's config score checks.
+#[utoipa::path(get, path = "/api/v2/auxiliary-details", tag = "node", params(OutputQuery),
+    responses((status = 200, body = Value), (status = 404, description = "The node has no account")))]
+pub(super) async fn auxiliary_details_v2(told: State, output: Output) -> Response {
+    let Some(account) = &told.description.account else { return StatusCode::NOT_FOUND.into_response() };
+    let mut details = json!(told.description.details);
+    details["address"] = json!(account);
+    output.write(&details)
 }
 
 /// Whether the node is listed, its role in this epoch, and the reason.
