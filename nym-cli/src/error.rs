@@ -196,6 +196,9 @@ impl CliError {
 
 /// A chain's refusal in one sentence. Contracts say it best themselves.
 fn refusal(failure: &ChainFailure) -> String {
+    if ClientError::from(failure.clone()).is_unknown_message() {
+        return format!("{failure}; with -o json, chain.log lists the messages that it has");
+    }
     let Some(words) = failure.contract_words() else {
         // After a fee was paid, every detail matters.
         let is_paid = failure.stage == Stage::Delivery;

@@ -103,7 +103,12 @@ export class Reading {
 
   /** @param {string} name @param {string} query @param {object} fields @returns {Promise<any>} */
   async #ask(name, query, fields) {
-    return JSON.parse(await this.smart(await addressOf(name), JSON.stringify({ [query]: fields }), `${name} contract`));
+    const answer = await this.smart(await addressOf(name), JSON.stringify({ [query]: fields }), `${name} contract`).catch((error) => {
+      // A contract has no error code for a query that it lacks.
+      if (!(error instanceof Refusal && /unknown variant `|Unsupported message received/.test(error.message))) throw error;
+      throw new Refusal(`This needs a newer ${name} contract: this network's is upstream's or of an earlier release.`);
+    });
+    return JSON.parse(answer);
   }
 }
 

@@ -127,6 +127,14 @@ impl Command {
             Self::EstimatedReward { node, performance } => {
                 let node_id = name_of(session, node)?.resolve(&mixnet).await?;
                 crate::mixnet::costs::warn_of_rises(&mixnet, &[node_id]).await;
+                if mixnet.is_upstream().await? {
+                    let estimate = mixnet.estimated_operator_reward(node_id, performance, None).await?;
+                    let operator = shown(estimate.detailed_estimation_amount.unwrap_or_default());
+                    let text =
+                        format!("{operator} for its operator; upstream's contract has no estimate for all delegators");
+                    return Ok(Output::json(&serde_json::json!({"operator": estimate.detailed_estimation_amount}))?
+                        .with_text(text));
+                }
                 let reward = mixnet.estimated_node_reward(node_id, performance, None).await?;
                 let (operator, delegates) = (shown(reward.operator), shown(reward.delegates));
                 let text = match mixnet.node_role(node_id).await?.role {
