@@ -46,6 +46,9 @@ impl Ledger for Recording {
 
     async fn query(&self, _: &AccountId, question: Vec<u8>) -> Result<Vec<u8>, ClientError> {
         let question = String::from_utf8(question).unwrap().replace(r#","limit":null,"start_after":null"#, "");
+        if question.contains("start_after") {
+            return Ok(br#"{"shares":[],"per_page":30,"start_next_after":null}"#.into());
+        }
         self.0["answers"].get(&question).map(|answer| answer.to_string().into_bytes()).ok_or_else(|| {
             let (codespace, log) = ("sdk".into(), self.0["refusal"].as_str().unwrap().into());
             let stage = Stage::Query;

@@ -490,6 +490,10 @@ async fn neither_a_stranger_nor_one_signer_can_take_deposits() {
         execute(sender, payment.clone(), "", 6, "not admin");
     }
     let request = |tickets| json!({"request_payout": {"commitment_bs58": commitment, "number_of_tickets": tickets}});
+    execute(SIGNERS[0], request(50), "", 6, "pays only owners of bonded nodes");
+    founders.types(SIGNERS[0], "mixnet operators identity-key generate --private-key id.pem", 0, "");
+    let bond = "mixnet operators nymnode bond --host node.test --amount 100nym --private-key id.pem";
+    founders.on_chain(SIGNERS[0], bond, 0, "");
     execute(SIGNERS[0], request(51), "", 6, "tickets");
     execute(SIGNERS[0], request(50), "", 0, "");
     let multisig = contracts.multisig_contract_address.unwrap();
