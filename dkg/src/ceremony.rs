@@ -191,8 +191,9 @@ impl Ceremony {
             }
         }
         // A fresh key needs as many dealers as sign together, so that no smaller group knows it; a reshared one needs the
-        // threshold of the key that it continues, because fewer would give another key.
-        let needed = self.base.as_ref().map_or(self.threshold, |base| base.threshold);
+        // threshold of the key that it continues, because fewer would give another key. Upstream's signers accept that.
+        let needed =
+            self.base.as_ref().filter(|_| !self.session.is_lenient).map_or(self.threshold, |base| base.threshold);
         let copies = self.copies(contributions);
         let components = (0..self.key_size).map(|index| {
             let is_copy = |dealer| copies.iter().any(|copy| copy.component == index && copy.dealer == dealer);

@@ -40,7 +40,7 @@ pub(crate) struct Issuance {
 
 impl Issuance {
     /// Signs a request for a deposit, or repeats what was answered to the same request. A client that `keeps_request`
-    /// can come again with the same one; another one is not answered while new keys are made.
+    /// can come again with the same one; another one is not answered while new keys are made, unless it names the epoch.
     ///
     /// # Errors
     /// [`ApiError`], saying whether the deposit is used up.
@@ -48,6 +48,7 @@ impl Issuance {
         &self,
         body: BlindSignRequestBody,
         keeps_request: bool,
+        wanted_epoch: Option<u64>,
     ) -> ApiResult<BlindedSignature> {
         self.context.require_signer()?;
         let today = self.context.today().await?;
@@ -61,6 +62,9 @@ impl Issuance {
         let deposit_id = body.deposit_id;
         let generation = self.memory.generation_for(deposit_id).await?;
         let (own, epoch_id) = (self.context.own_share(&generation)?.clone(), generation.epoch_id());
+        if wanted_epoch.is_some_and(|wanted| wanted != epoch_id) {
+            return Err(keys_changing());
+        }
         let request = Some(identity.digest());
         let mut stored = self.storage.deposit_request(deposit_id, epoch_id).await?;
         if let Some(answer) =
@@ -77,7 +81,7 @@ impl Issuance {
             (None, Some(missing)) => return Err(too_small(deposit_id, &missing)),
             _ => {}
         }
-        if !keeps_request {
+        if !keeps_request && wanted_epoch.is_none() {
             self.require_settled_keys(epoch_id).await?;
         }
 

@@ -143,7 +143,7 @@ impl Memory {
                 let continued = |former: &KeyGeneration| {
                     let earlier = memories.iter().find(|memory| memory.epoch_id == former.epoch_id);
                     earlier
-                        .filter(|_| !self.kind.shares_records())
+                        .filter(|_| !self.kind.shares_records() && always_meets(&generation.public, former))
                         .map_or(outlook.next_deposit, |memory| memory.first_deposit)
                 };
                 let first_deposit = former.as_ref().map_or(0, continued);

@@ -65,8 +65,13 @@ impl Spending {
                 .with_consumed(Consumed::No));
         }
         let provider = *credential.pay_info.provider();
-        let is_proven = !credential.payment.zk_proof.responses_r_k.is_empty();
+        let has_proof = |data: &CredentialSpendingData| !data.payment.zk_proof.responses_r_k.is_empty();
+        let (mut is_proven, serial) = (has_proof(&credential), credential.payment.serial_numbers().first().copied());
         let (mut verdict, payee) = self.record_ticket(credential, &asker).await?;
+        // The payment on record is the one that is paid for.
+        if let (Err(TicketRejection::ReplayedTicket), Some(serial)) = (&verdict.verified, serial) {
+            is_proven = self.storage.spending(&serial).await?.map_or(is_proven, |known| has_proof(&known.data));
+        }
         if matches!(verdict.verified, Ok(()) | Err(TicketRejection::ReplayedTicket)) {
             let mut standing = self.payees.of_ticket(&provider, payee, payee_statement, &asker).await;
             if !is_proven {

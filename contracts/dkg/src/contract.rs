@@ -2,18 +2,20 @@
 
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
-use cosmwasm_std::{Addr, Binary, Deps, DepsMut, Env, MessageInfo, Order, Reply, Response, StdResult, Storage};
+use cosmwasm_std::{
+    Addr, Binary, Deps, DepsMut, Env, MessageInfo, Order, Reply, Response, StdResult, Storage, Timestamp,
+};
 use cw4::Cw4Contract;
 use nym_contracts_common::{administration, check_and_bump_contract_version, store_build_information};
 
-use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, MAX_KEY_SIZE, PACKAGE_NAME};
+use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, MAX_KEY_SIZE, OUTGOING_KEYS_SECS, PACKAGE_NAME};
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
 use crate::state::{
-    ADMIN, DEALER_INDEX, ENCRYPTION_KEYS, EPOCH_DEALERS, EPOCH_THRESHOLDS, HISTORICAL_EPOCH, KEYS_IN_SERVICE,
-    LAST_EPOCH_ID, MULTISIG, RULES, STATE, save_epoch, vk_shares,
+    ADMIN, DEALER_INDEX, ENCRYPTION_KEYS, EPOCH_DEALERS, EPOCH_THRESHOLDS, GENERATIONS, Generation, HISTORICAL_EPOCH,
+    KEYS_IN_SERVICE, LAST_EPOCH_ID, MULTISIG, RULES, STATE, save_epoch, vk_shares,
 };
-use crate::types::{CeremonyRules, DealerRegistrationDetails, Epoch, EpochId, EpochState, State};
+use crate::types::{CeremonyRules, DealerRegistrationDetails, Epoch, EpochId, EpochState, State, StateProgress};
 use crate::{ceremony, dealers, dealings, queries, settings, shares};
 
 /// Begins a contract (`docs/protocol/quorum-contracts.md` §4.1).
@@ -155,15 +157,44 @@ pub fn migrate(deps: DepsMut, env: Env, MigrateMsg {}: MigrateMsg) -> Result<Res
     {
         // Networks for tests are begun with keys and without a ceremony that would have counted them.
         if epoch.state_progress.verified_keys == 0 {
-            let shares = vk_shares();
-            let all = shares.idx.epoch_id.prefix(epoch.epoch_id).range(deps.storage, None, None, Order::Ascending);
-            let verified = all.filter(|share| share.as_ref().is_ok_and(|(_, share)| share.verified)).count();
-            epoch.state_progress.verified_keys = u32::try_from(verified).unwrap_or(u32::MAX);
+            epoch.state_progress.verified_keys = verified_keys(deps.storage, epoch.epoch_id);
             save_epoch(deps.storage, &epoch, env.block.height)?;
         }
         ceremony::put_into_service(deps.storage, &epoch, threshold, false, env.block.time)?;
+        keep_replaced_keys(deps.storage, &epoch, env.block.time)?;
     }
     Ok(Response::new())
+}
+
+#[inline(never)]
+fn verified_keys(storage: &dyn Storage, epoch_id: EpochId) -> u32 {
+    let shares = vk_shares();
+    let all = shares.idx.epoch_id.prefix(epoch_id).range(storage, None, None, Order::Ascending);
+    u32::try_from(all.filter(|share| share.as_ref().is_ok_and(|(_, share)| share.verified)).count()).unwrap_or(u32::MAX)
+}
+
+/// Ticketbooks of the keys before may still be valid. Upstream's code keeps no time of their replacement, which was at the latest when
+/// it last set the deadline.
+#[inline(never)]
+fn keep_replaced_keys(storage: &mut dyn Storage, epoch: &Epoch, now: Timestamp) -> StdResult<()> {
+    let deadline = epoch.deadline.unwrap_or_default().seconds();
+    let retired = Timestamp::from_seconds(
+        deadline.saturating_sub(epoch.time_configuration.in_progress_time_secs).min(now.seconds()),
+    );
+    if retired.plus_seconds(OUTGOING_KEYS_SECS) <= now {
+        return Ok(());
+    }
+    for epoch_id in (0..epoch.epoch_id).rev() {
+        let progress = StateProgress { verified_keys: verified_keys(storage, epoch_id), ..StateProgress::default() };
+        let is_reached = |threshold: &u64| (1..=progress.verified_keys.into()).contains(threshold);
+        if let Some(threshold) = EPOCH_THRESHOLDS.may_load(storage, epoch_id)?.filter(is_reached) {
+            let (in_service_since, retired_at) = (retired, Some(retired));
+            let keys =
+                Generation { threshold, resharing: false, progress, in_service_since, retired_at, ended_at: None };
+            return GENERATIONS.save(storage, epoch_id, &keys);
+        }
+    }
+    Ok(())
 }
 
 /// Code without this record let everybody register the keys of others. Whoever is a dealer now keeps its own; of two with

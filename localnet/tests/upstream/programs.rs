@@ -18,7 +18,7 @@ use test_support::process::KilledOnDrop;
 use url::Url;
 
 /// Upstream's signers sleep for up to a minute in each phase of a ceremony.
-const TIMEOUT: Duration = Duration::from_secs(900);
+const TIMEOUT: Duration = Duration::from_secs(1800);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Program {
@@ -73,7 +73,9 @@ impl MixedQuorum {
             Signer { home: folder.join(index.to_string()), url, program, process: None }
         };
         let mut signers: Vec<_> = programs.into_iter().enumerate().map(signer).collect();
-        let mut network = Network::local(&chain.rpc_url(), signers[0].url.as_str()).unwrap();
+        // A node closes idle connections, and upstream's program begins anew if that happens while it verifies dealings.
+        let rpc = super::proxy(chain.rpc_url().parse().unwrap(), |_| true, |_, answer| answer).await;
+        let mut network = Network::local(rpc.as_str(), signers[0].url.as_str()).unwrap();
         deploy(&admin, &members, &mut network).await;
         for (signer, words) in signers.iter_mut().zip(&words) {
             signer.create(&network, words);
@@ -135,7 +137,7 @@ async fn deploy(admin: &SigningClient, members: &[AccountId], network: &mut Netw
     });
     let (multisig, code_id) = deploy("cw3_flex_multisig", message).await;
     let times = json!({
-        "public_key_submission_time_secs": 30, "dealing_exchange_time_secs": 300, "verification_key_submission_time_secs": 300,
+        "public_key_submission_time_secs": 30, "dealing_exchange_time_secs": 900, "verification_key_submission_time_secs": 900,
         "verification_key_validation_time_secs": 70, "verification_key_finalization_time_secs": 120, "in_progress_time_secs": 1_209_600,
     });
     let message = json!({"group_addr": group, "multisig_addr": multisig, "time_configuration": times, "mix_denom": "unym", "key_size": 5});

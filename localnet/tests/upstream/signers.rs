@@ -106,6 +106,8 @@ async fn one_of_ours_works_with_upstreams_programs_and_then_the_network_migrates
     let master_key = quorum.ceremony("initiate_dkg", 0).await;
     buy_and_redeem_without_the_first(quorum, 3).await;
     assert!(quorum.signers[3].ours(&["doctor"]).contains("1 of 4 signers answer as ours"));
+    let early = user(quorum, 1).await;
+    early.buy(TYPE).await.unwrap();
     assert_eq!(quorum.ceremony("trigger_resharing", 1).await, master_key);
 
     for index in 0..3 {
@@ -133,6 +135,7 @@ async fn one_of_ours_works_with_upstreams_programs_and_then_the_network_migrates
         signer.stop();
         user.buy(TYPE).await.unwrap();
         signer.start().await;
+        assert_eq!(verdict(signer, &early.pay(TYPE, &[7; 32]).await.unwrap()).await, Ok(()));
     }
     assert_eq!(quorum.ceremony("trigger_resharing", 2).await, master_key);
     user.buy(TYPE).await.unwrap();

@@ -47,6 +47,8 @@ pub(super) struct SigningQuery {
     /// Whether the client keeps its request and can come again with the same one, so that it may be signed while new keys
     /// are made. Without it nothing is signed then, as clients of earlier releases expect.
     keeps_request: Option<bool>,
+    /// The DKG epoch whose keys are to sign. Other keys sign nothing, and the deposit stays unused.
+    epoch_id: Option<u64>,
     /// Response format.
     output: Option<Output>,
 }
@@ -199,8 +201,9 @@ pub(super) async fn blind_sign(
     Query(query): Query<SigningQuery>,
     Decoded(body): Decoded<BlindSignRequestBody>,
 ) -> ApiResult<Response> {
-    let keeps_request = query.keeps_request.unwrap_or(false);
-    let blinded_signature = to_the_end(async move { roles.issuance.blind_sign(body, keeps_request).await }).await?;
+    let (keeps_request, epoch_id) = (query.keeps_request.unwrap_or(false), query.epoch_id);
+    let blinded_signature =
+        to_the_end(async move { roles.issuance.blind_sign(body, keeps_request, epoch_id).await }).await?;
     let mut response = query.output.unwrap_or_default().write(&BlindedSignatureResponse { blinded_signature });
     mark(&mut response, Consumed::Yes);
     Ok(response)

@@ -138,9 +138,15 @@ async fn import(copy: &Path, own: &Path, retention: u32, ends: [u64; 2], is_firs
     .await?;
     let is_empty: bool =
         sqlx::query_scalar("SELECT NOT EXISTS (SELECT 1 FROM deposit_request)").fetch_one(&mut *transaction).await?;
+    // Upstream keeps counting the ticketbooks that it has deleted.
+    let counted = sqlx::query(
+        "INSERT INTO main.issued_ticketbooks_count
+            SELECT issuance_date, expiration_date, count FROM upstream.issued_ticketbooks_count WHERE true
+         ON CONFLICT DO UPDATE SET count = excluded.count WHERE count < excluded.count",
+    );
+    let has_issued = counted.execute(&mut *transaction).await?.rows_affected() > 0 || ticketbooks > 0;
     // A file that was only touched says nothing new about deposits.
-    let closed =
-        if is_first || is_empty || ticketbooks > 0 { close_old_deposits(&mut transaction, ends).await? } else { 0 };
+    let closed = if is_first || is_empty || has_issued { close_old_deposits(&mut transaction, ends).await? } else { 0 };
     sqlx::query(
         "UPDATE own_memory SET records = records + $1, is_older = $3 AND NOT EXISTS (SELECT 1 FROM generation_memory),
             kept_from = MAX(COALESCE(kept_from, ''), date('now', -$2 || ' days'))",
@@ -183,10 +189,7 @@ async fn ticketbooks(connection: &mut SqliteConnection) -> Result<u64> {
     sqlx::query(
         "INSERT OR IGNORE INTO main.issued_ticketbook
             SELECT deposit_id, dkg_epoch_id, blinded_partial_credential, joined_private_commitments, expiration_date,
-                ticketbook_type_repr, merkle_leaf, merkle_index FROM upstream.issued_ticketbook;
-         INSERT INTO main.issued_ticketbooks_count
-            SELECT issuance_date, expiration_date, count FROM upstream.issued_ticketbooks_count WHERE true
-            ON CONFLICT DO UPDATE SET count = MAX(count, excluded.count)",
+                ticketbook_type_repr, merkle_leaf, merkle_index FROM upstream.issued_ticketbook",
     )
     .execute(connection)
     .await?;

@@ -83,6 +83,16 @@ async fn nothing_is_issued_or_spent_twice_after_the_switch() {
     assert_eq!(again, Err(TicketRejection::DoubleSpend));
     assert!(std::fs::read(&database).unwrap() == before && !leftover.exists());
 
+    // Upstream's program has run again, and has deleted the ticketbook that it issued.
+    let deleted = network.request(&user, TYPE).await;
+    network.stop_signer(1).await;
+    let mut upstream = SqliteConnectOptions::new().filename(&database).connect().await.unwrap();
+    let count = "INSERT INTO issued_ticketbooks_count VALUES ('2020-01-01', '2020-01-07', 1)";
+    sqlx::query(count).execute(&mut upstream).await.unwrap();
+    upstream.close().await.unwrap();
+    network.start_signer(1).await;
+    assert_eq!(refusal(&network, 1, &deleted.body).await.0, Some(ErrorCode::DepositTaken));
+
     let backup = tempfile::tempdir().unwrap();
     let copy = nym_api::instance::copy(&config(&network.folders[0], 1), backup.path()).await.unwrap();
     let copy = nym_api::storage::Storage::open(&copy.node_status_api.storage_paths.database_path).await.unwrap();
@@ -106,7 +116,10 @@ async fn among_upstreams_signers_it_goes_by_its_own_records_and_exports_them() {
 
     // No other signer confirms its records.
     let purchase = network.request(&user, TYPE).await;
-    network.api(1).blind_sign(&purchase.body).await.unwrap();
+    for (epoch_id, status) in [(network.epoch + 1, 503), (network.epoch, 200)] {
+        let url = format!("{}v1/ecash/blind-sign?epoch_id={epoch_id}", network.api(1).base());
+        assert_eq!(reqwest::Client::new().post(url).json(&purchase.body).send().await.unwrap().status(), status);
+    }
     network.api(1).verify_ecash_ticket(&ticket(&spent[1])).await.unwrap().verified.unwrap();
     let of_another = redemption(&network, &serials(&spent), MultiTest::address("other").as_str()).await;
     assert_eq!(asked(&network, 1, &of_another).await, Err(ErrorCode::Redemption));
