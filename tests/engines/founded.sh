@@ -33,7 +33,8 @@ tx() {
 found() {
     local at
     trap stop EXIT
-    mkdir "$folder/$1" && cd "$folder/$1"
+    mkdir "$folder/$1"
+    cd "$folder/$1" || exit
     nym 9 network plan --name votes --validators 3 --signers 1 --nodes 5 --contracts "$repo/target/contracts" |
         sed -e "s/^format = .*/format = $1/; s/^block_time = .*/block_time = \"1s\"/; s/^epoch = .*/epoch = \"20s\"/" \
             -e 's/^delay = .*/delay = "40s"/; s/^voting_period = "4days"/voting_period = "41s"/' >plan.toml
