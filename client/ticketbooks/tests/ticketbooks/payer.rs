@@ -72,6 +72,9 @@ impl Ledger for Payer {
     }
 
     async fn stored(&self, contract: &AccountId, key: &[u8]) -> Result<Vec<u8>, ClientError> {
+        if self.quorum.state.lock().has_old_contracts {
+            return Ok(Vec::new());
+        }
         self.ledger.stored(contract, key).await
     }
 
