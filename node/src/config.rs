@@ -99,7 +99,7 @@ pub struct GatewayOptions {
     /// Whether a node without Sphinx keys waits for its chain and contracts, instead of failing. Meanwhile its HTTP port answers
     /// with 503, and systemd is told that it has started.
     pub waits_for_network: bool,
-    /// The release that the node announces in place of [`COMPATIBLE_RELEASE`](crate::COMPATIBLE_RELEASE). Scores depend on it.
+    /// The release that the node announces in place of [`release_for_network`](crate::release_for_network). Scores depend on it.
     pub announced_version: Option<String>,
     /// The account that `/api/v2/auxiliary-details` names. Without one that route answers 404.
     pub account: Option<AccountId>,

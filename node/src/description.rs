@@ -18,7 +18,7 @@ use crate::config::{Config, Shown};
 use crate::keys::ServiceKeys;
 use crate::packet_keys::{PacketKey, PacketKeys};
 
-/// The release of the published node whose behaviour this one has. Clients and directories compare versions with it.
+/// The oldest release of upstream's node that this one is compatible with. See [`release_for_network`](crate::release_for_network).
 pub const COMPATIBLE_RELEASE: &str = "1.31.0";
 
 /// The bodies of the routes that do not change.

@@ -66,6 +66,7 @@ struct Document;
 /// What the routes tell.
 pub(crate) struct Told {
     pub(crate) description: Description,
+    pub(crate) release: crate::release::AnnouncedRelease,
     pub(crate) counters: Arc<Counters>,
     pub(crate) ledger: SharedLedger,
     /// What the network thinks of the node, once it has said so.

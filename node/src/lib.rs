@@ -38,6 +38,7 @@ mod mixing;
 mod network;
 mod node;
 mod packet_keys;
+mod release;
 mod router;
 mod sessions;
 pub mod standing;
@@ -57,6 +58,7 @@ pub use http::openapi_json;
 pub use keys::NodeKeys;
 pub use mixing::loss::Loss;
 pub use node::Node;
+pub use release::release_for_network;
 
 /// The format of a node's files, recorded in its `data` folder: settings, keys, replay journals, topology and client database.
 /// An incompatible change to any of them raises it.

@@ -35,8 +35,9 @@ use crate::mixing::loss::Loss;
 use crate::mixing::next_hops::NextHops;
 use crate::network::NetworkListener;
 use crate::packet_keys::{self, EVERY_ROTATION};
+use crate::release::AnnouncedRelease;
 use crate::router::Router;
-use crate::{Earnings, NodeError, NodeKeys, exits, http, standing, verloc, vpn};
+use crate::{COMPATIBLE_RELEASE, Earnings, NodeError, NodeKeys, exits, http, standing, verloc, vpn};
 
 /// Connections that wait to be accepted.
 const BACKLOG: u32 = 1024;
@@ -177,9 +178,6 @@ impl Node {
             vpn.as_ref().map(|vpn| vpn.told.clone()),
         );
         description.account = account.map(|account| account.to_string());
-        if let Some(version) = announced_version {
-            description.build.build_version = version;
-        }
 
         let (store, clients, ledger) = match &clients_file {
             Some(path) => Store::open(path, peers.clone())?,
@@ -205,6 +203,11 @@ impl Node {
         let (standing, seen) = watch::channel(None);
         if let Some(following) = following {
             tasks.spawn(following);
+        }
+        let fixed_release = announced_version.or_else(|| config.chain.is_none().then(|| COMPATIBLE_RELEASE.to_owned()));
+        let release = AnnouncedRelease::new(fixed_release.clone());
+        if let Some(chain) = config.chain.filter(|_| fixed_release.is_none()) {
+            tasks.spawn(release.clone().follow(chain));
         }
         let apis: Vec<_> = config.nym_apis.into_iter().map(NymApiClient::new).collect::<Result<_, _>>()?;
         let distances = Arc::default();
@@ -261,6 +264,7 @@ impl Node {
         }
         let told = http::Told {
             description,
+            release,
             counters: counters.clone(),
             ledger: ledger.clone(),
             standing: seen,

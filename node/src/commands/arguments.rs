@@ -33,7 +33,7 @@ pub(super) struct Arguments {
     /// Agree to the network's terms for operators; without this the node's score is 0
     #[arg(long, alias = "accept-operator-terms", env = "NYMNODE_ACCEPT_OPERATOR_TERMS")]
     accept_operator_terms_and_conditions: bool,
-    /// Release of upstream's node to announce, which decides the version score [default: the one that this node was checked against]
+    /// Release of upstream's node to announce, which decides the version score [default: the network's, from 1.31 to 1.37]
     #[arg(long, env = "NYMNODE_ANNOUNCED_VERSION", value_name = "VERSION")]
     announced_version: Option<String>,
     /// nym-api endpoints that serve the node directory [default: from the env file]

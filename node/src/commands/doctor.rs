@@ -19,7 +19,7 @@ use nym_mixnet_contract::constants::CONTRACT_VERSION;
 use nym_mixnet_contract::performance::version_score;
 use nym_network::TrustAnchor;
 use nym_node::standing::{Standing, be_asked};
-use nym_node::{COMPATIBLE_RELEASE, unix_time};
+use nym_node::{release_for_network, unix_time};
 use nym_program::{COMMIT, Exit, Format};
 use nym_topology::{ChainSource, Follower, Sources};
 use nyxd_client::mixnet::Mixnet;
@@ -209,7 +209,8 @@ async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Resu
     let releases: Vec<_> =
         contract.node_version_history().map_ok(|entry| entry.version_information).try_collect().await?;
     let current = &releases.last().context("the mixnet contract has no node version")?.semver;
-    let announced = Version::parse(settings.host.announced_version.as_deref().unwrap_or(COMPATIBLE_RELEASE))?;
+    let announced: Version =
+        settings.host.announced_version.clone().unwrap_or_else(|| release_for_network(current)).parse()?;
     let params = contract.state_params().await?.config_score_params;
     let behind = params.version_weights.versions_behind(&releases, &announced);
     let score = behind.map_or(0.0, |behind| version_score(&params.version_score_formula_params, behind));
@@ -220,7 +221,7 @@ async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Resu
             "version",
             format!("{found}, so announcing {announced} multiplies the score by {score:.4}: {advice}"),
         );
-    } else if settings.host.announced_version.is_some() {
+    } else if announced.to_string() != nym_node::COMPATIBLE_RELEASE {
         checks.good("version", format!("{found}, and the node announces {announced}"));
     } else {
         checks.good("version", found);

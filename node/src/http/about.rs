@@ -36,7 +36,7 @@ pub(super) async fn announcement(told: State, output: Output) -> Response {
 #[utoipa::path(get, path = "/build-information", tag = "node", params(OutputQuery),
     responses((status = 200, body = BuildInformation)))]
 pub(super) async fn build_information(told: State, output: Output) -> Response {
-    output.write(&told.description.build)
+    output.write(&BuildInformation { build_version: told.release.get().await, ..told.description.build.clone() })
 }
 
 /// Enabled roles.

@@ -10,7 +10,8 @@ use crate::network::eventually;
 #[tokio::test(flavor = "multi_thread")]
 async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {
     let network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
-    network.mixnet_of(network.accounts.admin("mixnet")).update_current_node_version("9.0.0").await.unwrap();
+    let admin = network.mixnet_of(network.accounts.admin("mixnet"));
+    admin.update_current_node_version("1.34.2").await.unwrap();
     let [env, folder] = [network.env_file(), network.path("patient")].map(|path| path.display().to_string());
     // The node announces ports of a router, which takes connections at one of them only.
     let (open, closed) = (TcpListener::bind("127.0.0.1:0").unwrap(), TcpSocket::new_v4().unwrap());
@@ -41,13 +42,23 @@ async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {
     assert!(bonded.status.success(), "{bonded:?}");
     let api = network.signers[0].api();
     eventually("the node's description", async || api.described_nodes().await.unwrap().len() == 6).await;
+    let get = async |route: &str| -> serde_json::Value {
+        let response = reqwest::get(format!("http://127.0.0.1:{http}/api/{route}")).await.unwrap();
+        serde_json::from_slice(&response.bytes().await.unwrap()).unwrap()
+    };
+    eventually("the network's version", async || get("v1/build-information").await["build_version"] == "1.34.2").await;
+    assert_eq!(get("v2/auxiliary-details").await["address"], account);
 
+    admin.update_current_node_version("9.0.0").await.unwrap();
     let output = command("nym-node").unwrap().args(["doctor", "--folder", &folder]).output().unwrap();
     let said = String::from_utf8(output.stdout).unwrap();
     for (verdict, detail) in [
         ("FAILED   packets", format!("does not reach {packets}: connection refused").as_str()),
         ("ok       clients", &format!("reaches {clients}")),
-        ("warning  version", "the network asks for 9.0.0: upgrade"),
+        (
+            "warning  version",
+            "the network asks for 9.0.0, so announcing 1.37.0 multiplies the score by 0.0000: upgrade",
+        ),
         ("ok       bond", "with 100 nym pledged by"),
         ("ok       contract", "is current"),
         ("FAILED   score", "--accept-operator-terms-and-conditions"),
