@@ -147,6 +147,14 @@ async fn explorers_are_told_what_the_chain_says_and_which_signers_work() {
     let parts = account.balance.amount + account.total_delegations.amount + account.claimable_rewards.amount;
     assert_eq!(account.total_value.amount, parts);
 
+    let (v1, v2): (Value, Value) = (get(signer, "v1/network/details").await, get(signer, "v2/network/details").await);
+    assert_eq!(v2["network"]["networking"]["nym_api_urls"], v1["network"]["nym_api_urls"]);
+    assert_eq!(v2["network"]["contracts"], v1["network"]["contracts"]);
+    let annotation: Value = get(signer, "v2/nym-nodes/annotation/1").await;
+    let parts = &annotation["annotation"]["detailed_performance"];
+    assert_eq!(parts["liveness_score"]["was_reachable"], false);
+    assert!(parts["config_score"]["chain_interaction_capabilities"].is_object(), "{parts}");
+
     let contracts: Value = get(signer, "v1/network/nym-contracts").await;
     let version = network.mixnet.contract_version().await.unwrap();
     assert_eq!(contracts["nym-mixnet-contract"]["details"]["contract"], version.contract);

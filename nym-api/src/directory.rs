@@ -67,7 +67,7 @@ pub(crate) struct Directory {
     metrics: Metrics,
     /// `None` in a network without nodes.
     mixnet: Option<Mixnet<Arc<dyn Ledger>>>,
-    details: Option<Document>,
+    details: Option<snapshot::NetworkDetails>,
     asker: Asker,
     port_checks: PortChecks,
     file: PathBuf,
@@ -156,7 +156,7 @@ impl Directory {
     ///
     /// # Errors
     /// Where the service was started without one.
-    pub(crate) fn details(&self) -> ApiResult<&Document> {
+    pub(crate) fn details(&self) -> ApiResult<&snapshot::NetworkDetails> {
         self.details.as_ref().ok_or_else(|| self.no_mixnet())
     }
 

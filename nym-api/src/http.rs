@@ -132,6 +132,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(epochs::validator_rewards))
         .nest("/v1/epochs", OpenApiRouter::default().routes(route!(epochs::audit)).routes(route!(epochs::sheet)))
         .nest("/v1/network", OpenApiRouter::default().routes(route!(directory::network_details)))
+        .routes(route!(directory::network_details_v2))
         .nest("/v1/nym-nodes", nodes)
         .nest("/v2/nym-nodes", nodes_v2)
         .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(route!(directory::by_addresses)))

@@ -176,11 +176,30 @@ impl Snapshot {
     }
 }
 
-/// `/v1/network/details`. The node of the chain is the network's: that of this service is nobody else's business.
-pub(super) fn network_details(network: &Network) -> Document {
+/// Both versions of `network/details`.
+#[derive(Debug)]
+pub(crate) struct NetworkDetails {
+    pub(crate) v1: Document,
+    pub(crate) v2: Document,
+}
+
+/// The node of the chain is the network's: that of this service is nobody else's business.
+pub(super) fn network_details(network: &Network) -> NetworkDetails {
     let details = network.details.clone().without_trust_anchor();
     let connected = details.first_endpoint().map(|endpoint| &endpoint.nyxd_url);
-    Document::json_only(&json!({ "connected_nyxd": connected, "network": details }))
+    let v2 = json!({
+        "network_name": details.network_name,
+        "chain_details": details.chain_details,
+        "endpoints": details.endpoints,
+        "contracts": details.contracts,
+        "networking": {
+            "nym_api_urls": details.nym_api_urls.as_deref().unwrap_or_default(),
+            "nym_vpn_api_urls": details.nym_vpn_api_urls.as_deref().unwrap_or_default(),
+            "dns_fallbacks": [],
+        },
+    });
+    let document = |network| Document::json_only(&json!({ "connected_nyxd": connected, "network": network }));
+    NetworkDetails { v1: document(json!(details)), v2: document(v2) }
 }
 
 fn semi_skimmed(

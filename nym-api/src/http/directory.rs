@@ -15,10 +15,12 @@ use nym_api_requests::directory::{
 };
 use nym_node_requests::GatewayFeatures;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use utoipa::ToSchema;
 
 use super::ecash::OutputQuery;
 use super::openapi::{BodyRefusal, Refusal};
+use super::output::Output;
 use super::wanted::Wanted;
 use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
@@ -65,7 +67,14 @@ pub(super) async fn key_rotation_info(State(roles): State<Arc<Roles>>, wanted: W
 #[utoipa::path(get, path = "/details", tag = "network", params(OutputQuery),
     responses((status = 200, body = Value), Refusal))]
 pub(super) async fn network_details(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
-    Ok(wanted.answer(roles.directory.details()?))
+    Ok(wanted.answer(&roles.directory.details()?.v1))
+}
+
+/// The same, with the APIs' addresses under `networking`.
+#[utoipa::path(get, path = "/v2/network/details", tag = "network", params(OutputQuery),
+    responses((status = 200, body = Value), Refusal))]
+pub(super) async fn network_details_v2(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.answer(&roles.directory.details()?.v2))
 }
 
 /// Every bonded node with its stake, as the contract has it.
@@ -130,7 +139,19 @@ pub(super) async fn annotation_v2(
 ) -> ApiResult<Response> {
     let stress = roles.stress.of(node_id).map(|stress| stress.to_f64());
     let annotation = roles.directory.snapshot()?.annotation(node_id).map(|first| NodeAnnotationV2::new(first, stress));
-    Ok(wanted.output.write(&AnnotationResponseV2 { node_id, annotation }))
+    let response = AnnotationResponseV2 { node_id, annotation };
+    // Bincode has no field names, so added fields would break its existing readers.
+    if wanted.output == Output::Bincode {
+        return Ok(wanted.output.write(&response));
+    }
+    let mut response = json!(response);
+    if let Some(parts) = response.pointer_mut("/annotation/detailed_performance") {
+        // Upstream's newer clients require these. Our scores depend on neither, so they have the values for "not measured".
+        parts["liveness_score"] = json!({ "score": 0.0, "was_reachable": false });
+        parts["config_score"]["chain_interaction_capabilities"] =
+            json!({ "has_sufficient_tokens": false, "is_fee_grant_grantee": false });
+    }
+    Ok(wanted.output.write(&response))
 }
 
 /// How near a node is to the stake beyond which it earns no more.
