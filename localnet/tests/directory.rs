@@ -8,7 +8,8 @@ mod upstream;
 use std::time::Duration;
 
 use localnet::{LocalSigner, Setup};
-use nym_api_requests::directory::{ListStatus, NodeRole, PortCheckRequest, RefreshRequest};
+use nym_api_requests::directory::{AnnotationResponseV2, ListStatus, NodeRole, PortCheckRequest, RefreshRequest};
+use nym_api_requests::encoding::from_bincode;
 use nym_api_requests::status::{AccountSummary, ChainStatus, Health, SignersStatus, Supply};
 use nym_api_requests::{ClientError, ErrorCode, SignedMessage};
 use serde::de::DeserializeOwned;
@@ -154,6 +155,10 @@ async fn explorers_are_told_what_the_chain_says_and_which_signers_work() {
     let parts = &annotation["annotation"]["detailed_performance"];
     assert_eq!(parts["liveness_score"]["was_reachable"], false);
     assert!(parts["config_score"]["chain_interaction_capabilities"].is_object(), "{parts}");
+
+    let bincode = reqwest::get(signer.url().join("v2/nym-nodes/annotation/1?output=bincode").unwrap()).await.unwrap();
+    let decoded: AnnotationResponseV2 = from_bincode(&bincode.bytes().await.unwrap()).unwrap();
+    assert!(decoded.annotation.is_some());
 
     let contracts: Value = get(signer, "v1/network/nym-contracts").await;
     let version = network.mixnet.contract_version().await.unwrap();

@@ -207,7 +207,8 @@ impl Node {
         let fixed_release = announced_version.or_else(|| config.chain.is_none().then(|| COMPATIBLE_RELEASE.to_owned()));
         let release = AnnouncedRelease::new(fixed_release.clone());
         if let Some(chain) = config.chain.filter(|_| fixed_release.is_none()) {
-            tasks.spawn(release.clone().follow(chain));
+            let file = config.topology_file.map(|file| file.with_file_name("announced_version"));
+            tasks.spawn(release.clone().follow(chain, file));
         }
         let apis: Vec<_> = config.nym_apis.into_iter().map(NymApiClient::new).collect::<Result<_, _>>()?;
         let distances = Arc::default();

@@ -1,7 +1,9 @@
 //! The release of upstream's node that this node announces. Scores fall if it is behind the mixnet contract's, or far ahead of it.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
+use futures::TryStreamExt as _;
 use nym_topology::ChainSource;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{ClientError, Config, QueryClient};
@@ -18,14 +20,16 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// How long a request waits for the first read of the contract. Directories keep an answer for over an hour.
 const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The release that a node announces on a network that expects `expected`: that release if the node is compatible with it, and
-/// otherwise the nearest compatible one.
-pub fn release_for_network(expected: &str) -> String {
-    match (Version::parse(expected), Version::parse(COMPATIBLE_RELEASE)) {
-        (Ok(version), _) if (version.major, version.minor) > (NEWEST_CHECKED.major, NEWEST_CHECKED.minor) => {
-            NEWEST_CHECKED.to_string()
+/// The release that a node announces on a network with this version history, oldest first: the last one if the node is compatible
+/// with it, and otherwise the nearest compatible one.
+pub fn release_for_network<'a>(history: impl IntoIterator<Item = &'a str>) -> String {
+    let history: Vec<Version> = history.into_iter().filter_map(|release| release.parse().ok()).collect();
+    let is_checked = |version: &Version| (version.major, version.minor) <= (NEWEST_CHECKED.major, NEWEST_CHECKED.minor);
+    match history.last() {
+        Some(last) if !is_checked(last) => {
+            history.into_iter().filter(is_checked).fold(NEWEST_CHECKED, Ord::max).to_string()
         }
-        (Ok(version), Ok(oldest)) if version > oldest => version.to_string(),
+        Some(last) if COMPATIBLE_RELEASE.parse().is_ok_and(|oldest: Version| *last > oldest) => last.to_string(),
         _ => COMPATIBLE_RELEASE.to_owned(),
     }
 }
@@ -45,31 +49,41 @@ impl AnnouncedRelease {
         known.ok().and_then(|known| known.ok()?.clone()).unwrap_or_else(|| COMPATIBLE_RELEASE.to_owned())
     }
 
-    /// Never returns. While the chain cannot be read, the last release stays.
-    pub(crate) async fn follow(self, chain: ChainSource) {
+    /// Never returns. While the chain cannot be read, the last release stays; `file` keeps it across a restart.
+    pub(crate) async fn follow(self, chain: ChainSource, file: Option<PathBuf>) {
+        let stored = file.as_ref().and_then(|file| std::fs::read_to_string(file).ok());
+        self.0.send_replace(stored.map(|stored| release_for_network([stored.trim()])));
         loop {
-            let (release, pause) = match expected_release(&chain).await {
-                Ok(expected) => (release_for_network(&expected), POLL_INTERVAL),
+            let last = self.0.borrow().clone().unwrap_or_else(|| COMPATIBLE_RELEASE.to_owned());
+            let (release, pause) = match history(&chain).await {
+                Ok(history) => (release_for_network(history.iter().map(String::as_str)), POLL_INTERVAL),
                 Err(error) => {
                     tracing::debug!(%error, "cannot read the node version that the network expects");
-                    (self.0.borrow().clone().unwrap_or_else(|| COMPATIBLE_RELEASE.to_owned()), RETRY_INTERVAL)
+                    (last.clone(), RETRY_INTERVAL)
                 }
             };
+            if let Some(file) = file.as_ref().filter(|_| release != last)
+                && let Err(error) = nym_keyfiles::write_public(file, release.as_bytes())
+            {
+                tracing::warn!(%error, "cannot store the announced version");
+            }
             self.0.send_replace(Some(release));
             sleep(pause).await;
         }
     }
 }
 
-async fn expected_release(chain: &ChainSource) -> Result<String, ClientError> {
-    let Some(first) = chain.endpoints.first() else { return Ok(String::new()) };
+async fn history(chain: &ChainSource) -> Result<Vec<String>, ClientError> {
+    let Some(first) = chain.endpoints.first() else { return Ok(Vec::new()) };
     let client = QueryClient::connect_with_fallbacks(Config::new(first.clone()), chain.endpoints.clone())?;
-    let current = Mixnet::new(client, chain.contract.clone()).current_node_version().await?;
-    Ok(current.map(|entry| entry.version_information.semver).unwrap_or_default())
+    let mixnet = Mixnet::new(client, chain.contract.clone());
+    mixnet.node_version_history().map_ok(|entry| entry.version_information.semver).try_collect().await
 }
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
     use super::*;
 
     #[test]
@@ -80,10 +94,22 @@ mod tests {
             ("1.34.2", "1.34.2"),
             ("1.37.1", "1.37.1"),
             ("1.38.0", "1.37.0"),
-            ("2.0.0", "1.37.0"),
+            ("1.35.0 2.0.0", "1.37.0"),
+            ("1.37.3 1.38.0", "1.37.3"),
+            ("1.36.0 1.35.0", "1.35.0"),
             ("new", "1.31.0"),
         ] {
-            assert_eq!(release_for_network(expected), announced, "{expected}");
+            assert_eq!(release_for_network(expected.split(' ')), announced, "{expected}");
         }
+    }
+
+    #[tokio::test]
+    async fn the_stored_release_is_announced_while_the_chain_is_unreachable() {
+        let (file, release) = (tempfile::NamedTempFile::new().unwrap(), AnnouncedRelease::new(None));
+        std::fs::write(&file, "1.36.1").unwrap();
+        let endpoints = vec!["http://127.0.0.1:1".parse().unwrap()];
+        let chain = ChainSource::new(endpoints, "n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6", None).unwrap();
+        tokio::spawn(release.clone().follow(chain, Some(file.path().to_owned())));
+        assert_eq!(release.get().await, "1.36.1");
     }
 }

@@ -1,4 +1,5 @@
 //! A quorum of processes on upstream's contracts. `NYM_UPSTREAM` names a folder with its `nym-api` and its six wasm files.
+//! `scripts/bench upstream` uses this file too.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -55,10 +56,9 @@ fn upstream(name: &str) -> PathBuf {
 }
 
 impl MixedQuorum {
-    /// Deploys the contracts, and creates each signer's folder with upstream's program. The logs stay in `target`.
-    pub async fn start(name: &str, programs: [Program; 4]) -> Self {
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("upstream").join(name);
-        drop(fs::remove_dir_all(&folder));
+    /// Deploys the contracts, and creates each signer's folder with upstream's program. The logs stay in `folder`.
+    pub async fn start(folder: &Path, programs: [Program; 4]) -> Self {
+        drop(fs::remove_dir_all(folder));
         let config = nyxlet::Config { mining: Mining::Mixed(Duration::from_secs(1)), ..nyxlet::Config::default() };
         let chain = Nyxlet::start_with_wasm_limit(config, WasmLimit::new(2_000_000).unwrap()).unwrap();
         let queries = QueryClient::connect(Config::new(chain.rpc_url().parse().unwrap())).unwrap();
@@ -74,7 +74,7 @@ impl MixedQuorum {
         };
         let mut signers: Vec<_> = programs.into_iter().enumerate().map(signer).collect();
         // A node closes idle connections, and upstream's program begins anew if that happens while it verifies dealings.
-        let rpc = super::proxy(chain.rpc_url().parse().unwrap(), |_| true, |_, answer| answer).await;
+        let rpc = super::proxy::proxy(chain.rpc_url().parse().unwrap(), |_| true, |_, answer| answer).await;
         let mut network = Network::local(rpc.as_str(), signers[0].url.as_str()).unwrap();
         deploy(&admin, &members, &mut network).await;
         for (signer, words) in signers.iter_mut().zip(&words) {
@@ -103,6 +103,10 @@ impl MixedQuorum {
         until("the ceremony ends", has_ended).await;
         let epoch = dkg.current_epoch().await.unwrap();
         assert_eq!((epoch.epoch_id, epoch.state_progress.verified_keys), (epoch_id, 4));
+        // If its status was requested during the ceremony, which its peers do, upstream's program keeps "not a signer" in a cache.
+        for signer in self.signers.iter_mut().filter(|signer| signer.program == Program::Upstream) {
+            signer.start().await;
+        }
         let mut keys = Vec::new();
         for api in self.signers.iter().map(Signer::api) {
             until("a signer has its key", async || api.partial_coin_indices_signatures(Some(epoch_id)).await.is_ok())
@@ -215,6 +219,11 @@ impl Signer {
         }
     }
 
+    #[allow(dead_code, reason = "only the benchmark uses it")]
+    pub fn pid(&self) -> u32 {
+        self.process.as_ref().unwrap().0.id()
+    }
+
     pub fn stop(&mut self) {
         self.process = None;
     }
@@ -233,6 +242,13 @@ impl Signer {
         })
         .await;
         self.process = Some(process);
+    }
+
+    /// Upstream's program reads the nodes' descriptions every 75 minutes, and at a start without its cache files.
+    pub async fn restart_without_caches(&mut self) {
+        self.stop();
+        drop(fs::remove_dir_all(self.home.join(".nym/nym-api/default/data/.cache")));
+        self.start().await;
     }
 
     /// By the steps of `docs/nym-api.md`.

@@ -1,24 +1,32 @@
 //! Our signers among upstream's real ones. The stage `upstream-signers` runs these tests.
 
 use std::cell::Cell;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ed25519_dalek::SigningKey;
+use ed25519_dalek::{Signer as _, SigningKey};
 use futures::TryStreamExt as _;
 use localnet::{User, free_port};
 use mixnet_rig::gateway::Endpoint;
 use nym_api_requests::ecash::{BlindSignRequestBody, TicketRejection, VerifyEcashTicketBody};
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType, WithdrawalRequest};
-use nym_node::{Config, Mode, Node, NodeKeys, Tickets};
+use nym_node::{About, Config, Mode, Node, NodeKeys, Tickets};
 use nym_ticketbooks::{Buyer, HttpApis, Store};
+use nym_topology::Sources;
 use nyxd_client::QuorumContracts;
+use nyxd_client::mixnet::{Bonding, Mixnet};
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
 use rand::rngs::OsRng;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::programs::Program::{Ours, Upstream};
 use super::programs::{MixedQuorum, Signer, until};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
+
+fn folder(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_TARGET_TMPDIR")).join("upstream").join(name)
+}
 
 async fn user(quorum: &MixedQuorum, account: u32) -> User {
     let (QuorumContracts { ecash, dkg, .. }, store) = (quorum.contracts(account), Store::in_memory().await.unwrap());
@@ -69,11 +77,50 @@ async fn switch(quorum: &mut MixedQuorum, index: usize) {
     assert_eq!(verdict(signer, &ticket).await, Err(TicketRejection::ReplayedTicket));
 }
 
-/// With signer 0 stopped, the purchase and the redemption need all the others.
+/// `NYM_UPSTREAM_BUYER` is `buy` of `tests/interop/mixnet`.
+async fn buy_with_upstreams_sdk(quorum: &MixedQuorum) {
+    let mut buyer = tokio::process::Command::new(std::env::var_os("NYM_UPSTREAM_BUYER").unwrap());
+    let output = buyer.arg(json!(quorum.network.details).to_string()).arg(PUBLIC_MNEMONIC).output().await.unwrap();
+    assert_eq!(output.stdout, b"50 tickets\n", "{output:?}");
+}
+
+/// The contract expects release 1.37.0, and the node is not told so.
+async fn upstream_gives_our_node_a_full_config_score(quorum: &mut MixedQuorum) {
+    let Sources { chain, .. } = Sources::of(&quorum.network.details).unwrap();
+    let mixnet = Mixnet::new(quorum.admin.clone(), chain.as_ref().unwrap().contract.clone());
+    let (identity, about) = (SigningKey::generate(&mut OsRng), About { accepted_terms: true, ..About::default() });
+    let config = Config { chain, about, ..Config::local(Mode::Mixnode) };
+    let node = Node::start(config, NodeKeys::of(identity.clone())).await.unwrap();
+    let bonding = Bonding {
+        host: "127.0.0.1".to_owned(),
+        custom_http_port: Some(node.http_address().port()),
+        profit_margin_percent: 20,
+        interval_operating_cost: 40_000_000,
+        pledge: 100_000_000,
+    };
+    let name = bs58::encode(identity.verifying_key()).into_string();
+    let unsigned = mixnet.prepare_bonding(quorum.admin.address(), &bonding, &name).await.unwrap();
+    let signature = identity.sign(&unsigned.to_bytes().unwrap()).to_vec().into();
+    mixnet.bond(unsigned, signature).await.unwrap();
+
+    let signer = &mut quorum.signers[0];
+    signer.restart_without_caches().await;
+    let (route, mut score) = (signer.url.join("v1/nym-nodes/annotation/1").unwrap(), Value::Null);
+    until("upstream's nym-api has read the node's description", async || {
+        let answer: Value = reqwest::get(route.clone()).await.unwrap().json().await.unwrap_or_default();
+        score = answer["annotation"]["detailed_performance"]["config_score"].clone();
+        score["self_described_api_available"] == true
+    })
+    .await;
+    assert_eq!((&score["score"], &score["versions_behind"]), (&json!(1.0), &json!(0)), "{score}");
+}
+
+/// With signer 0 stopped, the purchases and the redemption need all the others.
 async fn buy_and_redeem_without_the_first(quorum: &mut MixedQuorum, account: u32) {
     quorum.signers[0].stop();
     let (user, contracts) = (user(quorum, 1).await, quorum.contracts(account));
     user.buy(TYPE).await.unwrap();
+    buy_with_upstreams_sdk(quorum).await;
     let tickets = Tickets {
         quorum: contracts.clone(),
         enforce_zk_nyms: true,
@@ -102,7 +149,7 @@ async fn buy_and_redeem_without_the_first(quorum: &mut MixedQuorum, account: u32
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "it needs NYM_UPSTREAM: scripts/test upstream-signers"]
 async fn one_of_ours_works_with_upstreams_programs_and_then_the_network_migrates() {
-    let quorum = &mut MixedQuorum::start("one", [Upstream, Upstream, Upstream, Ours]).await;
+    let quorum = &mut MixedQuorum::start(&folder("one"), [Upstream, Upstream, Upstream, Ours]).await;
     let master_key = quorum.ceremony("initiate_dkg", 0).await;
     buy_and_redeem_without_the_first(quorum, 3).await;
     assert!(quorum.signers[3].ours(&["doctor"]).contains("1 of 4 signers answer as ours"));
@@ -144,10 +191,11 @@ async fn one_of_ours_works_with_upstreams_programs_and_then_the_network_migrates
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "it needs NYM_UPSTREAM: scripts/test upstream-signers"]
 async fn two_of_ours_work_with_upstreams_programs_and_one_goes_back() {
-    let quorum = &mut MixedQuorum::start("two", [Upstream, Upstream, Upstream, Ours]).await;
+    let quorum = &mut MixedQuorum::start(&folder("two"), [Upstream, Upstream, Upstream, Ours]).await;
     quorum.signers[2].switch_to(Ours).await;
     let master_key = quorum.ceremony("initiate_dkg", 0).await;
     assert_eq!(quorum.ceremony("trigger_resharing", 1).await, master_key);
+    upstream_gives_our_node_a_full_config_score(quorum).await;
     switch(quorum, 1).await;
     for index in [1, 2] {
         switch(quorum, index).await;

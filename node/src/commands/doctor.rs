@@ -209,8 +209,8 @@ async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Resu
     let releases: Vec<_> =
         contract.node_version_history().map_ok(|entry| entry.version_information).try_collect().await?;
     let current = &releases.last().context("the mixnet contract has no node version")?.semver;
-    let announced: Version =
-        settings.host.announced_version.clone().unwrap_or_else(|| release_for_network(current)).parse()?;
+    let followed = release_for_network(releases.iter().map(|release| release.semver.as_str()));
+    let announced: Version = settings.host.announced_version.as_ref().unwrap_or(&followed).parse()?;
     let params = contract.state_params().await?.config_score_params;
     let behind = params.version_weights.versions_behind(&releases, &announced);
     let score = behind.map_or(0.0, |behind| version_score(&params.version_score_formula_params, behind));

@@ -110,8 +110,13 @@ impl Round<'_> {
         let (directory, node) = (&self.monitor.directory, &subject.bond.node);
         let said = directory.describe(node).await.map_err(|error| fault(&error))?;
         let (build, terms) = (&said.build, said.details.accepted_operator_terms_and_conditions);
-        seen.configuration =
-            Some(Configuration::new(&build.binary_name, &build.build_version, terms, &self.params, &self.releases));
+        seen.configuration = Some(Configuration::new(
+            &build.binary_name,
+            &build.build_version,
+            terms,
+            &self.params,
+            &self.releases.lock(),
+        ));
         seen.clock = directory.date_of(node).await.and_then(|date| clock(&date, machine_time()));
         let target = *subject.target.insert(Target::new(seen.node, &said, self.snapshot, self.rotation)?);
         let address = target.waypoint.0.ip();

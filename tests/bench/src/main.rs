@@ -18,6 +18,7 @@ mod quorum;
 mod row;
 mod soak;
 mod topology;
+mod upstream;
 mod vpn;
 
 use std::fs;
@@ -70,6 +71,8 @@ enum Group {
     Quorum,
     /// The rates among these, without the minutes that large ceremonies take.
     Signer,
+    /// Our signer beside upstream's, whose programs are in the folder `NYM_UPSTREAM`. Run it in a network namespace.
+    Upstream,
     /// Turning an epoch.
     Epochs,
     /// Packets, nodes, and lists of nodes.
@@ -106,6 +109,7 @@ async fn main() -> Result<ExitCode> {
         Group::Chain => chain::measure(&options).await?,
         Group::Quorum => quorum::measure(&options).await?,
         Group::Signer => quorum::measure_signer(&options).await?,
+        Group::Upstream => upstream::measure().await?,
         Group::Epochs => epochs::measure(&options).await?,
         Group::Mixnet => {
             let mut rows = mixnet::measure(&options.programs).await?;

@@ -2,7 +2,7 @@
 //! processes of their own.
 
 pub mod load;
-mod user;
+pub mod user;
 
 use anyhow::{Context, Result};
 use localnet::{LocalSigner, Localnet, Process, Setup};
@@ -94,11 +94,11 @@ fn peak_megabytes(network: &Localnet) -> f64 {
 async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
     let signer = &network.signers[0];
     let signer = load::LoadTarget::new(signer.url().as_str(), signer.pid().context("the signer has ended")?);
-    let mut user = User::of(network).await?;
+    let mut user = User::new(network.quorum_of(&network.accounts.users[0]), network.signers[0].api().clone()).await?;
     let requests = user.requests(WARM_UP + TICKETBOOKS).await?;
     signer.load("blind-sign?keeps_request=true", &requests[..WARM_UP], 8).await?;
     let signed = signer.load("blind-sign?keeps_request=true", &requests[WARM_UP..], 16).await?;
-    let tickets = user.tickets(2 * TICKETS, &signed.answers, WARM_UP).await?;
+    let tickets = user.tickets(2 * TICKETS, &[(network.signers[0].url(), &signed.answers)], WARM_UP).await?;
     let (single, together) = tickets.split_at(TICKETS);
     // One connection: no ticket ever waits together with another.
     let alone = signer.load("verify-ecash-ticket", single, 1).await?;

@@ -1,18 +1,18 @@
 //! Somebody who buys many ticketbooks and spends them, all prepared before anything is measured.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use cpu_time::ThreadTime;
 use ed25519_dalek::SigningKey;
-use localnet::Localnet;
 use nym_api_requests::ecash::{BlindSignRequestBody, BlindedSignatureResponse, VerifyEcashTicketBody};
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_ecash::{
     Claim, CoinIndexProof, CredentialSpendingData, EcashDay, PayInfo, PreparedKey, RequestInfo, SecretKeyUser, Share,
-    SignatureSets, Spend, TICKETBOOK_SIZE, TicketType, VerificationKeyAuth, WithdrawalRequest, verify_batch,
+    SignatureSets, Spend, TICKETBOOK_SIZE, TicketType, WithdrawalRequest, verify_batch,
 };
-use nyxd_client::SigningClient;
 use nyxd_client::ecash::Ecash;
+use nyxd_client::{QuorumContracts, SigningClient};
 use rand::rngs::OsRng;
+use url::Url;
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Deposits in one transaction.
@@ -23,29 +23,16 @@ pub struct User {
     key: SecretKeyUser,
     ecash: Ecash<SigningClient>,
     api: NymApiClient,
-    /// The keys in service: their epoch, and index and key of the only signer.
-    epoch_id: u64,
-    index: u64,
-    share: VerificationKeyAuth,
+    /// The keys in service.
+    keys: KeyGeneration,
     secrets: Vec<RequestInfo>,
 }
 
 impl User {
-    /// A user of a network with one signer.
-    pub async fn of(network: &Localnet) -> Result<Self> {
-        let (dkg, signer) = (&network.quorum.dkg, &network.signers[0]);
-        let generation = KeyGeneration::in_service(dkg).await?.context("no keys are in service")?;
-        ensure!(generation.threshold == 1, "{} signers are needed for a signature, not one", generation.threshold);
-        let holder = &generation.signers[0];
-        Ok(Self {
-            key: SecretKeyUser::random(&mut OsRng),
-            ecash: network.quorum_of(&network.accounts.users[0]).ecash,
-            api: signer.api().clone(),
-            epoch_id: generation.epoch_id,
-            index: holder.index,
-            share: holder.key.clone(),
-            secrets: Vec::new(),
-        })
+    /// A user who pays with the account of `contracts`, and reads public data from `api`.
+    pub async fn new(contracts: QuorumContracts<SigningClient>, api: NymApiClient) -> Result<Self> {
+        let keys = KeyGeneration::in_service(&contracts.dkg).await?.context("no keys are in service")?;
+        Ok(Self { key: SecretKeyUser::random(&mut OsRng), ecash: contracts.ecash, api, keys, secrets: Vec::new() })
     }
 
     /// Bodies of requests for ticketbooks, each with a deposit of its own on the chain.
@@ -69,21 +56,25 @@ impl User {
         Ok(bodies)
     }
 
-    /// Bodies that present so many tickets, of the ticketbooks that the signer's answers make. `first` is the number of
-    /// the request that the first answer is to.
-    pub async fn tickets(&self, count: usize, answers: &[String], first: usize) -> Result<Vec<Vec<u8>>> {
+    /// Bodies that present so many tickets, of the ticketbooks that the signers' answers make. `first` is the number of
+    /// the request that each signer's first answer is to.
+    pub async fn tickets(&self, count: usize, answers: &[(&Url, &[String])], first: usize) -> Result<Vec<Vec<u8>>> {
         let now = self.ecash.ledger().queries().block_time(None).await?.unix_timestamp();
         let day = EcashDay::containing(now)?;
-        let master = PreparedKey::new(self.api.master_verification_key(Some(self.epoch_id)).await?)?;
+        let master = PreparedKey::new(self.api.master_verification_key(Some(self.keys.epoch_id)).await?)?;
         let expiration = day.default_expiration()?;
-        let dates = self.api.aggregated_expiration_date_signatures(Some(expiration), Some(self.epoch_id)).await?;
-        let coins = self.api.aggregated_coin_indices_signatures(Some(self.epoch_id)).await?;
+        let dates = self.api.aggregated_expiration_date_signatures(Some(expiration), Some(self.keys.epoch_id)).await?;
+        let coins = self.api.aggregated_coin_indices_signatures(Some(self.keys.epoch_id)).await?;
         let sets = SignatureSets { expiration_dates: &dates.signatures, coin_indices: &coins.signatures };
         let mut bodies = Vec::with_capacity(count);
-        for (answer, secret) in answers.iter().zip(&self.secrets[first..]) {
-            let answer: BlindedSignatureResponse = serde_json::from_str(answer)?;
-            let share = Share { index: self.index, key: &self.share, signature: answer.blinded_signature };
-            let mut wallet = secret.collect(&self.key, &[share], 1, &master)?.wallet;
+        for (number, secret) in self.secrets[first..].iter().enumerate() {
+            let mut shares = Vec::new();
+            for (url, answers) in answers {
+                let signer = self.keys.signers.iter().find(|signer| signer.api == **url).context("not a signer")?;
+                let answer: BlindedSignatureResponse = serde_json::from_str(&answers[number])?;
+                shares.push(Share { index: signer.index, key: &signer.key, signature: answer.blinded_signature });
+            }
+            let mut wallet = secret.collect(&self.key, &shares, shares.len(), &master)?.wallet;
             for _ in 0..TICKETBOOK_SIZE {
                 if bodies.len() == count {
                     return Ok(bodies);
@@ -91,19 +82,20 @@ impl User {
                 let pay_info = PayInfo::new(&[7; 32], now, &mut OsRng);
                 let spend = Spend { tickets: 1, pay_info: &pay_info, day };
                 let payment = wallet.spend(&self.key, &master, sets, spend, &mut OsRng)?;
-                let credential = CredentialSpendingData { payment, pay_info, spend_date: day, epoch_id: self.epoch_id };
-                let gateway_cosmos_addr = "n1gateway".into();
+                let credential =
+                    CredentialSpendingData { payment, pay_info, spend_date: day, epoch_id: self.keys.epoch_id };
+                let gateway_cosmos_addr = self.ecash.ledger().address().to_string();
                 let body = VerifyEcashTicketBody { credential, gateway_cosmos_addr, payee_statement: None };
                 bodies.push(serde_json::to_vec(&body)?);
             }
         }
-        anyhow::bail!("{} ticketbooks are too few for {count} tickets", answers.len())
+        anyhow::bail!("{} ticketbooks are too few for {count} tickets", self.secrets.len() - first)
     }
 
     /// Tickets that this thread verifies per second of its processor time, in batches: decoded ones, and from their bytes.
     #[allow(clippy::cast_precision_loss, reason = "a few thousand tickets")]
     pub async fn bare_rates(&self, bodies: &[Vec<u8>], batch: usize) -> Result<[f64; 2]> {
-        let key = PreparedKey::new(self.api.master_verification_key(Some(self.epoch_id)).await?)?;
+        let key = PreparedKey::new(self.api.master_verification_key(Some(self.keys.epoch_id)).await?)?;
         let read = |body: &Vec<u8>| Ok(serde_json::from_slice::<VerifyEcashTicketBody>(body)?.credential.to_bytes());
         let encoded = bodies.iter().map(read).collect::<Result<Vec<_>>>()?;
         let started = ThreadTime::now();

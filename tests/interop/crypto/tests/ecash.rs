@@ -175,6 +175,34 @@ fn tickets_travel_between_all_roles() -> Result<()> {
     Ok(())
 }
 
+/// Upstream's 2.0.0 sends the coin-index proof, so its tickets pass the default policy.
+#[test]
+fn the_newest_release_pays_with_the_coin_index_proof() -> Result<()> {
+    use peer_ecash_2 as newest;
+    let ((today, expiration), user) = (days()?, ours::SecretKeyUser::from_seed(&[1; 32]));
+    let quorum = SharedQuorum::new(3, 2, false)?;
+    let (sets, wallet) = (Sets::new(&quorum, expiration, 2)?, ticketbook(&quorum, &user, false, false)?);
+    let master = newest::VerificationKeyAuth::from_bytes(&quorum.peer_master.to_bytes())?;
+    let dates: Vec<newest::scheme::expiration_date_signatures::ExpirationDateSignature> =
+        through_json(&sets.peer_dates)?;
+    let coins: Vec<newest::scheme::coin_indices_signatures::CoinIndexSignature> = through_json(&sets.peer_coins)?;
+    let (pay_info, its_pay_info) = (PayInfo([6; 72]), newest::PayInfo { pay_info_bytes: [6; 72] });
+    let payment = newest::scheme::Wallet::from_bytes(&wallet)?.into_wallet_signatures().spend(
+        newest::ecash_parameters(),
+        &master,
+        &newest::SecretKeyUser::from_bytes(&user.to_bytes())?,
+        &its_pay_info,
+        0,
+        1,
+        &dates,
+        &coins,
+        today.timestamp(),
+    )?;
+    verified_by_us(&quorum, &to_bin(&payment)?, &pay_info, CoinIndexProof::Required)?;
+    let ours: newest::scheme::Payment = from_bin(&spend(&quorum, &sets, &user, &wallet, false, 1, &pay_info)?)?;
+    Ok(ours.spend_verify(&master, &its_pay_info, today.timestamp())?)
+}
+
 #[test]
 fn double_spenders_are_identified_by_both() -> Result<()> {
     let (_, expiration) = days()?;

@@ -20,6 +20,8 @@ const PATIENCE: Duration = Duration::from_secs(300);
 pub enum Sdk {
     /// `nym-sdk` of the published release.
     Published,
+    /// `nym-sdk` 1.21.1.
+    Older,
     /// The one of this repository.
     Ours,
 }
@@ -37,6 +39,7 @@ impl Sdk {
                     .find(|file| file.is_file())
                     .with_context(|| format!("no {name}"))?
             }
+            Self::Older => Self::Published.program(&format!("older-{name}"))?,
             Self::Ours => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/release").join(name),
         })
     }

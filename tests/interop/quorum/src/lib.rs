@@ -2,10 +2,15 @@
 //! release, unmodified, with nothing of ours in between.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow};
 use interop_chain::{ChainProgram, Exit};
+use nym_bandwidth_controller::BandwidthController;
+use nym_bandwidth_fetcher::NyxdCredentialFetcher;
 use nym_credential_storage::persistent_storage::PersistentStorage;
+use nym_credential_storage::storage::Storage;
+use nym_credentials_interface::{CredentialSpendingData, TicketType};
 use nym_network_defaults::NymNetworkDetails;
 use nym_validator_client::client::NymApiClientExt;
 use nym_validator_client::coconut::all_ecash_api_clients;
@@ -107,6 +112,23 @@ pub async fn signers(nyxd: &Nyxd) -> Result<Vec<EcashApiClient>> {
 /// The published client's store of ticketbooks, an SQLite file.
 pub async fn storage(file: &Path) -> Result<PersistentStorage> {
     Ok(PersistentStorage::init(file).await?)
+}
+
+/// The published controller over a store. It buys with the account of `nyxd`, for the user's key that `seed` gives.
+pub async fn controller<S: Storage>(store: S, nyxd: Nyxd, seed: &[u8]) -> Result<BandwidthController<S>> {
+    let fetcher = NyxdCredentialFetcher::new(Arc::new(nyxd), ":memory:", seed.to_vec().into()).await?;
+    Ok(BandwidthController::new(store).with_credential_fetcher(fetcher))
+}
+
+/// A payment of so many tickets to a provider, made now.
+pub async fn pay<S: Storage>(
+    controller: &BandwidthController<S>,
+    kind: TicketType,
+    provider: [u8; 32],
+    tickets: u32,
+) -> Result<CredentialSpendingData> {
+    let prepared = controller.prepare_ecash_ticket(kind, provider, tickets, time::OffsetDateTime::now_utc()).await?;
+    Ok(prepared.context("no tickets are left")?.data)
 }
 
 /// Posts JSON to a signer as it is, for spellings that the published client does not use itself.

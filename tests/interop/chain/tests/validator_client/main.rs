@@ -1,5 +1,6 @@
-//! `nym-validator-client` =1.21.1 drives nyxlet and our contracts; the message types of
-//! `nym-mixnet-contract-common` =1.21.1 decode every live answer and encode it to the same JSON.
+//! `nym-validator-client` =1.21.6 drives nyxlet and our contracts; the message types of
+//! `nym-mixnet-contract-common` =1.21.6 decode every live answer and encode it to the same JSON.
+#![allow(deprecated, reason = "existing programs use these calls")]
 
 use anyhow::{Context, Result, ensure};
 use cosmwasm_std::{Addr, Decimal};

@@ -18,6 +18,7 @@ pub async fn between_published_clients_and_ours(network: &LocalnetProgram) -> Re
 
     let ours = Client::start(Sdk::Ours, &[&details]).await?;
     talk(Sdk::Published, &[&details, MEGABYTE, &ours.address]).await?;
+    talk(Sdk::Older, &[&details, "100000", &ours.address]).await?;
     ensure!(from_npm(network, &ours.address).await?, "the client from npm did not get through");
     drop(ours);
 

@@ -2,7 +2,9 @@
 
 use anyhow::{Context, Result, ensure};
 use interop_quorum::LocalnetProgram;
-use nym_api_requests::models::{self, ChainBlocksStatusResponse, DetailedSignersStatusResponse, SignersStatusResponse};
+use nym_api_requests::models::{
+    self, ChainBlocksStatusResponse, DetailedSignersStatusResponse, SignersStatusResponse, described,
+};
 use nym_api_requests::nym_nodes::{CachedNodesResponse, PaginatedCachedNodesResponseV1, SkimmedNodeV1};
 use nym_api_requests::pagination::PaginatedResponse;
 use nym_http_api_client::{ApiClient, Client};
@@ -22,6 +24,14 @@ pub async fn answers_are_read(network: &LocalnetProgram) -> Result<()> {
         reader.figures().await?;
         reader.signed_answers().await?;
     }
+    // These have no bincode form that newer releases read.
+    let reader = Reader { api: network.nym_api()?, output: "json" };
+    let annotation = "/v2/nym-nodes/annotation/1";
+    ensure!(reader.get::<models::AnnotationResponseV2>(annotation).await?.annotation.is_some());
+    ensure!(reader.get::<api_requests_2::models::AnnotationResponseV2>(annotation).await?.annotation.is_some());
+    let details: api_requests_2::NymNetworkDetailsV2Response = reader.get("/v2/network/details").await?;
+    ensure!(details.network.networking.nym_api_urls.len() == 4);
+    ensure!(reader.api.get_network_details_v2().await?.network.contracts.mixnet_contract_address.is_some());
     Ok(())
 }
 
@@ -40,9 +50,10 @@ impl Reader {
             ensure!(!read.nodes.is_empty(), "{list}");
         }
         let nodes = self.api.get_expanded_nodes_v3(self.output == "bincode").await?.nodes.data.len();
-        let first: PaginatedResponse<models::NymNodeDescriptionV1> = self.get("/v1/nym-nodes/described").await?;
-        let second: PaginatedResponse<models::NymNodeDescriptionV2> = self.get("/v2/nym-nodes/described").await?;
-        let noise: PaginatedResponse<models::NoiseDetails> = self.get("/v1/nym-nodes/noise").await?;
+        let first: PaginatedResponse<described::v1::NymNodeDescriptionV1> = self.get("/v1/nym-nodes/described").await?;
+        let second: PaginatedResponse<described::v2::NymNodeDescriptionV2> =
+            self.get("/v2/nym-nodes/described").await?;
+        let noise: PaginatedResponse<described::NoiseDetails> = self.get("/v1/nym-nodes/noise").await?;
         ensure!(nodes > 0 && [first.data.len(), second.data.len(), noise.data.len()] == [nodes; 3]);
         ensure!(self.get::<models::LegacyMixnodesResponse>("/v1/legacy/mixnodes").await?.count == 0);
         ensure!(self.get::<models::LegacyGatewaysResponse>("/v1/legacy/gateways").await?.count == 0);
@@ -50,7 +61,6 @@ impl Reader {
     }
 
     async fn figures(&self) -> Result<()> {
-        ensure!(self.get::<models::AnnotationResponseV2>("/v2/nym-nodes/annotation/1").await?.annotation.is_some());
         let stake: models::StakeSaturationResponse = self.get("/v1/nym-nodes/stake-saturation/1").await?;
         ensure!(!stake.saturation.is_zero());
         let supply: models::CirculatingSupplyResponse = self.get("/v1/circulating-supply").await?;

@@ -4,16 +4,17 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use cosmwasm_std::Coin;
-use interop_quorum::{LocalnetProgram, Nyxd, post, signers, storage};
+use interop_quorum::{LocalnetProgram, Nyxd, controller, post, signers, storage};
 use nym_bandwidth_controller::BandwidthController;
-use nym_bandwidth_controller::acquire::{get_ticket_book, make_deposit, query_and_persist_required_global_data};
 use nym_credential_storage::persistent_storage::PersistentStorage;
 use nym_credential_storage::storage::Storage;
+use nym_credentials::IssuanceTicketBook;
 use nym_credentials::ecash::utils::obtain_aggregate_wallet;
 use nym_credentials_interface::{BlindedSignature, TicketType};
 use nym_crypto::asymmetric::ed25519;
 use nym_validator_client::client::NymApiClientExt;
 use nym_validator_client::nyxd::contract_traits::{DkgQueryClient, EcashQueryClient, EcashSigningClient};
+use nym_validator_client::nyxd::cosmwasm_client::ContractResponseData;
 use rand::rngs::OsRng;
 use serde_json::json;
 
@@ -34,28 +35,20 @@ pub struct Book {
 
 impl Book {
     /// The published client's controller over the file.
-    pub async fn controller(&self, network: &LocalnetProgram) -> Result<BandwidthController<Nyxd, PersistentStorage>> {
-        Ok(BandwidthController::new(storage(&self.file).await?, network.nyxd(BUYER)?))
+    pub async fn controller(&self, network: &LocalnetProgram) -> Result<BandwidthController<PersistentStorage>> {
+        controller(storage(&self.file).await?, network.nyxd(BUYER)?, USER).await
     }
 }
 
 /// The whole acquisition as the published clients do it: deposit, blind signatures from the signers that the DKG contract
 /// names, aggregation, global data, storage.
-pub async fn by_the_bandwidth_controller(nyxd: &Nyxd, folder: &Path) -> Result<Book> {
+pub async fn by_the_bandwidth_controller(network: &LocalnetProgram, nyxd: &Nyxd, folder: &Path) -> Result<Book> {
     let file = folder.join("user.db");
     let store = storage(&file).await?;
     let before = deposits(nyxd).await?;
-    let issuance = make_deposit(nyxd, USER, None, TYPE).await?;
-    ensure!(issuance.deposit_id() == before && deposits(nyxd).await? == before + 1);
-    let deposit = nyxd.get_deposit(before).await?.deposit.context("no deposit")?;
-    ensure!(deposit.bs58_encoded_ed25519_pubkey == issuance.identity_key().public_key().to_base58_string());
-
-    let issued = get_ticket_book(&issuance, nyxd, &store, None).await?;
+    controller(store.clone(), network.nyxd(BUYER)?, USER).await?.fetch_ticketbook(TYPE).await?;
+    ensure!(deposits(nyxd).await? == before + 1);
     let epoch = nyxd.get_current_epoch().await?.epoch_id;
-    ensure!(issued.epoch_id() == epoch && issued.ticketbook_type() == TYPE && issued.spent_tickets() == 0);
-    ensure!(store.contains_issued_ticketbook(&issued).await?);
-    let apis = signers(nyxd).await?;
-    query_and_persist_required_global_data(&store, epoch, issued.expiration_date(), apis).await?;
     ensure!(store.get_master_verification_key(epoch).await?.is_some());
     let held = store.get_ticketbooks_info().await?;
     ensure!(held.len() == 1 && held[0].total_tickets == 50 && held[0].used_tickets == 0);
@@ -63,10 +56,24 @@ pub async fn by_the_bandwidth_controller(nyxd: &Nyxd, folder: &Path) -> Result<B
     Ok(Book { file, epoch })
 }
 
+/// The first step of a purchase, which the published fetcher does not offer alone.
+pub async fn make_deposit(nyxd: &Nyxd, seed: &[u8], kind: TicketType) -> Result<IssuanceTicketBook> {
+    let (key, price) = (ed25519::PrivateKey::new(&mut OsRng), nyxd.get_default_deposit_amount().await?);
+    let result = nyxd.make_ticketbook_deposit(key.public_key().to_base58_string(), price.into(), None).await?;
+    Ok(IssuanceTicketBook::new(result.parse_singleton_u32_contract_data()?, seed, key, kind))
+}
+
+/// The second step, with the current key generation.
+pub async fn issue(issuance: &IssuanceTicketBook, nyxd: &Nyxd) -> Result<()> {
+    let threshold = nyxd.get_current_epoch_threshold().await?.context("no threshold")?;
+    obtain_aggregate_wallet(issuance, &signers(nyxd).await?, threshold).await?;
+    Ok(())
+}
+
 /// The published client spells the deposit key's signature as an array; base58 is accepted as well. One deposit, the same
 /// request: every signer gives the same answer in whichever spelling, and first.
 pub async fn both_encodings_of_signatures_buy(nyxd: &Nyxd) -> Result<()> {
-    let issuance = make_deposit(nyxd, USER, None, TicketType::V1WireguardExit).await?;
+    let issuance = make_deposit(nyxd, USER, TicketType::V1WireguardExit).await?;
     let request = issuance.prepare_for_signing();
     let body = issuance.create_blind_sign_request_body(&request);
     let array = serde_json::to_value(&body)?;

@@ -3,7 +3,7 @@
 //! pays with tickets that are.
 
 use anyhow::{Context, Result, anyhow, ensure};
-use interop_quorum::{LocalnetProgram, Nyxd, post, signers};
+use interop_quorum::{LocalnetProgram, Nyxd, pay, post, signers};
 use nym_api_requests::ecash::models::BatchRedeemTicketsBody;
 use nym_bandwidth_controller::BandwidthTicketProvider as _;
 use nym_credentials::ecash::bandwidth::serialiser::VersionedSerialise as _;
@@ -33,7 +33,7 @@ pub async fn of_the_published_gateway(network: &LocalnetProgram, nyxd: &Nyxd, bo
     let (key, other_key) = (ed25519::PrivateKey::new(&mut OsRng), ed25519::PrivateKey::new(&mut OsRng));
     let apis = signers(nyxd).await?;
     let controller = book.controller(network).await?;
-    let without_proof = controller.prepare_ecash_ticket(TYPE, other_key.public_key().to_bytes(), 1).await?.data;
+    let without_proof = pay(&controller, TYPE, other_key.public_key().to_bytes(), 1).await?;
     close(controller).await?;
     let with_proof = spent_by_us(network, nyxd, book, &key).await?;
     ensure!(all_take(&apis, &without_proof, &other.address()).await?);
@@ -117,7 +117,7 @@ async fn spent_by_us(
     gateway: &ed25519::PrivateKey,
 ) -> Result<CredentialSpendingData> {
     let controller = book.controller(network).await?;
-    let stored = controller.get_next_usable_ticketbook(TYPE, 1).await?.ticketbook;
+    let stored = controller.get_next_usable_ticketbook(TYPE, 1).await?.context("no ticket")?.ticketbook;
     controller.close().await;
     let packed = stored.pack();
     let ticketbook = ours::IssuedTicketBook::unpack(&packed.data, packed.revision)?;

@@ -1,13 +1,10 @@
 //! New keys, asked for by the published admin's client: what the published user sees meanwhile and afterwards.
 
-use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use interop_quorum::{LocalnetProgram, Nyxd, signers, storage};
-use nym_bandwidth_controller::acquire::{get_ticket_book, make_deposit};
+use interop_quorum::{LocalnetProgram, Nyxd, pay, signers};
 use nym_coconut_dkg_common::types::EpochState;
-use nym_credential_storage::storage::Storage;
 use nym_credentials_interface::TicketType;
 use nym_validator_client::client::NymApiClientExt;
 use nym_validator_client::nyxd::contract_traits::{DkgQueryClient, DkgSigningClient, GroupSigningClient};
@@ -15,7 +12,7 @@ use nym_validator_client::nyxd::cw4::Member;
 use tokio::time::Instant;
 
 use crate::answers;
-use crate::purchase::{Book, TYPE, USER};
+use crate::purchase::{Book, TYPE, USER, issue, make_deposit};
 use crate::spending::{all_take, close, provider, until};
 
 /// How long a ceremony may take.
@@ -23,14 +20,13 @@ const CEREMONY: Duration = Duration::from_secs(120);
 
 /// The published client cannot buy while a ceremony runs, because it knows of no older keys; it loses nothing: the deposit
 /// that it made buys afterwards. Tickets of the older keys are taken all the time.
-pub async fn by_the_published_admin(network: &LocalnetProgram, nyxd: &Nyxd, book: &Book, folder: &Path) -> Result<()> {
+pub async fn by_the_published_admin(network: &LocalnetProgram, nyxd: &Nyxd, book: &Book) -> Result<()> {
     let admin = network.nyxd("dkg-admin")?;
     ensure!(nyxd.trigger_dkg_resharing(None).await.is_err(), "anybody begins a ceremony");
     let old = signers(nyxd).await?;
     let account = network.address("provider-1")?;
     let controller = book.controller(network).await?;
-    let store = storage(&folder.join("rotation.db")).await?;
-    let issuance = make_deposit(nyxd, USER, None, TicketType::V1MixnetExit).await?;
+    let issuance = make_deposit(nyxd, USER, TicketType::V1MixnetExit).await?;
 
     // A ceremony can be over before the published client has seen its transaction in a block. It waits for a member that never comes.
     let (group, absent) = (network.nyxd("group-admin")?, account.to_string());
@@ -39,11 +35,11 @@ pub async fn by_the_published_admin(network: &LocalnetProgram, nyxd: &Nyxd, book
     let epoch = nyxd.get_current_epoch().await?;
     ensure!(epoch.epoch_id == book.epoch + 1 && !epoch.state.is_in_progress(), "{epoch:?}");
     let meanwhile = async {
-        ensure!(get_ticket_book(&issuance, nyxd, &store, None).await.is_err(), "the published client knows older keys");
+        ensure!(issue(&issuance, nyxd).await.is_err(), "the published client knows older keys");
         // Not even one that asks the signers anyway binds its deposit to a request that it would lose.
         let body = issuance.create_blind_sign_request_body(&issuance.prepare_for_signing());
         ensure!(old[0].api_client.blind_sign(&body).await.is_err(), "signed with keys that the client does not know");
-        let ticket = controller.prepare_ecash_ticket(TYPE, provider().to_bytes(), 1).await?.data;
+        let ticket = pay(&controller, TYPE, provider().to_bytes(), 1).await?;
         let taken = all_take(&old, &ticket, &account).await;
         group.update_members(vec![], vec![absent], None).await?;
         taken
@@ -63,16 +59,14 @@ pub async fn by_the_published_admin(network: &LocalnetProgram, nyxd: &Nyxd, book
         Ok(true)
     };
     ensure!(until(serves).await?, "the signers do not serve with the new keys");
-    let issued = get_ticket_book(&issuance, nyxd, &store, None).await?;
-    ensure!(issued.epoch_id() == new && store.contains_issued_ticketbook(&issued).await?);
-    store.close().await;
+    issue(&issuance, nyxd).await?;
     // Resharing keeps the master key.
     let api = &apis[0].api_client;
     let keys = [api.master_verification_key(Some(book.epoch)).await?.key, api.master_verification_key(None).await?.key];
     ensure!(keys[0] == keys[1], "resharing made another master key");
     ensure!(apis.iter().zip(&old).all(|(new, old)| new.verification_key != old.verification_key));
 
-    let afterwards = controller.prepare_ecash_ticket(TYPE, provider().to_bytes(), 1).await?.data;
+    let afterwards = pay(&controller, TYPE, provider().to_bytes(), 1).await?;
     ensure!(afterwards.epoch_id == book.epoch);
     ensure!(all_take(&apis, &afterwards, &account).await?);
     close(controller).await

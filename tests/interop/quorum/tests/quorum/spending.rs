@@ -6,9 +6,8 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use interop_quorum::{LocalnetProgram, Nyxd, post, signers, storage};
+use interop_quorum::{LocalnetProgram, Nyxd, controller, pay, post, signers, storage};
 use nym_api_requests::ecash::models::{EcashTicketVerificationRejection as Rejected, VerifyEcashTicketBody};
-use nym_bandwidth_controller::acquire::{get_ticket_book, make_deposit};
 use nym_bandwidth_controller::{BandwidthController, BandwidthTicketProvider};
 use nym_compact_ecash::scheme::identify::{IdentifyResult, identify};
 use nym_credential_storage::persistent_storage::PersistentStorage;
@@ -25,7 +24,7 @@ use nym_validator_client::nyxd::{AccountId, CosmWasmClient};
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
 
-use crate::purchase::{Book, TYPE};
+use crate::purchase::{Book, TYPE, issue, make_deposit};
 
 /// Seed of the double spender's key.
 const CHEATER: &[u8] = b"interop cheater";
@@ -44,9 +43,10 @@ pub async fn tickets_are_taken(network: &LocalnetProgram, nyxd: &Nyxd, book: &Bo
     let apis = signers(nyxd).await?;
     let master = apis[0].api_client.master_verification_key(Some(book.epoch)).await?.key;
 
-    let first = controller.prepare_ecash_ticket(TYPE, gateway.to_bytes(), 1).await?;
+    let now = time::OffsetDateTime::now_utc();
+    let first = controller.prepare_ecash_ticket(TYPE, gateway.to_bytes(), 1, now).await?.context("no ticket")?;
     ensure!(first.epoch_id == book.epoch && first.data.epoch_id == book.epoch);
-    let second = controller.get_ecash_ticket(TYPE, gateway, 1).await?;
+    let second = controller.get_ecash_ticket(TYPE, gateway, 1, now).await?.context("no ticket")?;
     ensure!(second.metadata.used_tickets == 2 && second.metadata.ticketbook_id == first.metadata.ticketbook_id);
     for data in [&first.data, &second.data] {
         data.verify(&master)?;
@@ -85,8 +85,8 @@ pub async fn tickets_are_rejected(network: &LocalnetProgram, nyxd: &Nyxd, book: 
     let controller = book.controller(network).await?;
     let account = network.address("provider-1")?;
     let apis = signers(nyxd).await?;
-    let two = controller.prepare_ecash_ticket(TYPE, provider().to_bytes(), 2).await?.data;
-    let good = controller.prepare_ecash_ticket(TYPE, provider().to_bytes(), 1).await?.data;
+    let two = pay(&controller, TYPE, provider().to_bytes(), 2).await?;
+    let good = pay(&controller, TYPE, provider().to_bytes(), 1).await?;
     let mut old = good.clone();
     for _ in 0..15 {
         old.spend_date = old.spend_date.previous_day().context("the first day of all")?;
@@ -114,7 +114,7 @@ pub async fn tickets_are_rejected(network: &LocalnetProgram, nyxd: &Nyxd, book: 
     ensure!(all_take(&apis, &good, &account).await?);
 
     // A kind that was never bought is the client's own error, and costs nothing.
-    let other = controller.prepare_ecash_ticket(TicketType::V1WireguardEntry, provider().to_bytes(), 1).await;
+    let other = pay(&controller, TicketType::V1WireguardEntry, provider().to_bytes(), 1).await;
     ensure!(other.is_err());
     close(controller).await
 }
@@ -125,9 +125,8 @@ pub async fn double_spenders_are_found(network: &LocalnetProgram, folder: &Path)
     let nyxd = network.nyxd("user-2")?;
     let files = [folder.join("cheater.db"), folder.join("cheater-copy.db")];
     let store = storage(&files[0]).await?;
-    let issuance = make_deposit(&nyxd, CHEATER, None, TYPE).await?;
-    get_ticket_book(&issuance, &nyxd, &store, None).await?;
-    let public_key = issuance.ecash_pubkey_bs58();
+    controller(store.clone(), network.nyxd("user-2")?, CHEATER).await?.fetch_ticketbook(TYPE).await?;
+    let public_key = nym_compact_ecash::generate_keypair_user_from_seed(CHEATER).public_key().to_bs58();
     store.close().await;
     // Connections that close at the same time may leave SQLite's log behind, with the ticketbook in it.
     let _ = fs::copy(files[0].with_extension("db-wal"), files[1].with_extension("db-wal"));
@@ -135,8 +134,8 @@ pub async fn double_spenders_are_found(network: &LocalnetProgram, folder: &Path)
 
     let mut payments = Vec::new();
     for file in &files {
-        let controller = BandwidthController::new(storage(file).await?, network.nyxd("user-2")?);
-        payments.push(controller.prepare_ecash_ticket(TYPE, provider().to_bytes(), 1).await?.data);
+        let controller = controller(storage(file).await?, network.nyxd("user-2")?, CHEATER).await?;
+        payments.push(pay(&controller, TYPE, provider().to_bytes(), 1).await?);
         close(controller).await?;
     }
     ensure!(payments[0].serial_number_b58() == payments[1].serial_number_b58() && payments[0] != payments[1]);
@@ -159,10 +158,8 @@ pub async fn double_spenders_are_found(network: &LocalnetProgram, folder: &Path)
     ensure!(until(listed).await?, "the double spender is not blacklisted");
 
     // The published client pays before it learns of this; the quorum withholds what was paid.
-    let next = make_deposit(&nyxd, CHEATER, None, TYPE).await?;
-    let store = storage(&folder.join("cheater-next.db")).await?;
-    ensure!(get_ticket_book(&next, &nyxd, &store, None).await.is_err(), "a blacklisted key bought a ticketbook");
-    ensure!(store.get_ticketbooks_info().await?.is_empty());
+    let next = make_deposit(&nyxd, CHEATER, TYPE).await?;
+    ensure!(issue(&next, &nyxd).await.is_err(), "a blacklisted key bought a ticketbook");
     let contract = network.contract("ecash")?;
     let question = json!({ "get_forfeited_deposit": { "deposit_id": next.deposit_id() } });
     let withheld = async || {
@@ -227,7 +224,7 @@ pub async fn until(look: impl AsyncFn() -> Result<bool>) -> Result<bool> {
 }
 
 /// Writes what the controller's store has in memory.
-pub async fn close(controller: BandwidthController<Nyxd, PersistentStorage>) -> Result<()> {
+pub async fn close(controller: BandwidthController<PersistentStorage>) -> Result<()> {
     BandwidthTicketProvider::close(&controller).await;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Handshakes and registrations. The crate that puts them in order, `nym-registration-client`, is not published at 1.21.1.
+//! Handshakes and registrations. The crate that puts them in order, `nym-registration-client`, is not published at 1.21.6.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -9,11 +9,10 @@ mod vectors;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use interop_quorum::{LocalnetProgram, Nyxd};
-use nym_api_requests::models::NymNodeDataV2 as Gateway;
+use interop_quorum::{LocalnetProgram, controller, pay};
+use nym_api_requests::models::described::v2::NymNodeDataV2 as Gateway;
 use nym_authenticator_requests::models::BandwidthClaim;
 use nym_bandwidth_controller::BandwidthController;
-use nym_bandwidth_controller::acquire::{get_ticket_book, make_deposit};
 use nym_credential_storage::ephemeral_storage::EphemeralStorage;
 use nym_credentials_interface::{CredentialSpendingData, TicketType};
 use nym_crypto::asymmetric::x25519;
@@ -42,19 +41,19 @@ async fn register_and_pay(network: &LocalnetProgram) -> Result<()> {
 }
 
 /// A book for entries and one for exits.
-struct Tickets(BandwidthController<Nyxd, EphemeralStorage>);
+struct Tickets(BandwidthController<EphemeralStorage>);
 
 impl Tickets {
     async fn buy(network: &LocalnetProgram) -> Result<Self> {
-        let (nyxd, store) = (network.nyxd("user-3")?, EphemeralStorage::default());
+        let controller = controller(EphemeralStorage::default(), network.nyxd("user-3")?, b"interop vpn").await?;
         for kind in [TicketType::V1WireguardEntry, TicketType::V1WireguardExit] {
-            get_ticket_book(&make_deposit(&nyxd, b"interop vpn", None, kind).await?, &nyxd, &store, None).await?;
+            controller.fetch_ticketbook(kind).await?;
         }
-        Ok(Self(BandwidthController::new(store, nyxd)))
+        Ok(Self(controller))
     }
 
     async fn next(&self, kind: TicketType, gateway: &Gateway) -> Result<CredentialSpendingData> {
-        Ok(self.0.prepare_ecash_ticket(kind, gateway.host_information.keys.ed25519.to_bytes(), 1).await?.data)
+        pay(&self.0, kind, gateway.host_information.keys.ed25519.to_bytes(), 1).await
     }
 
     async fn claim(&self, kind: TicketType, gateway: &Gateway) -> Result<BandwidthClaim> {
