@@ -57,8 +57,7 @@ impl<P: Point> Comb<P> {
                 for (index, candidate) in (1u8..).zip(row) {
                     entry.conditional_assign(candidate, index.ct_eq(&size));
                 }
-                let negated = -entry;
-                entry.conditional_assign(&negated, Choice::from(u8::from(*digit < 0)));
+                P::negate_if(&mut entry, Choice::from(u8::from(*digit < 0)));
                 sum += entry;
             }
         }

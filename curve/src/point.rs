@@ -72,6 +72,9 @@ pub trait Point:
     /// For an equal one it may give the identity.
     #[doc(hidden)]
     fn add_distinct(&mut self, point: &Self::Affine);
+    /// Negates the point if `choice` is set, in constant time.
+    #[doc(hidden)]
+    fn negate_if(point: &mut Self::Affine, choice: subtle::Choice);
     /// All points in affine form with a single inversion.
     fn batch_to_affine(points: &[Self]) -> Vec<Self::Affine>;
     /// Sum of affine points, variable time; faster than adding them one by one from about a dozen points on.
@@ -118,7 +121,7 @@ pub trait Point:
 macro_rules! group {
     ($point:ident, $affine:ident, $projective:ident, $backend_affine:ident, $len:literal, $kind:literal,
      $mul:ident, $batch:ident, $sum:ident, $msm:ident, $split:ident, $endomorphism:ident,
-     $add_distinct:ident) => {
+     $add_distinct:ident, $negate_if:ident) => {
         #[doc = concat!("A ", $kind, " in projective form.")]
         ///
         /// Multiplication by a [`Scalar`] is constant time; everything called `msm` or `sum` is not.
@@ -245,6 +248,11 @@ macro_rules! group {
             #[inline]
             fn add_distinct(&mut self, point: &$affine) {
                 backend::$add_distinct(&mut self.0, &point.0);
+            }
+
+            #[inline]
+            fn negate_if(point: &mut $affine, choice: subtle::Choice) {
+                backend::$negate_if(&mut point.0, choice);
             }
 
             fn batch_to_affine(points: &[Self]) -> Vec<$affine> {
@@ -506,7 +514,8 @@ group!(
     g1_msm,
     g1_split,
     g1_endomorphism,
-    g1_add_distinct
+    g1_add_distinct,
+    g1_negate_if
 );
 group!(
     G2,
@@ -521,5 +530,6 @@ group!(
     g2_msm,
     g2_split,
     g2_endomorphism,
-    g2_add_distinct
+    g2_add_distinct,
+    g2_negate_if
 );

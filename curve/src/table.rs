@@ -60,8 +60,7 @@ impl<P: Point> FixedBase<P> {
             for (index, candidate) in (1u16..).zip(row) {
                 entry.conditional_assign(candidate, index.ct_eq(&size));
             }
-            let negated = -entry;
-            entry.conditional_assign(&negated, subtle::Choice::from(u8::from(*digit < 0)));
+            P::negate_if(&mut entry, subtle::Choice::from(u8::from(*digit < 0)));
             // Never equal: the sum so far is less than 2^(w·row) times the point, an entry other than the identity
             // that many times at least, and their difference below q, except at row 51 if one is carried into it.
             // There the two coincide for the scalar 2^256 mod q only, which is too small to carry.
@@ -154,10 +153,11 @@ fn signed_digits(scalar: &[u8; 32], window: usize) -> Vec<i16> {
     let mut carry = 0i16;
     (0..256usize.div_ceil(window))
         .map(|row| {
-            let value = bits(scalar, row * window, window) + carry;
+            // Nothing overflows, and a check would be a branch on the secret.
+            let value = bits(scalar, row * window, window).wrapping_add(carry);
             // 1 exactly when value ≥ half: then value − 2^w is used and one is carried.
-            carry = 1 - (((value - half) >> 15) & 1);
-            value - (carry << window)
+            carry = (!value.wrapping_sub(half) >> 15) & 1;
+            value.wrapping_sub(carry << window)
         })
         .collect()
 }

@@ -2,6 +2,10 @@
 //! `--no-default-features --features pure`. Agreement with `vectors/` makes the two agree with each other.
 #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
+#[cfg(target_arch = "x86_64")]
+#[path = "curve/constant_time.rs"]
+mod constant_time;
+
 use nym_curve::{
     CurveError, FixedBase, G1, G1Affine, G1Decoder, G2, G2Affine, G2Prepared, PairingBatch, Point, Polynomial, Scalar,
     hash_parts_to_scalar, hash_to_g1, hash_to_g2, hash_to_scalar, interpolate_at_zero, interpolate_points_at_zero,

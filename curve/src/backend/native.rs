@@ -5,6 +5,7 @@ use std::ptr;
 
 use blst::{blst_fp12, blst_fr, blst_p1, blst_p1_affine, blst_p2, blst_p2_affine, blst_scalar};
 pub(crate) use blstrs::{G1Affine, G1Projective, G2Affine, G2Projective, Scalar};
+use subtle::Choice;
 
 /// Which arithmetic is compiled in.
 pub(crate) const NAME: &str = "blst";
@@ -29,6 +30,20 @@ pub(crate) fn hash_to_g2(message: &[u8], domain: &[u8]) -> G2Projective {
     G2Projective::hash_to_curve(message, domain, &[])
 }
 
+/// Negates in constant time. The negation of blstrs branches on whether the point is the identity.
+pub(crate) fn g1_negate_if(point: &mut G1Affine, choice: Choice) {
+    let y = &raw mut point.as_mut().y;
+    // SAFETY: the pointer is to a valid field element, and blst allows its output to be its input.
+    unsafe { blst::blst_fp_cneg(y, y, choice.into()) };
+}
+
+/// As [`g1_negate_if`].
+pub(crate) fn g2_negate_if(point: &mut G2Affine, choice: Choice) {
+    let y = &raw mut point.as_mut().y;
+    // SAFETY: as above.
+    unsafe { blst::blst_fp2_cneg(y, y, choice.into()) };
+}
+
 macro_rules! point_functions {
     ($projective:ident, $affine:ident, $raw:ident, $raw_affine:ident, $mult:ident, $to_affine:ident, $sum:ident,
      $pippenger:ident, $scratch:ident, $add:ident, $name_add:ident, $name_mul:ident, $name_affine:ident, $name_sum:ident, $name_msm:ident) => {
@@ -43,9 +58,9 @@ macro_rules! point_functions {
 
         /// sum += point in constant time, for points that are known to differ: the formula cannot double.
         pub(crate) fn $name_add(sum: &mut $projective, point: &$affine) {
-            let before: *const $raw = sum.as_ref();
+            let sum: *mut $raw = sum.as_mut();
             // SAFETY: both are valid points, and blst allows its output to be one of its inputs.
-            unsafe { blst::$add(sum.as_mut(), before, point.as_ref()) };
+            unsafe { blst::$add(sum, sum, point.as_ref()) };
         }
 
         /// All points in affine form with one field inversion per chunk of about a thousand.

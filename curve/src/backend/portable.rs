@@ -20,6 +20,16 @@ pub(crate) fn hash_to_g2(message: &[u8], domain: &[u8]) -> G2Projective {
     <G2Projective as HashToCurve<ExpandMsgXmd<sha2_09::Sha256>>>::hash_to_curve(message, domain)
 }
 
+/// Negates in constant time.
+pub(crate) fn g1_negate_if(point: &mut G1Affine, choice: subtle::Choice) {
+    subtle::ConditionallyNegatable::conditional_negate(point, choice);
+}
+
+/// As [`g1_negate_if`].
+pub(crate) fn g2_negate_if(point: &mut G2Affine, choice: subtle::Choice) {
+    subtle::ConditionallyNegatable::conditional_negate(point, choice);
+}
+
 macro_rules! point_functions {
     ($projective:ident, $affine:ident, $name_add:ident, $name_mul:ident, $name_affine:ident, $name_sum:ident, $name_msm:ident) => {
         /// Product with the `bits` low bits of a little-endian scalar. Constant time in the scalar.

@@ -59,7 +59,7 @@ fn step(base: &Numbers, mask: Vector, [x2, z2]: &mut [Numbers; 2], [x3, z3]: &mu
     *z2 = mul(&e, &scaled);
 }
 
-inversion!("avx2");
+inversion!(target_feature(enable = "avx2"));
 
 #[target_feature(enable = "avx2")]
 fn gather(of_lane: impl Fn(usize) -> i64) -> Vector {

@@ -7,7 +7,12 @@
 #[macro_use]
 mod arithmetic;
 mod eight;
+#[cfg(all(test, feature = "emulated-ifma"))]
+mod intrinsics;
 mod one;
+
+#[cfg(not(all(test, feature = "emulated-ifma")))]
+use std::arch::x86_64 as intrinsics;
 
 use super::encoding::{CURVE, Factors};
 
@@ -16,16 +21,17 @@ pub(super) const LANES: usize = 8;
 
 /// Whether this processor has the instructions.
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("avx512f")
-        && is_x86_feature_detected!("avx512dq")
-        && is_x86_feature_detected!("avx512vl")
-        && is_x86_feature_detected!("avx512ifma")
+    cfg!(all(test, feature = "emulated-ifma"))
+        || is_x86_feature_detected!("avx512f")
+            && is_x86_feature_detected!("avx512dq")
+            && is_x86_feature_detected!("avx512vl")
+            && is_x86_feature_detected!("avx512ifma")
 }
 
 /// One product, where [`is_available`].
 pub(super) fn multiply_one(product: Factors<'_>) -> [u8; 32] {
     assert!(is_available(), "callers ask first");
-    #[allow(unsafe_code, reason = "the processor has the instructions, as was just checked")]
+    #[allow(unsafe_code, unused_unsafe, reason = "the processor has the instructions, as was just checked")]
     unsafe {
         one::multiply(product)
     }
@@ -34,7 +40,7 @@ pub(super) fn multiply_one(product: Factors<'_>) -> [u8; 32] {
 /// Eight products, where [`is_available`].
 pub(super) fn multiply_eight(products: &[Factors<'_>; LANES]) -> [[u8; 32]; LANES] {
     assert!(is_available(), "callers ask first");
-    #[allow(unsafe_code, reason = "the processor has the instructions, as was just checked")]
+    #[allow(unsafe_code, unused_unsafe, reason = "the processor has the instructions, as was just checked")]
     unsafe {
         eight::multiply(products)
     }

@@ -2,9 +2,9 @@
 
 /// Defines `invert` for the `Numbers`, `mul` and `square` of the calling module.
 macro_rules! inversion {
-    ($features:tt) => {
+    ($target_feature:meta) => {
         /// a to the power p − 2: the inverse, and 0 for 0.
-        #[target_feature(enable = $features)]
+        #[$target_feature]
         fn invert(a: &Numbers) -> Numbers {
             let a2 = square(a);
             let a9 = mul(a, &squares(&a2, 2));
@@ -21,7 +21,7 @@ macro_rules! inversion {
             mul(&a11, &squares(&ones250, 5))
         }
 
-        #[target_feature(enable = $features)]
+        #[$target_feature]
         fn squares(a: &Numbers, count: usize) -> Numbers {
             (0..count).fold(*a, |a, _| square(&a))
         }

@@ -18,7 +18,7 @@ macro_rules! arithmetic {
         type Numbers = [Vector; 5];
 
         #[inline]
-        #[target_feature(enable = $features)]
+        #[cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = $features))]
         fn mul(a: &Numbers, b: &Numbers) -> Numbers {
             // The high halves weigh 2⁵², which is twice the next limb.
             let mut sum = [zero(); 10];
@@ -38,7 +38,7 @@ macro_rules! arithmetic {
 
         /// As `mul`, with the products that occur twice computed once.
         #[inline]
-        #[target_feature(enable = $features)]
+        #[cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = $features))]
         fn square(a: &Numbers) -> Numbers {
             let mut sum = [zero(); 10];
             for i in 0..5 {
@@ -61,21 +61,21 @@ macro_rules! arithmetic {
         }
 
         #[inline]
-        #[target_feature(enable = $features)]
+        #[cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = $features))]
         fn double(a: &[Vector; 10]) -> [Vector; 10] {
             a.map(|limb| shift_left::<1>(limb))
         }
 
         /// Folds the upper half of a product, whose limbs are below 2⁵⁷, onto the lower: 2²⁵⁵ = 19.
         #[inline]
-        #[target_feature(enable = $features)]
+        #[cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = $features))]
         fn reduce(product: &[Vector; 10]) -> Numbers {
             carry(&std::array::from_fn(|limb| plus(product[limb], times(product[limb + 5], all(19)))))
         }
 
         /// Passes on what limbs have above 51 bits, once: limbs below 2⁶² come out below 2⁵¹ + 2¹⁶.
         #[inline]
-        #[target_feature(enable = $features)]
+        #[cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = $features))]
         fn carry(a: &Numbers) -> Numbers {
             let mask = all(MASK.cast_signed());
             let over = a.map(|limb| shift_right::<51>(limb));
@@ -87,7 +87,7 @@ macro_rules! arithmetic {
 
         /// a + factor·b for factors below 2¹⁷.
         #[inline]
-        #[target_feature(enable = $features)]
+        #[cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = $features))]
         fn add_scaled(a: &Numbers, b: &Numbers, factor: Vector) -> Numbers {
             let over = b.map(|limb| shift_left::<1>(multiply_add_high(zero(), limb, factor)));
             carry(&std::array::from_fn(|limb| {
@@ -96,6 +96,6 @@ macro_rules! arithmetic {
             }))
         }
 
-        inversion!($features);
+        inversion!(cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = $features)));
     };
 }
