@@ -23,6 +23,12 @@ groups:
         annotations:
           summary: "the chain has not confirmed the topology of node {{ $labels.instance }} for an hour"
           what_to_do: "nym-node doctor checks its chain endpoints; until they answer it uses the last verified list of nodes"
+      - alert: NodeReplayFilterFull
+        expr: nym_node_replay_filters_full > 0
+        labels: { severity: page }
+        annotations:
+          summary: "node {{ $labels.instance }} has a full replay filter, and drops a growing share of new packets"
+          what_to_do: "limit the address that floods the mix port; the filter is replaced at the next key rotation"
       - alert: NodeWithoutPackets
         expr: >
           increase(nym_node_mixnet_ingress_forward_packets_received[30m]) + increase(nym_node_mixnet_ingress_final_hop_packets_received[30m]) == 0

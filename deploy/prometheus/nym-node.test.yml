@@ -121,6 +121,18 @@ tests:
             exp_annotations:
               summary: "gateway unpaid has less than 1 NYM for the fees of its payouts"
               what_to_do: "send a few NYM to the fee account that nym-node earnings shows"
+  - interval: 1m
+    input_series:
+      - { series: 'nym_node_replay_filters_full{instance="flooded"}', values: "0 0 1" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: NodeReplayFilterFull, exp_alerts: [] }
+      - eval_time: 2m
+        alertname: NodeReplayFilterFull
+        exp_alerts:
+          - exp_labels: { severity: page, instance: flooded }
+            exp_annotations:
+              summary: "node flooded has a full replay filter, and drops a growing share of new packets"
+              what_to_do: "limit the address that floods the mix port; the filter is replaced at the next key rotation"
   # A healthy node's view is up to ten minutes old.
   - interval: 1m
     input_series:

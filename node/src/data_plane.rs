@@ -174,9 +174,9 @@ impl DataPlane {
     }
 
     /// The numbers of delayed packets, of packets that wait for their next hop, and of connections to next hops.
-    pub(crate) fn levels(&self) -> [usize; 3] {
+    pub(crate) fn levels(&self) -> [usize; 4] {
         let (queued, links) = self.egress.levels();
-        [self.delays.count(), queued, links]
+        [self.delays.count(), queued, links, self.processor.full_replay_filters()]
     }
 
     pub(crate) fn router(&self) -> &Router {

@@ -166,7 +166,8 @@ impl Scrape {
         }
         self.counter(Opts::new("wireguard_bytes_tx", "Bytes sent to VPN peers"), sent)?;
         self.counter(Opts::new("wireguard_bytes_rx", "Bytes received from VPN peers"), received)?;
-        let [delayed, queued, links] = told.data_plane.upgrade().map(|plane| plane.levels()).unwrap_or_default();
+        let [delayed, queued, links, full_filters] =
+            told.data_plane.upgrade().map(|plane| plane.levels()).unwrap_or_default();
         let [today, _] = told.counters.sessions.lock().days(crate::unix_time());
         for (name, help, value) in [
             ("wireguard_total_peers", "Registered VPN peers", of_vpn("registered_peers")),
@@ -180,6 +181,7 @@ impl Scrape {
             ("network_active_egress_mixnet_connections", "Connections to nodes", links as u64),
             ("process_forward_hop_packets_being_delayed", "Packets that wait out their delay", delayed as u64),
             ("process_forward_hop_packets_pending_delivery", "Packets that wait for their next hop", queued as u64),
+            ("replay_filters_full", "Sphinx keys whose replay filter is full", full_filters as u64),
             ("entry_client_unique_users", "Distinct clients since 00:00 UTC", today.users),
             ("entry_client_sessions_started", "Client sessions begun since 00:00 UTC", today.started),
             ("entry_client_sessions_finished", "Client sessions ended since 00:00 UTC", today.finished),

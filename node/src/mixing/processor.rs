@@ -47,6 +47,11 @@ impl Processor {
         Self { keys }
     }
 
+    /// How many keys have a full replay filter.
+    pub(crate) fn full_replay_filters(&self) -> usize {
+        self.keys.all().iter().filter(|key| key.seen.lock().is_full()).count()
+    }
+
     /// What each packet wants, in the order of the packets. Many at a time cost less each.
     pub(crate) fn process(&self, mut received: Vec<Received>) -> Vec<Result<Wish, DropReason>> {
         let secrets = self.authenticate(&received);

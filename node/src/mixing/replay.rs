@@ -4,15 +4,13 @@ mod journal;
 mod layer;
 mod marks;
 
-use std::collections::VecDeque;
-
 pub(crate) use journal::Journal;
 use layer::Layer;
 use marks::Marks;
 use nym_packets::{ReplayTag, SecretKey};
 
 /// Layers at a time: 1 GiB, 290 million packets. With all of them full one new packet in 100,000 is taken for an old one.
-/// Beyond that the oldest are forgotten.
+/// Further packets overfill the last layer: more and more new packets are dropped, but no old one passes again.
 const MOST_LAYERS: usize = 12;
 /// Packets that may wait to be written down: 8 MiB.
 const MOST_UNWRITTEN: usize = 1 << 20;
@@ -20,7 +18,7 @@ const MOST_UNWRITTEN: usize = 1 << 20;
 /// The packets that have come for a key: Bloom filters, each twice as large as the one before.
 pub struct ReplayFilter {
     marks: Marks,
-    layers: VecDeque<Layer>,
+    layers: Vec<Layer>,
     /// What is not in the journal yet, where there is one.
     unwritten: Option<Vec<u64>>,
 }
@@ -28,7 +26,7 @@ pub struct ReplayFilter {
 impl ReplayFilter {
     /// For the packets of a key. `is_written` tells whether somebody will take what is to be written down.
     pub fn new(key: &SecretKey, is_written: bool) -> Self {
-        Self { marks: Marks::new(key), layers: VecDeque::new(), unwritten: is_written.then(Vec::new) }
+        Self { marks: Marks::new(key), layers: Vec::new(), unwritten: is_written.then(Vec::new) }
     }
 
     /// Remembers a packet; false if it was there before.
@@ -46,15 +44,20 @@ impl ReplayFilter {
 
     /// Remembers a packet by its mark from the journal.
     pub(crate) fn restore(&mut self, mark: u64) {
-        if self.layers.back().is_none_or(Layer::is_full) {
-            self.layers.push_back(Layer::after(self.layers.back()));
-            if self.layers.len() > MOST_LAYERS {
-                self.layers.pop_front();
-            }
+        if self.layers.len() < MOST_LAYERS && self.layers.last().is_none_or(Layer::is_full) {
+            self.layers.push(Layer::after(self.layers.last()));
         }
-        if let Some(layer) = self.layers.back_mut() {
+        let was_full = self.is_full();
+        if let Some(layer) = self.layers.last_mut() {
             layer.insert(mark);
         }
+        if self.is_full() && !was_full {
+            tracing::error!("a replay filter is full: a growing share of new packets is dropped until the key rotates");
+        }
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.layers.len() == MOST_LAYERS && self.layers.last().is_some_and(Layer::is_full)
     }
 
     /// The marks of packets that have come since the last time.
@@ -98,12 +101,13 @@ mod tests {
     }
 
     #[test]
-    fn memory_has_an_end() {
-        let mut filter = filter();
-        for number in 0..2 * MOST_LAYERS as u64 {
-            filter.restore(number);
-            filter.layers.back_mut().into_iter().for_each(Layer::end);
+    fn a_full_filter_forgets_nothing_and_does_not_grow() {
+        let (mut filter, tags) = (filter(), (0..2 * MOST_LAYERS).map(|number| [u8::try_from(number).unwrap_or(0); 32]));
+        for tag in tags.clone() {
+            assert!(filter.insert(&tag));
+            filter.layers.last_mut().into_iter().for_each(Layer::end);
         }
+        assert!(filter.is_full() && !tags.into_iter().any(|tag| filter.insert(&tag)));
         assert_eq!(filter.layers.len(), MOST_LAYERS);
     }
 }

@@ -47,10 +47,13 @@ impl Layer {
         self.room = self.room.saturating_sub(1);
     }
 
-    /// As if it was full; it gives its memory back.
+    /// As if it was full; it gives its memory back, and keeps its packets.
     #[cfg(test)]
     pub(super) fn end(&mut self) {
-        self.blocks = vec![[0; 8]];
+        for block in self.blocks.split_off(1) {
+            self.blocks[0].iter_mut().zip(block).for_each(|(word, other)| *word |= other);
+        }
+        self.blocks.shrink_to_fit();
         self.room = 0;
     }
 }
