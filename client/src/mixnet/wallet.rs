@@ -29,7 +29,7 @@ const SECONDS_PER_DAY: i64 = nym_io::clock::SECONDS_PER_DAY.cast_signed();
 pub(super) struct Wallet {
     purse: Purse,
     gateway: [u8; 32],
-    /// Tells the date, which test networks may have moved.
+    /// Tells the date of a local network, which may have moved it. Another chain would learn who is about to show a ticket.
     chain: Option<QueryClient>,
     /// The way to the signers, for their lists of spent tickets and for missing public data.
     quorum: Option<QuorumContracts<QueryClient>>,
@@ -47,10 +47,11 @@ impl Wallet {
         let network = Network::from(network);
         let chain = QueryClient::from_network(&network).ok();
         let quorum = chain.clone().and_then(|chain| QuorumContracts::of(&network, chain).ok());
+        let is_local = nym_topology::Sources::of(&network.details).is_ok_and(|sources| sources.are_local());
         Self {
             purse,
             gateway,
-            chain,
+            chain: chain.filter(|_| is_local),
             quorum,
             refusals: AtomicU32::new(0),
             in_vain: AtomicU32::new(0),

@@ -74,7 +74,7 @@ pub enum TicketbookError {
     },
     /// The user's key is on the blacklist.
     #[error(
-        "the quorum has blacklisted this client's key for double spending; nothing was paid: buy with another key (`nym-cli ecash issue-ticket-book --new-key`)"
+        "the quorum has blacklisted this client's key for double spending; nothing was paid: buy with another key (`nym-cli ecash issue-ticket-book` without `--reuse-key`)"
     )]
     Blacklisted,
     /// A deposit may or may not have been made.

@@ -92,9 +92,12 @@ pub(super) struct Issue {
     /// Write base58 instead of binary
     #[arg(long, requires = "output_file")]
     bs58_output: bool,
-    /// Issue the ticketbook to a key of its own, for example because the client's key is blacklisted
+    /// Issue the ticketbook to the client's key instead of a new one. Signers and the RPC node can then link its purchases
     #[arg(long)]
-    new_key: bool,
+    reuse_key: bool,
+    /// This is the default
+    #[arg(long = "new-key", hide = true, conflicts_with = "reuse_key")]
+    _new_key: bool,
     /// Always included
     #[arg(long = "include-expiration-date-signatures", hide = true, requires = "output_file")]
     _expiration_date_signatures: bool,
@@ -221,7 +224,7 @@ impl Issue {
             let files = ClientFiles::read(config)?;
             let user = files.user()?;
             let buyer = buyer(session, Store::open(&files.credentials_database).await?, true)?;
-            if self.new_key {
+            if !self.reuse_key {
                 let book = buyer.issue_with_new_key(&user, self.ticketbook_type, &mut show).await?;
                 return Output::of(&Ticketbook::of(&book, TICKETBOOK_SIZE));
             }
@@ -251,7 +254,7 @@ impl Issue {
         // What can be wrong with the arguments is wrong before a store is made.
         session.signing()?;
         let buyer = buyer(session, Store::open(&export.purchase_store()).await?, true)?;
-        if self.new_key && ecash::unexported(&buyer.store, self.ticketbook_type).await?.is_none() {
+        if !self.reuse_key && ecash::unexported(&buyer.store, self.ticketbook_type).await?.is_none() {
             buyer.issue_with_new_key(&user, self.ticketbook_type, &mut show).await?;
         }
         Output::of(&ecash::issue_to_file(buyer, &user, self.ticketbook_type, &export, &mut show).await?)

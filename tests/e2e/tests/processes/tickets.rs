@@ -34,7 +34,7 @@ async fn ticketbooks_of_the_command_line_survive_kills_and_rotations_and_no_tick
 }
 
 async fn a_ticketbook_is_bought_and_spent(network: &Processes, client: &Client) {
-    let output = client.run(&["issue-ticket-book", "--client-config", &client.config()]);
+    let output = client.run(&["issue-ticket-book", "--reuse-key", "--client-config", &client.config()]);
     let book = json(&output);
     assert_eq!(
         (&book["ticketbook_type"], &book["epoch_id"], &book["tickets"]),
@@ -185,11 +185,13 @@ async fn a_ticket_spent_at_two_providers_at_once(network: &Processes, client: &C
     })
     .await;
     let before = network.quorum.ecash.latest_deposit().await.unwrap();
-    let refused = client.run(&["issue-ticket-book", "--client-config", &client.config()]);
+    let refused = client.run(&["issue-ticket-book", "--reuse-key", "--client-config", &client.config()]);
     assert!(!refused.status.success());
     let words = text(&refused.stderr);
     assert!(words.contains("blacklisted") && words.contains("nothing was paid"), "{words}");
     assert_eq!(network.quorum.ecash.latest_deposit().await.unwrap(), before);
+    let with_new_key = client.run(&["issue-ticket-book", "--client-config", &client.config()]);
+    assert!(with_new_key.status.success(), "{with_new_key:?}");
 }
 
 /// A payment that reaches the signers too late, and a ticket whose ticketbook is over.
