@@ -33,6 +33,9 @@ pub const USER_AGENT: &str = concat!("nym-api-requests/", env!("CARGO_PKG_VERSIO
 const MAX_ANSWER: usize = 4 << 20;
 /// Longest text of a refusal that is kept. The longest names a hundred tickets.
 const MAX_MESSAGE: usize = 8000;
+/// Retries of one request for spent tickets, and the longest pause before each.
+const MAX_RETRIES: usize = 3;
+const MAX_RETRY_AFTER: Duration = Duration::from_secs(10);
 
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
@@ -261,9 +264,17 @@ impl NymApiClient {
             ShardKind::Aggregate => "aggregate",
         };
         let path = format!("v1/ecash/spent-tickets/{day}/{list}");
-        let request = self.request(Method::GET, &path)?.query(&[("from", from)]);
-        let (_, bytes) = self.send(request, MAX_SEGMENT_LENGTH).await?;
-        Ok(bytes)
+        // A week's lists take more requests than a signer's proxy allows at once.
+        let mut retries = 0;
+        loop {
+            let response = self.transmit(self.request(Method::GET, &path)?.query(&[("from", from)])).await?;
+            let Some(pause) = retry_after(&response).filter(|_| retries < MAX_RETRIES) else {
+                let (url, response) = accept(response).await?;
+                return read(response, MAX_SEGMENT_LENGTH, &url).await;
+            };
+            retries += 1;
+            tokio::time::sleep(pause).await;
+        }
     }
 
     /// What a signer issued for an expiration date, with the first 65536 deposits; verify it with the signer's identity key.
@@ -392,18 +403,32 @@ impl NymApiClient {
 
     /// An answer that is no refusal.
     async fn respond(&self, request: RequestBuilder) -> Result<(String, Response)> {
-        let response = nyxd_client::fronting::send(request).await.map_err(|error| transport(&self.base, error))?;
-        let url = response.url().to_string();
-        let status = response.status();
-        if status.is_success() {
-            return Ok((url, response));
-        }
-        let code = header(&response, ERROR_CODE_HEADER).and_then(|code| code.parse().ok());
-        let consumed = header(&response, CONSUMED_HEADER).and_then(|consumed| consumed.parse().ok());
-        let text = read(response, MAX_ANSWER, &url).await.unwrap_or_default();
-        let message: String = String::from_utf8_lossy(&text).chars().take(MAX_MESSAGE).collect();
-        Err(Box::new(ServerError { url, status: status.as_u16(), code, consumed, message }).into())
+        accept(self.transmit(request).await?).await
     }
+
+    async fn transmit(&self, request: RequestBuilder) -> Result<Response> {
+        nyxd_client::fronting::send(request).await.map_err(|error| transport(&self.base, error))
+    }
+}
+
+/// The response with its URL, unless it is a refusal.
+async fn accept(response: Response) -> Result<(String, Response)> {
+    let url = response.url().to_string();
+    let status = response.status();
+    if status.is_success() {
+        return Ok((url, response));
+    }
+    let code = header(&response, ERROR_CODE_HEADER).and_then(|code| code.parse().ok());
+    let consumed = header(&response, CONSUMED_HEADER).and_then(|consumed| consumed.parse().ok());
+    let text = read(response, MAX_ANSWER, &url).await.unwrap_or_default();
+    let message: String = String::from_utf8_lossy(&text).chars().take(MAX_MESSAGE).collect();
+    Err(Box::new(ServerError { url, status: status.as_u16(), code, consumed, message }).into())
+}
+
+/// How long a busy server wants the client to wait, unless that is more than [`MAX_RETRY_AFTER`].
+fn retry_after(response: &Response) -> Option<Duration> {
+    let pause = Duration::from_secs(header(response, "retry-after")?.parse().ok()?);
+    (matches!(response.status().as_u16(), 429 | 503) && pause <= MAX_RETRY_AFTER).then_some(pause)
 }
 
 fn header<'a>(response: &'a Response, name: &str) -> Option<&'a str> {

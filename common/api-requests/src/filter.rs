@@ -12,6 +12,7 @@ mod shard;
 
 pub use aggregate::{Aggregator, MAX_UNCONFIRMED};
 pub use bits::{BITS_PER_DAY, DayFilter};
+pub(crate) use follower::MergedAggregates;
 pub use follower::{FollowError, SpentTicketsFollower};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use serde::{Deserialize, Serialize};

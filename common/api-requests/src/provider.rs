@@ -13,12 +13,13 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
 use nyxd_client::ecash::contract::types::Payment;
 use nyxd_client::{QuorumContracts, SigningClient};
 use parking_lot::Mutex;
+use sha2::{Digest as _, Sha256};
 
 use self::batches::BatchStatus;
 use self::payee::Payee;
 use crate::client::http_client;
 use crate::ecash::{BatchRedeemTicketsBody, PresentedTicket, VerifyEcashTicketBody};
-use crate::filter::{FollowError, SpentTicketsFollower};
+use crate::filter::{FollowError, MergedAggregates};
 use crate::quorum::Signer;
 use crate::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient};
 
@@ -153,44 +154,37 @@ impl ProviderClient {
     }
 }
 
-/// The filter of spent tickets as one signer tells it; the next one's, if that does not answer.
-#[derive(Debug, Default)]
-pub struct SpentTickets(Option<SpentTicketsFollower>);
+/// The filter of spent tickets, merged from two signers' aggregates. A clone shares the filter, so it can look tickets up while
+/// the original refreshes.
+#[derive(Clone, Debug, Default)]
+pub struct SpentTickets(MergedAggregates);
 
 impl SpentTickets {
     /// Reads what was spent since the last time. What is known stays if nobody answers.
     ///
     /// # Errors
-    /// The last signer's failure.
+    /// The last signer's failure, if none has answered.
     pub async fn refresh(
         &mut self,
         provider: &ProviderClient,
         signers: &[Signer],
         today: EcashDay,
     ) -> Result<(), FollowError> {
-        let identity = |signer: &Signer| VerifyingKey::from_bytes(&signer.identity?).ok();
-        let known = self.0.as_ref().map(SpentTicketsFollower::identity);
-        let mut result = Ok(());
-        if let (Some(follower), Some(teller)) = (&mut self.0, signers.iter().find(|signer| identity(signer) == known)) {
-            match follower.refresh(&provider.api(teller), today).await {
-                Ok(_) => return Ok(()),
-                Err(error) => result = Err(error),
-            }
-        }
-        for signer in signers.iter().filter(|signer| identity(signer) != known) {
-            let Some(identity) = identity(signer) else { continue };
-            let mut follower = SpentTicketsFollower::new(identity);
-            result = follower.refresh(&provider.api(signer), today).await.map(drop);
-            if result.is_ok() {
-                self.0 = Some(follower);
-                break;
-            }
-        }
-        result
+        let api = |signer: &Signer| Some((VerifyingKey::from_bytes(&signer.identity?).ok()?, provider.api(signer)));
+        let mut apis: Vec<_> = signers.iter().filter_map(api).collect();
+        // Each provider has an order of its own, which signers cannot compute and which lasts, so that downloads continue.
+        let salted = Sha256::new().chain_update(b"nym signer order 1").chain_update(provider.identity.as_bytes());
+        apis.sort_by_cached_key(|(signer, _)| salted.clone().chain_update(signer.as_bytes()).finalize());
+        self.0.refresh(&apis, today).await
+    }
+
+    /// Whether the first download is still under way. Every ticket is a suspect until it ends, so refresh again soon.
+    pub fn is_loading(&self) -> bool {
+        self.0.is_loading()
     }
 
     /// Whether a ticket may have been spent: ask the signers before serving it.
     pub fn is_suspect(&self, serial: &SerialNumber) -> bool {
-        self.0.as_ref().is_some_and(|follower| follower.is_suspect(serial))
+        self.0.is_suspect(serial)
     }
 }

@@ -38,6 +38,8 @@ use crate::vpn::registry::Unserved;
 const MOST_WAITING: usize = 256;
 /// Between two updates of the quorum's list of spent tickets.
 const SPENT_INTERVAL: Duration = Duration::from_secs(30);
+/// The same during the first download.
+const SPENT_LOADING_INTERVAL: Duration = Duration::from_secs(3);
 /// How long after the start of such an update payments wait for its end.
 const SPENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a payment waits for keys or for signers. Its client should hear the refusal before it gives up.
@@ -96,8 +98,10 @@ pub(crate) struct Payments {
     clock: Clock,
     pace: Pace,
     keys: Keys,
-    spent: tokio::sync::Mutex<SpentTickets>,
-    /// Until when payments wait for the lock on `spent`.
+    spent: SpentTickets,
+    /// Held during a refresh of `spent`.
+    refreshing: tokio::sync::Mutex<()>,
+    /// Until when payments wait for that refresh.
     spent_deadline: Mutex<Instant>,
     waiting: Semaphore,
     /// Half of the processors: the others are for packets.
@@ -181,7 +185,8 @@ impl Payments {
             verifier: PaymentVerifier::new(rules),
             clock,
             pace,
-            spent: tokio::sync::Mutex::default(),
+            spent: SpentTickets::default(),
+            refreshing: tokio::sync::Mutex::default(),
             spent_deadline: Mutex::new(Instant::now()),
             waiting: Semaphore::new(MOST_WAITING),
             workers: Arc::new(Semaphore::new(processors.div_ceil(2))),
@@ -270,7 +275,8 @@ impl Payments {
 
     async fn is_suspect(&self, serial: &SerialNumber) -> bool {
         let deadline = (*self.spent_deadline.lock()).max(Instant::now() + Duration::from_millis(1));
-        timeout_at(deadline, self.spent.lock()).await.is_ok_and(|spent| spent.is_suspect(serial))
+        drop(timeout_at(deadline, self.refreshing.lock()).await);
+        self.spent.is_suspect(serial)
     }
 
     /// Has signers say whether a ticket was spent elsewhere, before anything is given for it.
@@ -299,11 +305,13 @@ impl Payments {
 
     /// Follows what is spent at other gateways.
     async fn follow_spent_tickets(self: Arc<Self>) {
-        let mut keys = self.keys.subscribe();
+        let (mut keys, mut spent) = (self.keys.subscribe(), self.spent.clone());
         while keys.wait_for(|generations| !generations.is_empty()).await.is_ok() {
             if let (Some(current), Ok(today)) = (self.keys.accepted().first(), self.clock.today().await) {
                 *self.spent_deadline.lock() = Instant::now() + SPENT_TIMEOUT;
-                let refreshed = self.spent.lock().await.refresh(&self.provider, &current.signers, today).await;
+                let refreshing = self.refreshing.lock().await;
+                let refreshed = spent.refresh(&self.provider, &current.signers, today).await;
+                drop(refreshing);
                 // Upstream's signers publish no such list.
                 if let Err(error) = refreshed
                     && !self.is_on_upstream().await.unwrap_or(false)
@@ -311,7 +319,7 @@ impl Payments {
                     tracing::warn!(%error, "cannot fetch the spent tickets from any signer");
                 }
             }
-            sleep(SPENT_INTERVAL).await;
+            sleep(if spent.is_loading() { SPENT_LOADING_INTERVAL } else { SPENT_INTERVAL }).await;
         }
     }
 }

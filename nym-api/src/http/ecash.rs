@@ -384,11 +384,16 @@ pub(super) async fn spent_tickets_aggregate(
     segment(&roles, ShardKind::Aggregate, &date, &query).await
 }
 
+/// Bytes of a segment with 8192 entries (`docs/protocol/spent-tickets.md` §3).
+const WHOLE_BLOCK_LENGTH: usize = 150 + 8192 * nym_api_requests::filter::ENTRY_LENGTH;
+
 async fn segment(roles: &Roles, kind: ShardKind, date: &str, query: &FromQuery) -> ApiResult<Response> {
     let bytes = roles.spent_tickets.segment(kind, day(date)?, query.from.unwrap_or(0)).await?.ok_or_else(|| {
         ApiError::refused(ErrorCode::Malformed, "`from` is past the end of the list: read it from the start")
     })?;
-    Ok(([(header::CONTENT_TYPE, "application/octet-stream")], bytes).into_response())
+    // A whole block changes only if the signer is restored from a backup.
+    let caching = if bytes.len() == WHOLE_BLOCK_LENGTH { "public, max-age=300" } else { "no-store" };
+    Ok(([(header::CONTENT_TYPE, "application/octet-stream"), (header::CACHE_CONTROL, caching)], bytes).into_response())
 }
 
 fn day(text: &str) -> ApiResult<EcashDay> {

@@ -1,16 +1,24 @@
-//! A provider's view: the filters of all days that matter, kept up to date from one API's aggregate.
+//! A provider's view: the filters of all days that matter, kept up to date from APIs' aggregates.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use ed25519_dalek::VerifyingKey;
+use futures::future::join_all;
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
+use parking_lot::Mutex;
 
+use super::bits::MAX_FINGERPRINTS;
+use super::shard::BLOCK;
 use super::{DayFilter, ShardError, ShardKind, ShardReader, fingerprint, is_kept};
 use crate::client::{ClientError, NymApiClient};
 use crate::error::ErrorCode;
 
-/// Segments fetched per day and refresh, a million entries; the rest comes with the next one.
-const SEGMENTS_AT_ONCE: usize = 128;
+/// How long one API is read in a refresh. The rest comes with the next one, so a slow API does not hold up the other.
+const READ_TIMEOUT: Duration = Duration::from_secs(25);
+/// Aggregates that are merged, so that one signer cannot hide a ticket.
+const AGGREGATES: usize = 2;
 
 /// Why a refresh ended early. What was read until then is used.
 #[derive(Debug, thiserror::Error)]
@@ -39,23 +47,105 @@ impl FollowError {
     }
 }
 
+#[derive(Debug, Default)]
+struct Filters {
+    days: BTreeMap<EcashDay, DayFilter>,
+    /// Whether a refresh has reached the end of its lists.
+    was_complete: bool,
+    /// Whether the first download of long lists is under way.
+    is_loading: bool,
+}
+
+impl Filters {
+    fn contains(&self, serial: &[u8; 48]) -> bool {
+        let fingerprint = fingerprint(serial);
+        self.days.values().any(|filter| filter.contains(fingerprint))
+    }
+}
+
+/// How far one API's aggregate has been read. A failure loses none of it.
+#[derive(Clone, Debug)]
+struct Source {
+    identity: VerifyingKey,
+    readers: BTreeMap<EcashDay, ShardReader>,
+}
+
+impl Source {
+    fn new(identity: VerifyingKey) -> Self {
+        Self { identity, readers: BTreeMap::new() }
+    }
+
+    /// Returns the number of new entries, and whether the lists have ended within [`READ_TIMEOUT`].
+    async fn read(
+        &mut self,
+        api: &NymApiClient,
+        today: EcashDay,
+        filters: &Mutex<Filters>,
+    ) -> Result<(usize, bool), FollowError> {
+        self.readers.retain(|day, _| is_kept(*day, today));
+        filters.lock().days.retain(|day, _| is_kept(*day, today));
+        let mut news = 0;
+        let reading = async {
+            for day in (0..u32::from(VALIDITY_DAYS)).rev().filter_map(|back| today.minus_days(back).ok()) {
+                self.read_day(api, day, filters, &mut news).await?;
+            }
+            Ok::<_, FollowError>(())
+        };
+        let ended = tokio::time::timeout(READ_TIMEOUT, reading).await.ok().transpose()?;
+        Ok((news, ended.is_some()))
+    }
+
+    async fn read_day(
+        &mut self,
+        api: &NymApiClient,
+        day: EcashDay,
+        filters: &Mutex<Filters>,
+        news: &mut usize,
+    ) -> Result<(), FollowError> {
+        let beginning = ShardReader::new(ShardKind::Aggregate, day, self.identity);
+        let (reader, mut started_over) = (self.readers.entry(day).or_insert_with(|| beginning.clone()), false);
+        while reader.position() < MAX_FINGERPRINTS {
+            let read = match api.spent_tickets_segment(ShardKind::Aggregate, day, reader.position()).await {
+                Ok(segment) => reader.accept(&segment).map_err(|source| FollowError::Shard { day, source }),
+                Err(error) => Err(error.into()),
+            };
+            // An API that was restored from a backup has another list, or a shorter one. What it confirmed before
+            // stays suspect.
+            if !started_over && reader.position() > 0 && read.as_ref().is_err_and(FollowError::is_another_list) {
+                (*reader, started_over) = (beginning.clone(), true);
+                continue;
+            }
+            let entries = read?;
+            if entries.is_empty() {
+                break;
+            }
+            *news += entries.len();
+            let mut filters = filters.lock();
+            filters.is_loading |= !filters.was_complete && entries.len() >= BLOCK;
+            let filter = filters.days.entry(day).or_default();
+            entries.into_iter().for_each(|entry| _ = filter.insert(entry));
+        }
+        Ok(())
+    }
+}
+
 /// Filters built from the aggregate of one nym-api. The API is trusted to aggregate, and for no verdict: who trusts none
 /// reads all signers' shards with [`super::Aggregator`] instead.
 #[derive(Debug)]
 pub struct SpentTicketsFollower {
-    identity: VerifyingKey,
-    days: BTreeMap<EcashDay, (ShardReader, DayFilter)>,
+    source: Source,
+    filters: Mutex<Filters>,
 }
 
 impl SpentTicketsFollower {
     /// Nothing read; `identity` is the API's ed25519 key as the chain has it.
     pub fn new(identity: VerifyingKey) -> Self {
-        Self { identity, days: BTreeMap::new() }
+        Self { source: Source::new(identity), filters: Mutex::default() }
     }
 
     /// The API's key.
     pub fn identity(&self) -> VerifyingKey {
-        self.identity
+        self.source.identity
     }
 
     /// Fetches what was appended to every day that still matters, and forgets the others. Returns the number of new
@@ -64,49 +154,68 @@ impl SpentTicketsFollower {
     /// # Errors
     /// [`FollowError`].
     pub async fn refresh(&mut self, api: &NymApiClient, today: EcashDay) -> Result<usize, FollowError> {
-        self.days.retain(|day, _| is_kept(*day, today));
-        let mut news = 0;
-        for back in (0..u32::from(VALIDITY_DAYS)).rev() {
-            let Ok(day) = today.minus_days(back) else { continue };
-            let identity = self.identity;
-            let (reader, filter) = self
-                .days
-                .entry(day)
-                .or_insert_with(|| (ShardReader::new(ShardKind::Aggregate, day, identity), DayFilter::new()));
-            let mut started_over = false;
-            for _ in 0..SEGMENTS_AT_ONCE {
-                let read = match api.spent_tickets_segment(ShardKind::Aggregate, day, reader.position()).await {
-                    Ok(segment) => reader.accept(&segment).map_err(|source| FollowError::Shard { day, source }),
-                    Err(error) => Err(error.into()),
-                };
-                // An API that was restored from a backup has another list, or a shorter one. What it confirmed before
-                // stays suspect.
-                if !started_over && reader.position() > 0 && read.as_ref().is_err_and(FollowError::is_another_list) {
-                    *reader = ShardReader::new(ShardKind::Aggregate, day, identity);
-                    started_over = true;
-                    continue;
-                }
-                let entries = read?;
-                if entries.is_empty() {
-                    break;
-                }
-                news += entries.len();
-                entries.into_iter().for_each(|entry| {
-                    filter.insert(entry);
-                });
-            }
-        }
-        Ok(news)
+        Ok(self.source.read(api, today, &self.filters).await?.0)
     }
 
     /// Whether a ticket may have been spent: ask the signers before serving it.
     pub fn is_suspect(&self, serial: &[u8; 48]) -> bool {
-        let fingerprint = fingerprint(serial);
-        self.days.values().any(|(_, filter)| filter.contains(fingerprint))
+        self.filters.lock().contains(serial)
     }
 
     /// Entries known of all days.
     pub fn entries(&self) -> u64 {
-        self.days.values().map(|(_, filter)| filter.entries()).sum()
+        self.filters.lock().days.values().map(DayFilter::entries).sum()
     }
 }
+
+/// Filters built from the aggregates of two APIs. A clone shares the filters.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct MergedAggregates {
+    sources: Vec<Source>,
+    filters: Arc<Mutex<Filters>>,
+}
+
+impl MergedAggregates {
+    /// Reads the first two of `apis` that answer. Fails only if none does.
+    pub(crate) async fn refresh(
+        &mut self,
+        apis: &[(VerifyingKey, NymApiClient)],
+        today: EcashDay,
+    ) -> Result<(), FollowError> {
+        let known = |identity| self.sources.iter().find(|source| source.identity == identity).cloned();
+        self.sources = apis.iter().map(|(key, _)| known(*key).unwrap_or_else(|| Source::new(*key))).collect();
+        let (mut untried, filters) = (self.sources.iter_mut().zip(apis), &*self.filters);
+        let (mut answered, mut is_complete, mut failure) = (0, true, None);
+        while answered < AGGREGATES && untried.len() > 0 {
+            let mut reads = Vec::new();
+            for (source, (_, api)) in untried.by_ref().take(AGGREGATES - answered) {
+                reads.push(source.read(api, today, filters));
+            }
+            for result in join_all(reads).await {
+                match result {
+                    Ok((_, has_ended)) => (answered, is_complete) = (answered + 1, is_complete && has_ended),
+                    Err(error) => failure = Some(error),
+                }
+            }
+        }
+        if let Some(error) = failure.filter(|_| answered == 0) {
+            return Err(error);
+        }
+        let mut filters = filters.lock();
+        filters.was_complete |= is_complete;
+        filters.is_loading &= !is_complete;
+        Ok(())
+    }
+
+    pub(crate) fn is_loading(&self) -> bool {
+        self.filters.lock().is_loading
+    }
+
+    pub(crate) fn is_suspect(&self, serial: &[u8; 48]) -> bool {
+        let filters = self.filters.lock();
+        filters.is_loading || filters.contains(serial)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -18,7 +18,7 @@ const HEADER: usize = 4 + 1 + 1 + 4 + 8 + 4 + 32 + 32;
 const SIGNATURE: usize = 64;
 /// Segments end at multiples of this, where the chain's value is kept: whoever asks costs at most as many hashes, and
 /// whole blocks, which never change, are signed once.
-const BLOCK: usize = 8192;
+pub(super) const BLOCK: usize = 8192;
 
 type Entry = [u8; ENTRY_LENGTH];
 
