@@ -8,8 +8,8 @@ use async_trait::async_trait;
 use cosmwasm_std::{Addr, Coin, CosmosMsg, WasmMsg};
 use futures::{StreamExt as _, TryStreamExt as _};
 use nym_dkg_contract::msg::{
-    DealerProgress, DealingResponse, PagedCeremonyProgressResponse, PagedKeyGenerationsResponse,
-    PagedKeySharesResponse, QueryMsg as DkgQuery,
+    DealerProgress, DealingResponse, KeyGenerationsResponse, PagedCeremonyProgressResponse,
+    PagedKeyGenerationsResponse, PagedKeySharesResponse, QueryMsg as DkgQuery,
 };
 use nym_dkg_contract::types::{ContractVKShare, DealerDetails, KeyShare};
 use nym_ecash_contract::msg::{IssuanceStandingResponse, QueryMsg as EcashQuery};
@@ -39,13 +39,22 @@ pub struct UpstreamLedger {
     multisig: Multisig<Arc<dyn Ledger>>,
     /// By contract, whether it is upstream's, and when that was read.
     recognised: Mutex<BTreeMap<String, (bool, Instant)>>,
+    /// The generations as they were last read outside a ceremony. They change only with the epoch.
+    settled: Mutex<Option<KeyGenerationsResponse>>,
 }
 
 impl UpstreamLedger {
     /// Over the ledger of these contracts.
     pub fn new(contracts: QuorumContracts<Arc<dyn Ledger>>) -> Self {
         let QuorumContracts { ecash, dkg, multisig, .. } = contracts;
-        Self { inner: dkg.ledger().clone(), ecash, dkg, multisig, recognised: Mutex::default() }
+        Self {
+            inner: dkg.ledger().clone(),
+            ecash,
+            dkg,
+            multisig,
+            recognised: Mutex::default(),
+            settled: Mutex::default(),
+        }
     }
 
     async fn is_upstream(&self, contract: &AccountId) -> Result<bool, ClientError> {
@@ -66,9 +75,9 @@ impl UpstreamLedger {
     /// `None` for a query that upstream's contract has too. Each list comes as one page.
     async fn answer_as_dkg(&self, query: DkgQuery) -> Result<Option<Vec<u8>>, ClientError> {
         match query {
-            DkgQuery::GetKeyGenerations {} => encode(&self.dkg.upstream_generations().await?),
+            DkgQuery::GetKeyGenerations {} => encode(&self.generations().await?),
             DkgQuery::GetKeyGenerationsHistory { .. } => {
-                let listed = self.dkg.upstream_generations().await?;
+                let listed = self.generations().await?;
                 let generations = listed.outgoing.into_iter().rev().chain(listed.in_service).collect();
                 encode(&PagedKeyGenerationsResponse { generations, start_next_after: None })
             }
@@ -85,6 +94,22 @@ impl UpstreamLedger {
             }
             _ => Ok(None),
         }
+    }
+
+    /// A signer needs these for most ticketbooks, and reading them anew takes two queries for each generation.
+    async fn generations(&self) -> Result<KeyGenerationsResponse, ClientError> {
+        let settled = || self.settled.lock().unwrap_or_else(PoisonError::into_inner);
+        let current = self.dkg.current_epoch().await?;
+        let is_settled = |listed: &KeyGenerationsResponse| {
+            let is_current = listed.in_service.as_ref().is_some_and(|keys| keys.epoch_id == current.epoch_id);
+            is_current && current.state.is_in_progress() && listed.ceremony.is_none()
+        };
+        if let Some(listed) = settled().clone().filter(is_settled) {
+            return Ok(listed);
+        }
+        let listed = self.dkg.upstream_generations().await?;
+        *settled() = Some(listed.clone()).filter(is_settled);
+        Ok(listed)
     }
 
     async fn dealing(&self, epoch_id: u64, dealer: &str, index: u32) -> Result<Option<Vec<u8>>, ClientError> {

@@ -183,9 +183,10 @@ fn the_newest_release_pays_with_the_coin_index_proof() -> Result<()> {
     let quorum = SharedQuorum::new(3, 2, false)?;
     let (sets, wallet) = (Sets::new(&quorum, expiration, 2)?, ticketbook(&quorum, &user, false, false)?);
     let master = newest::VerificationKeyAuth::from_bytes(&quorum.peer_master.to_bytes())?;
-    let dates: Vec<newest::scheme::expiration_date_signatures::ExpirationDateSignature> =
+    let dates: Vec<newest::scheme::expiration_date_signatures::AnnotatedExpirationDateSignature> =
         through_json(&sets.peer_dates)?;
-    let coins: Vec<newest::scheme::coin_indices_signatures::CoinIndexSignature> = through_json(&sets.peer_coins)?;
+    let coins: Vec<newest::scheme::coin_indices_signatures::AnnotatedCoinIndexSignature> =
+        through_json(&sets.peer_coins)?;
     let (pay_info, its_pay_info) = (PayInfo([6; 72]), newest::PayInfo { pay_info_bytes: [6; 72] });
     let payment = newest::scheme::Wallet::from_bytes(&wallet)?.into_wallet_signatures().spend(
         newest::ecash_parameters(),
@@ -283,10 +284,10 @@ fn forgeries_that_only_the_peer_accepts() -> Result<()> {
     };
     let accepted = |payment: &ours::Payment| verified_by_peer(&quorum, &payment.to_bytes(), &pay_info).is_ok();
 
-    // No coin-index signature at all.
+    // No coin-index signature at all. Only releases up to 1.21.1 accept that.
     let mut identity = payment.clone();
     identity.omega = vec![ours::Signature { h: G1Affine::identity(), s: G1Affine::identity() }; 2];
-    ensure!(accepted(&identity) && refused(&identity), "identity pairs");
+    ensure!(!accepted(&identity) && refused(&identity), "identity pairs");
 
     let error = G1::random(&mut OsRng);
     let mut cancelling = payment.clone();

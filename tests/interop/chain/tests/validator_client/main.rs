@@ -196,7 +196,13 @@ where
 {
     let answer: Value = user.query_contract_smart(contract, &query).await?;
     let decoded: T = serde_json::from_value(answer.clone()).with_context(|| format!("does not decode: {answer}"))?;
-    let encoded = serde_json::to_value(&decoded)?;
+    let mut encoded = serde_json::to_value(&decoded)?;
+    // The state names these contracts only if the network has them.
+    for optional in ["directory_contract_address", "geolocation_contract_address"] {
+        if let Some(members) = encoded.as_object_mut().filter(|_| answer.get(optional).is_none()) {
+            members.remove(optional);
+        }
+    }
     ensure!(encoded == answer, "{answer} became {encoded}");
     Ok(())
 }

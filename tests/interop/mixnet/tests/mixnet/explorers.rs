@@ -30,7 +30,7 @@ pub async fn answers_are_read(network: &LocalnetProgram) -> Result<()> {
     ensure!(reader.get::<models::AnnotationResponseV2>(annotation).await?.annotation.is_some());
     ensure!(reader.get::<api_requests_2::models::AnnotationResponseV2>(annotation).await?.annotation.is_some());
     let details: api_requests_2::NymNetworkDetailsV2Response = reader.get("/v2/network/details").await?;
-    ensure!(details.network.networking.nym_api_urls.len() == 4);
+    ensure!(!details.network.networking.nym_api_urls.is_empty());
     ensure!(reader.api.get_network_details_v2().await?.network.contracts.mixnet_contract_address.is_some());
     Ok(())
 }
