@@ -210,23 +210,34 @@ async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Resu
         contract.node_version_history().map_ok(|entry| entry.version_information).try_collect().await?;
     let current = &releases.last().context("the mixnet contract has no node version")?.semver;
     let followed = release_for_network(releases.iter().map(|release| release.semver.as_str()));
-    let announced: Version = settings.host.announced_version.as_ref().unwrap_or(&followed).parse()?;
+    let running = running_version(settings.http.bind_address).await;
+    let announced = running.as_ref().or(settings.host.announced_version.as_ref()).unwrap_or(&followed);
     let params = contract.state_params().await?.config_score_params;
-    let behind = params.version_weights.versions_behind(&releases, &announced);
+    let behind = announced.parse().ok().and_then(|version| params.version_weights.versions_behind(&releases, &version));
     let score = behind.map_or(0.0, |behind| version_score(&params.version_score_formula_params, behind));
-    let found = format!("{}; the network asks for {current}", own_version());
+    let found = format!("nym-node {} announces {announced}; the network asks for {current}", nym_program::VERSION);
     if score < 1.0 {
-        let advice = "upgrade, or set --announced-version if this node works with that release's clients";
-        checks.doubtful(
-            "version",
-            format!("{found}, so announcing {announced} multiplies the score by {score:.4}: {advice}"),
-        );
-    } else if announced.to_string() != nym_node::COMPATIBLE_RELEASE {
-        checks.good("version", format!("{found}, and the node announces {announced}"));
+        let advice = if *announced == followed {
+            "upgrade, or set --announced-version if this node works with that release's clients".to_owned()
+        } else {
+            format!("unless --announced-version is set, it announces {followed} within ten minutes")
+        };
+        checks.doubtful("version", format!("{found}, which multiplies the score by {score:.4}: {advice}"));
     } else {
         checks.good("version", found);
     }
     Ok(())
+}
+
+/// What this program announces at that address, if it runs there. Its options may differ from the stored settings.
+async fn running_version(mut address: SocketAddr) -> Option<String> {
+    if address.ip().is_unspecified() {
+        address.set_ip([127, 0, 0, 1].into());
+    }
+    let client = nym_api_requests::client::http_client(Duration::from_secs(3)).ok()?;
+    let response = client.get(format!("http://{address}/api/v1/build-information")).send().await.ok()?;
+    let build: nym_node_requests::BuildInformation = response.json().await.ok()?;
+    (build.commit_sha == COMMIT).then_some(build.build_version)
 }
 
 /// Never a failure: a node's operator cannot migrate the contract.

@@ -21,7 +21,9 @@ pub(crate) async fn to_upstream(config: &Config) -> Result<(u64, u64)> {
         reason: reason.to_owned(),
     });
     if !migration::is_upstreams(target).await {
-        return Err(refused("it is not upstream's database, so this signer was not switched in this folder"));
+        return Err(refused(
+            "it is missing or not upstream's database; the way back needs the one that upstream's program left",
+        ));
     }
     if !own.exists() {
         return Ok((0, 0));
