@@ -183,7 +183,7 @@ struct Init {
     /// File with the account's mnemonic, or - for standard input; the mnemonic is stored in config.toml
     #[arg(long, value_name = "FILE", conflicts_with = "mnemonic")]
     mnemonic_file: Option<PathBuf>,
-    /// Most that the monitor may spend on ticketbooks in a day; a bare number is in unym, and 0 buys none [default: 150nym]
+    /// Most that the monitor may spend on ticketbooks in a day; a bare number is in unym, and 0 buys none [default: 150000000]
     #[arg(long, value_name = "AMOUNT")]
     monitor_daily_limit: Option<settings::Amount>,
     #[command(flatten)]
