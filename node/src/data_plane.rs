@@ -173,7 +173,7 @@ impl DataPlane {
         self.egress.send(self.router.inject(request))
     }
 
-    /// The numbers of delayed packets, of packets that wait for their next hop, and of connections to next hops.
+    /// The numbers of delayed packets, of packets that wait for their next hop, of connections to next hops, and of full replay filters.
     pub(crate) fn levels(&self) -> [usize; 4] {
         let (queued, links) = self.egress.levels();
         [self.delays.count(), queued, links, self.processor.full_replay_filters()]

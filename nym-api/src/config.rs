@@ -250,7 +250,14 @@ impl Config {
         if let Some(misspelt) = unknown.iter().find(|unknown| unknown.meant.is_some()) {
             return Err(ConfigError::Syntax { path: path.to_owned(), reason: misspelt.to_string() });
         }
-        unknown.iter().for_each(|unknown| tracing::warn!("{}: {unknown}", path.display()));
+        match &unknown[..] {
+            [] => {}
+            [one] => tracing::warn!("{}: {one}", path.display()),
+            many => {
+                let names: Vec<_> = many.iter().map(|unknown| nym_input::shorten(&unknown.name, 80)).collect();
+                tracing::warn!("{}: these settings have no effect: {}", path.display(), names.join(", "));
+            }
+        }
         let knows_second = written.get("base").is_some_and(|base| base.get("second_validator").is_some());
         let presumed = config.base.local_validator.as_ref().is_some_and(|url| url.as_str() == PRESUMED_NODE);
         config.base.local_validator_is_presumed = presumed && !knows_second;

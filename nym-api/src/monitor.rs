@@ -20,7 +20,7 @@ use nym_keyfiles::FileError;
 use nym_network::Network;
 use nym_sdk::mixnet::probe::Tickets;
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::mixnet::contract::types::{ConfigScoreParams, HistoricalNymNodeVersion};
+use nyxd_client::mixnet::contract::types::ConfigScoreParams;
 use nyxd_client::{ClientError, Ledger};
 use parking_lot::Mutex;
 use probes::Probes;
@@ -61,7 +61,6 @@ struct Round<'m> {
     snapshot: &'m Snapshot,
     rotation: u32,
     params: ConfigScoreParams,
-    releases: Mutex<Vec<HistoricalNymNodeVersion>>,
     /// The monitor's own reports of the window, the oldest first.
     earlier: Vec<Arc<Report>>,
 }
@@ -143,13 +142,11 @@ impl Monitor {
         // After a restore the others have reports that this monitor must not sign again.
         self.scores.exchange().await;
         let first_block = mixnet.ledger().latest_block().await?.height;
-        let releases = || mixnet.node_version_history().map_ok(|entry| entry.version_information).try_collect();
         let round = Round {
             monitor: self,
             snapshot,
             rotation: registry.key_rotation.rotation_id(begun_in),
             params: mixnet.state_params().await?.config_score_params,
-            releases: Mutex::new(releases().await?),
             earlier: self
                 .scores
                 .listed_reports(begun_in)
@@ -164,16 +161,15 @@ impl Monitor {
         let tests = async {
             let needed = (4 * self.settings.retry_pause).max(self.tests_took.lock().mul_f64(1.25));
             sleep(span.saturating_sub(needed).mul_f64(rand::random())).await;
-            // Nodes follow a new version within minutes, and would be far ahead of the history that was read before the pause.
-            if let Ok(latest) = releases().await {
-                *round.releases.lock() = latest;
-            }
-            let (began, mut nodes) = (Instant::now(), round.test_all().await);
+            // After the pause, because nodes follow a new version within minutes.
+            let releases: Vec<_> =
+                mixnet.node_version_history().map_ok(|entry| entry.version_information).try_collect().await?;
+            let (began, mut nodes) = (Instant::now(), round.test_all(&releases).await);
             round.test_services(&mut nodes).await;
             *self.tests_took.lock() = began.elapsed();
-            nodes
+            Ok::<_, RoundError>(nodes)
         };
-        let (mut nodes, loops) = tokio::join!(tests, round.send_loops(span));
+        let (mut nodes, loops) = tokio::try_join!(tests, async { Ok(round.send_loops(span).await) })?;
 
         let now = mixnet.current_interval().await?.interval.current_epoch_absolute_id();
         // Epochs that catch up are shorter than a round.

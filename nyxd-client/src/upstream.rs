@@ -7,7 +7,7 @@
 use cosmwasm_std::Timestamp;
 use futures::TryStreamExt as _;
 use nym_dkg_contract::msg::{KeyGenerationsResponse, RunningCeremony};
-use nym_dkg_contract::types::{ContractVKShare, KeyGeneration};
+use nym_dkg_contract::types::{ContractVKShare, Epoch, KeyGeneration};
 
 use crate::dkg::Dkg;
 use crate::ecash::Ecash;
@@ -46,7 +46,9 @@ impl<L: Ledger> Dkg<L> {
     /// [`Dkg::key_generations`] instead: an endpoint that feigns upstream's contract would bring revoked keys back.
     pub async fn accepted_keys(&self) -> Result<(Option<KeyGeneration>, Vec<KeyGeneration>), ClientError> {
         let mut listed = match self.key_generations().await {
-            Err(ClientError::Chain(_)) if self.is_upstream().await? => self.upstream_generations().await?,
+            Err(ClientError::Chain(_)) if self.is_upstream().await? => {
+                self.upstream_generations(&self.current_epoch().await?).await?
+            }
             listed => return listed.map(|listed| (listed.in_service, listed.outgoing)),
         };
         if listed.ceremony.is_some() {
@@ -56,8 +58,8 @@ impl<L: Ledger> Dkg<L> {
     }
 
     /// What our contract would say, from upstream's: the latest epoch with enough verified shares is in service.
-    pub(crate) async fn upstream_generations(&self) -> Result<KeyGenerationsResponse, ClientError> {
-        let (current, mut generations) = (self.current_epoch().await?, Vec::new());
+    pub(crate) async fn upstream_generations(&self, current: &Epoch) -> Result<KeyGenerationsResponse, ClientError> {
+        let mut generations = Vec::new();
         let (epoch_id, state, deadline) = (current.epoch_id, current.state, current.deadline);
         for epoch_id in (0..epoch_id.saturating_add(state.is_in_progress().into())).rev().take(SEARCHED_EPOCHS) {
             let Some(threshold) = self.threshold(epoch_id).await? else { continue };

@@ -14,9 +14,9 @@ use ed25519_dalek::SigningKey;
 use futures::TryStreamExt as _;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
+use nym_api_requests::scores::Configuration;
 use nym_io::health::Verdict;
 use nym_mixnet_contract::constants::CONTRACT_VERSION;
-use nym_mixnet_contract::performance::version_score;
 use nym_network::TrustAnchor;
 use nym_node::standing::{Standing, be_asked};
 use nym_node::{release_for_network, unix_time};
@@ -213,8 +213,7 @@ async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Resu
     let running = running_version(settings.http.bind_address).await;
     let announced = running.as_ref().or(settings.host.announced_version.as_ref()).unwrap_or(&followed);
     let params = contract.state_params().await?.config_score_params;
-    let behind = announced.parse().ok().and_then(|version| params.version_weights.versions_behind(&releases, &version));
-    let score = behind.map_or(0.0, |behind| version_score(&params.version_score_formula_params, behind));
+    let score = Configuration::new("nym-node", announced, true, &params, &releases).score.to_f64();
     let found = format!("nym-node {} announces {announced}; the network asks for {current}", nym_program::VERSION);
     if score < 1.0 {
         let advice = if *announced == followed {
@@ -222,7 +221,7 @@ async fn check_version(settings: &Settings, checks: &mut Checks) -> anyhow::Resu
         } else {
             format!("unless --announced-version is set, it announces {followed} within ten minutes")
         };
-        checks.doubtful("version", format!("{found}, which multiplies the score by {score:.4}: {advice}"));
+        checks.doubtful("version", format!("{found}, which multiplies the score by {score:.2}: {advice}"));
     } else {
         checks.good("version", found);
     }

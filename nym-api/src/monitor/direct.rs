@@ -14,7 +14,7 @@ use nym_packets::{Frame, FrameVersion, KeyRotation, NoiseVersion, OutgoingPacket
 use nym_sdk::mixnet::probe::{Session, Waypoint};
 use nym_topology::AskingError;
 use nyxd_client::machine_time;
-use nyxd_client::mixnet::contract::types::NymNodeBond;
+use nyxd_client::mixnet::contract::types::{HistoricalNymNodeVersion, NymNodeBond};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom as _;
 use time::OffsetDateTime;
@@ -52,7 +52,7 @@ struct Subject<'b> {
 
 impl Round<'_> {
     /// Tests every bonded node, by ascending number.
-    pub(super) async fn test_all(&self) -> Vec<Measurement> {
+    pub(super) async fn test_all(&self, releases: &[HistoricalNymNodeVersion]) -> Vec<Measurement> {
         let subject = |bond| Subject { bond, mixes: self.mixes(bond), tries: Vec::new(), target: None };
         let mut subjects: Vec<_> = self.snapshot.registry().bonds().map(subject).collect();
         subjects.shuffle(&mut OsRng);
@@ -61,7 +61,7 @@ impl Round<'_> {
                 let witnesses: Vec<_> = subjects.iter().filter_map(Subject::as_witness).collect();
                 let open =
                     subjects.iter_mut().filter(|subject| subject.mixes == mixes && verdict(&subject.tries).is_none());
-                let tries: Vec<_> = open.map(|subject| self.try_once(subject, &witnesses)).collect();
+                let tries: Vec<_> = open.map(|subject| self.try_once(subject, &witnesses, releases)).collect();
                 stream::iter(tries).buffer_unordered(AT_ONCE).count().await;
             }
             if pass < PASSES && subjects.iter().any(|subject| verdict(&subject.tries).is_none()) {
@@ -84,10 +84,10 @@ impl Round<'_> {
         }
     }
 
-    async fn try_once(&self, subject: &mut Subject<'_>, witnesses: &[Target]) {
+    async fn try_once(&self, subject: &mut Subject<'_>, witnesses: &[Target], releases: &[HistoricalNymNodeVersion]) {
         let mut seen = Measurement { node: subject.bond.node_id, ..Measurement::default() };
         let (result, has_stalled) =
-            watched(timeout(TRY_PATIENCE, Box::pin(self.test(subject, witnesses, &mut seen)))).await;
+            watched(timeout(TRY_PATIENCE, Box::pin(self.test(subject, witnesses, releases, &mut seen)))).await;
         let result = match result.unwrap_or(Ok(0)) {
             _ if self.monitor.scores.is_in_maintenance(seen.node) => Err(Fault::Maintenance),
             result if has_stalled && 2 * result.unwrap_or(0) < self.packets() => Err(Fault::Inconclusive),
@@ -105,18 +105,14 @@ impl Round<'_> {
         &self,
         subject: &mut Subject<'_>,
         witnesses: &[Target],
+        releases: &[HistoricalNymNodeVersion],
         seen: &mut Measurement,
     ) -> Result<u16, Fault> {
         let (directory, node) = (&self.monitor.directory, &subject.bond.node);
         let said = directory.describe(node).await.map_err(|error| fault(&error))?;
         let (build, terms) = (&said.build, said.details.accepted_operator_terms_and_conditions);
-        seen.configuration = Some(Configuration::new(
-            &build.binary_name,
-            &build.build_version,
-            terms,
-            &self.params,
-            &self.releases.lock(),
-        ));
+        seen.configuration =
+            Some(Configuration::new(&build.binary_name, &build.build_version, terms, &self.params, releases));
         seen.clock = directory.date_of(node).await.and_then(|date| clock(&date, machine_time()));
         let target = *subject.target.insert(Target::new(seen.node, &said, self.snapshot, self.rotation)?);
         let address = target.waypoint.0.ip();

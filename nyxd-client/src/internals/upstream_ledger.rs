@@ -33,7 +33,6 @@ const SEARCHED_PROPOSALS: usize = 5000;
 /// operator says so.
 #[derive(Debug)]
 pub struct UpstreamLedger {
-    inner: Arc<dyn Ledger>,
     ecash: Ecash<Arc<dyn Ledger>>,
     dkg: Dkg<Arc<dyn Ledger>>,
     multisig: Multisig<Arc<dyn Ledger>>,
@@ -47,14 +46,7 @@ impl UpstreamLedger {
     /// Over the ledger of these contracts.
     pub fn new(contracts: QuorumContracts<Arc<dyn Ledger>>) -> Self {
         let QuorumContracts { ecash, dkg, multisig, .. } = contracts;
-        Self {
-            inner: dkg.ledger().clone(),
-            ecash,
-            dkg,
-            multisig,
-            recognised: Mutex::default(),
-            settled: Mutex::default(),
-        }
+        Self { ecash, dkg, multisig, recognised: Mutex::default(), settled: Mutex::default() }
     }
 
     async fn is_upstream(&self, contract: &AccountId) -> Result<bool, ClientError> {
@@ -107,7 +99,7 @@ impl UpstreamLedger {
         if let Some(listed) = settled().clone().filter(is_settled) {
             return Ok(listed);
         }
-        let listed = self.dkg.upstream_generations().await?;
+        let listed = self.dkg.upstream_generations(&current).await?;
         *settled() = Some(listed.clone()).filter(is_settled);
         Ok(listed)
     }
@@ -181,31 +173,31 @@ fn encode(answer: &impl Serialize) -> Result<Option<Vec<u8>>, ClientError> {
 #[async_trait]
 impl Ledger for UpstreamLedger {
     fn sender(&self) -> Option<&AccountId> {
-        self.inner.sender()
+        self.dkg.ledger().sender()
     }
 
     fn prefix(&self) -> &str {
-        self.inner.prefix()
+        self.dkg.ledger().prefix()
     }
 
     fn mix_denom(&self) -> &str {
-        self.inner.mix_denom()
+        self.dkg.ledger().mix_denom()
     }
 
     fn pinned(&self, height: u64) -> Option<Arc<dyn Ledger>> {
-        self.inner.pinned(height)
+        self.dkg.ledger().pinned(height)
     }
 
     async fn chain_id(&self) -> Result<String, ClientError> {
-        self.inner.chain_id().await
+        self.dkg.ledger().chain_id().await
     }
 
     async fn latest_block(&self) -> Result<Block, ClientError> {
-        self.inner.latest_block().await
+        self.dkg.ledger().latest_block().await
     }
 
     async fn balance(&self, address: &AccountId, denom: &str) -> Result<Coin, ClientError> {
-        self.inner.balance(address, denom).await
+        self.dkg.ledger().balance(address, denom).await
     }
 
     async fn query(&self, contract: &AccountId, question: Vec<u8>) -> Result<Vec<u8>, ClientError> {
@@ -231,14 +223,14 @@ impl Ledger for UpstreamLedger {
             };
             return Ok(encode(&standing)?.unwrap_or_default());
         }
-        self.inner.query(contract, question).await
+        self.dkg.ledger().query(contract, question).await
     }
 
     async fn stored(&self, contract: &AccountId, key: &[u8]) -> Result<Vec<u8>, ClientError> {
-        self.inner.stored(contract, key).await
+        self.dkg.ledger().stored(contract, key).await
     }
 
     async fn execute(&self, messages: Vec<Execution>, memo: &str, terms: Terms) -> Result<Transaction, ClientError> {
-        self.inner.execute(messages, memo, terms).await
+        self.dkg.ledger().execute(messages, memo, terms).await
     }
 }

@@ -55,7 +55,10 @@ async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {
     for (verdict, detail) in [
         ("FAILED   packets", format!("does not reach {packets}: connection refused").as_str()),
         ("ok       clients", &format!("reaches {clients}")),
-        ("warning  version", "announces 1.34.2; the network asks for 9.0.0, which multiplies the score by 0.0000"),
+        (
+            "warning  version",
+            "announces 1.34.2; the network asks for 9.0.0, which multiplies the score by 0.00: unless --announced-version is set, it announces 1.37.0",
+        ),
         ("ok       bond", "with 100 nym pledged by"),
         ("ok       contract", "is current"),
         ("FAILED   score", "--accept-operator-terms-and-conditions"),

@@ -51,6 +51,7 @@ pub async fn by_the_bandwidth_controller(network: &LocalnetProgram, nyxd: &Nyxd,
     let epoch = nyxd.get_current_epoch().await?.epoch_id;
     ensure!(store.get_master_verification_key(epoch).await?.is_some());
     let held = store.get_ticketbooks_info().await?;
+    ensure!(held.iter().all(|book| u64::from(book.epoch_id) == epoch && book.ticketbook_type == TYPE.to_string()));
     ensure!(held.len() == 1 && held[0].total_tickets == 50 && held[0].used_tickets == 0);
     store.close().await;
     Ok(Book { file, epoch })
@@ -60,7 +61,10 @@ pub async fn by_the_bandwidth_controller(network: &LocalnetProgram, nyxd: &Nyxd,
 pub async fn make_deposit(nyxd: &Nyxd, seed: &[u8], kind: TicketType) -> Result<IssuanceTicketBook> {
     let (key, price) = (ed25519::PrivateKey::new(&mut OsRng), nyxd.get_default_deposit_amount().await?);
     let result = nyxd.make_ticketbook_deposit(key.public_key().to_base58_string(), price.into(), None).await?;
-    Ok(IssuanceTicketBook::new(result.parse_singleton_u32_contract_data()?, seed, key, kind))
+    let deposit_id = result.parse_singleton_u32_contract_data()?;
+    let deposit = nyxd.get_deposit(deposit_id).await?.deposit.context("no deposit")?;
+    ensure!(deposit.bs58_encoded_ed25519_pubkey == key.public_key().to_base58_string());
+    Ok(IssuanceTicketBook::new(deposit_id, seed, key, kind))
 }
 
 /// The second step, with the current key generation.

@@ -59,7 +59,9 @@ pub async fn by_the_published_admin(network: &LocalnetProgram, nyxd: &Nyxd, book
         Ok(true)
     };
     ensure!(until(serves).await?, "the signers do not serve with the new keys");
+    // The shares are verified under the keys of the current epoch.
     issue(&issuance, nyxd).await?;
+    ensure!(nyxd.get_current_epoch().await?.epoch_id == new);
     // Resharing keeps the master key.
     let api = &apis[0].api_client;
     let keys = [api.master_verification_key(Some(book.epoch)).await?.key, api.master_verification_key(None).await?.key];
