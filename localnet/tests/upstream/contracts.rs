@@ -1,6 +1,7 @@
-//! Our programs behind proxies that pass only what upstream's contracts and nym-api have.
+//! Our programs behind proxies that pass only what upstream's contracts and nym-api have. Purchases and votes change the state, so
+//! a recording cannot answer everything.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 
 use futures::TryStreamExt;
 use localnet::{Localnet, Setup};
@@ -17,41 +18,49 @@ use sqlx::{ConnectOptions, Connection};
 
 use super::{Passing, bond_at, eventually, next_message, proxy, take_over};
 
-/// Queries that only our contracts have.
-const OWN_QUERIES: &str = "get_blacklist_proposal get_blacklist_proposals get_ceremony_progress get_ceremony_rules get_dealing \
-    get_epoch_transition get_estimated_node_reward get_forfeit_proposal get_forfeited_deposit \
-    get_forfeited_deposits_paged get_issuance_standing get_key_generations get_key_generations_history \
-    get_key_shares get_key_validity get_multisig get_node_role get_offered_admin get_open_proposals \
-    get_payout get_pool get_rewarders get_solvency get_subsidy get_sweep get_totals get_unpaid \
-    get_unpaid_paged get_unpaid_vested get_work_factors";
+/// Each contract's refusal of an unknown query lists all that it knows.
+static RECORDED: LazyLock<Value> =
+    LazyLock::new(|| serde_json::from_str(include_str!("../../../nyxd-client/tests/chain/upstream.json")).unwrap());
 /// Beginnings of the routes of upstream's nym-api that nodes and clients use.
 const ROUTES: &str = "/v1/epoch/ /v1/api-status/ /v1/network/ /v1/nym-nodes/bonded /v1/nym-nodes/described /v2/nym-nodes/described \
     /v1/nym-nodes/rewarded-set /v1/nym-nodes/refresh-described /v1/nym-nodes/annotation/ /v2/unstable/nym-nodes/ \
     /v1/ecash/master-verification-key /v1/ecash/aggregated- /v1/ecash/partial- /v1/ecash/blind-sign \
     /v1/ecash/verify-ecash-ticket /v1/ecash/batch-redeem-ecash-tickets";
 
-/// Misspells our own queries, so that the contract does not know them, and every raw key, so that nothing is stored there.
-fn as_upstreams_chain(request: &mut Passing) -> bool {
-    let Ok(mut call) = serde_json::from_slice::<Value>(&request.body) else { return false };
-    if let (Some(path), Some(data)) = (call["params"]["path"].as_str(), call["params"]["data"].as_str()) {
-        let mut data = hex::decode(data).unwrap();
-        let own = OWN_QUERIES.split_whitespace().find_map(|name| {
-            let name = format!("{{\"{name}\"");
-            data.windows(name.len()).position(|window| window == name.as_bytes())
-        });
-        if let Some(at) = own.map(|at| at + 2).or(path.ends_with("RawContractState").then(|| data.len() - 1)) {
-            data[at] = b'X';
-        }
-        call["params"]["data"] = hex::encode_upper(data).into();
-        request.body = call.to_string().into_bytes();
-    }
+/// Gives the recorded refusal to a query that the recording does not list, and finds nothing under a raw key.
+fn as_upstreams_chain(contracts: &[(&str, Option<String>)], request: &mut Passing) -> bool {
+    let Ok(call) = serde_json::from_slice::<Value>(&request.body) else { return false };
+    let (Some(path), Some(data)) = (call["params"]["path"].as_str(), call["params"]["data"].as_str()) else {
+        return true;
+    };
+    let data = String::from_utf8_lossy(&hex::decode(data).unwrap()).into_owned();
+    let refusal = || {
+        let (address, query) = data.split_once("{\"").filter(|_| path.ends_with("SmartContractState"))?;
+        let (contract, _) = contracts.iter().find(|(_, known)| address.contains(known.as_ref().unwrap()))?;
+        let (log, name) = (RECORDED[contract]["refusal"].as_str().unwrap(), query.split('"').next()?);
+        let (_, known) = log.split_once("expected one of").or(log.split_once("supported by this contract")).unwrap();
+        known.split([' ', '`', ',', ':']).all(|known| known != name).then_some(log)
+    };
+    let response = match refusal() {
+        Some(log) => json!({"code": 6, "codespace": "sdk", "log": log}),
+        None if path.ends_with("RawContractState") => json!({"code": 0}),
+        None => return true,
+    };
+    request.answer = Some(json!({"jsonrpc": "2.0", "id": call["id"], "result": {"response": response}}).to_string());
     true
 }
 
 /// Puts the proxies in front of the chain and of the signer, which announces the second. Our signer votes only for a provider that
 /// has stated its payee, so the proxy adds that.
 async fn as_upstream(network: &mut Localnet, payee: PayeeStatement) -> Network {
-    let chain = proxy(network.queries().config().rpc_url.clone(), as_upstreams_chain, |_, answer| answer).await;
+    let known = network.details().unwrap().contracts;
+    let recorded = [
+        ("ecash", known.ecash_contract_address),
+        ("dkg", known.coconut_dkg_contract_address),
+        ("mixnet", known.mixnet_contract_address),
+    ];
+    let answer = move |request: &mut Passing| as_upstreams_chain(&recorded, request);
+    let chain = proxy(network.queries().config().rpc_url.clone(), answer, |_, answer| answer).await;
     let allow = move |request: &mut Passing| {
         if request.path.ends_with("/batch-redeem-ecash-tickets") {
             let mut body: Value = serde_json::from_slice(&request.body).unwrap();

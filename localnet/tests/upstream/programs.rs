@@ -42,13 +42,8 @@ pub struct MixedQuorum {
     _chain: Handle,
 }
 
-pub async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
-    let waiting = async {
-        while !holds().await {
-            tokio::time::sleep(Duration::from_millis(500)).await;
-        }
-    };
-    tokio::time::timeout(TIMEOUT, waiting).await.unwrap_or_else(|_| panic!("waited too long until {what}"));
+pub async fn until(what: &str, holds: impl AsyncFnMut() -> bool) {
+    test_support::eventually_within(TIMEOUT, what, holds).await;
 }
 
 fn upstream(name: &str) -> PathBuf {

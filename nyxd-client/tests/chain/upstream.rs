@@ -1,4 +1,4 @@
-//! Recorded answers of upstream's contracts (ecash and DKG 0.1.0, mixnet 1.5.1). Their lists of messages are shortened.
+//! Recorded answers of upstream's contracts (ecash and DKG 0.1.0, mixnet 1.5.1).
 
 use std::sync::Arc;
 
