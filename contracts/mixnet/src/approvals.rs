@@ -3,8 +3,12 @@
 //! The contract names itself as the account that advances such a transition and calls the usual handlers, so nobody else can.
 //! The seed of the draw is the block that approved the rewards, and nothing that a member does afterwards changes it.
 
-use cosmwasm_std::{Addr, Binary, Deps, DepsMut, Env, Event, MessageInfo, Response, StdError, StdResult, Storage};
+use cosmwasm_std::{
+    Addr, Binary, Deps, DepsMut, Env, Event, HexBinary, MessageInfo, Response, StdError, StdResult, Storage, from_json,
+    to_json_vec,
+};
 
+use crate::directory::{DESCRIPTION_PROPOSALS_KEY, DescriptionProposal};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
 use crate::msg::{ApprovalMsg, EpochApprovals, EpochProposal};
@@ -23,6 +27,8 @@ use crate::{directory, epochs, rewarders, rewards, roles};
 const MOST_UNPAID_EPOCHS: u32 = 168;
 /// Bytes of a score table: two for each of 30,000 nodes.
 const LONGEST_SCORES: usize = 60_000;
+/// Lists of descriptions that one rewarder may propose in an epoch. The second is for nodes that appear after the first.
+const MAX_DESCRIPTION_PROPOSALS: usize = 2;
 
 /// Carries out a message.
 #[inline(never)]
@@ -58,6 +64,7 @@ pub(crate) fn execute(
         }
         ApprovalMsg::ApproveRoles { epoch, roles, scores } => approve_roles(deps, env, info, epoch, roles, &scores),
         ApprovalMsg::AdvanceEpoch { epoch, limit } => advance(deps, env, epoch, limit),
+        ApprovalMsg::ApproveDescriptions { epoch, hash } => approve_descriptions(deps, env, &info.sender, epoch, hash),
     }
 }
 
@@ -164,6 +171,39 @@ fn approve_roles(
         }
     }
     Ok(response)
+}
+
+#[inline(never)]
+fn approve_descriptions(
+    deps: DepsMut,
+    env: &Env,
+    sender: &Addr,
+    epoch: EpochId,
+    hash: HexBinary,
+) -> Result<Response, ContractError> {
+    let transition = current(deps.as_ref(), env, epoch)?;
+    rewarders::turn_of(&transition, sender)?;
+    let stored = deps.storage.get(DESCRIPTION_PROPOSALS_KEY);
+    let mut proposals: Vec<DescriptionProposal> = stored.map(from_json).transpose()?.unwrap_or_default();
+    let index = proposals.iter().position(|proposal| proposal.hash == hash).unwrap_or(proposals.len());
+    if index == proposals.len() {
+        let own = proposals.iter().filter(|proposal| proposal.approvals.first() == Some(sender)).count();
+        if hash.len() != size_of::<directory::Hash>() || own >= MAX_DESCRIPTION_PROPOSALS {
+            return Err(refusal("a rewarder may propose two lists in an epoch, each with a hash of 32 bytes"));
+        }
+        proposals.push(DescriptionProposal { hash, approvals: Vec::new() });
+    }
+    let DescriptionProposal { hash, approvals } = &mut proposals[index];
+    // Only the deciding approval counts, so one member cannot bring back a list that was replaced.
+    let was_approved = has_threshold(&transition, &|rewarder| approvals.contains(rewarder));
+    if !approvals.contains(sender) {
+        approvals.push(sender.clone());
+    }
+    if !was_approved && has_threshold(&transition, &|rewarder| approvals.contains(rewarder)) {
+        deps.storage.set(directory::NEXT_DESCRIPTIONS_KEY, hash);
+    }
+    deps.storage.set(DESCRIPTION_PROPOSALS_KEY, &to_json_vec(&proposals)?);
+    Ok(Response::new())
 }
 
 #[inline(never)]

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use cosmwasm_std::{HexBinary, Order, StdResult, Storage, to_json_vec};
+use cosmwasm_std::{Addr, HexBinary, Order, StdResult, Storage, to_json_vec};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -16,7 +16,12 @@ use crate::types::{Interval, KeyRotationState, NodeId, NymNode, Role, RoleAssign
 pub const COMMITMENT_KEY: &[u8] = b"directory";
 /// Storage key of the approved score table, in raw bytes. Absent without one.
 pub const SCORES_KEY: &[u8] = b"directory_scores";
+/// Storage key of this epoch's [`DescriptionProposal`]s, as a JSON list. Absent without any.
+pub const DESCRIPTION_PROPOSALS_KEY: &[u8] = b"description_proposals";
+/// Storage key of the hash of the descriptions that are approved for the next epoch, in raw bytes. Absent until then.
+pub const NEXT_DESCRIPTIONS_KEY: &[u8] = b"next_descriptions";
 
+/// The digest of roles and scores, followed by the hash of this epoch's descriptions if any were approved.
 const ROLES_KEY: &[u8] = b"directory_roles";
 /// Followed by a level and an index.
 const TREE_KEY: &[u8] = b"directory_tree";
@@ -38,6 +43,19 @@ pub struct Commitment {
     pub key_rotation: KeyRotationState,
     /// The [`digest`] of bonds, roles and scores.
     pub digest: HexBinary,
+    /// The hash of the node descriptions that the rewarders approved for this epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub descriptions: Option<HexBinary>,
+}
+
+/// A list of node descriptions that a rewarder has proposed for the next epoch.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DescriptionProposal {
+    /// SHA-256 of the list.
+    pub hash: HexBinary,
+    /// Who has approved it, the proposer first.
+    pub approvals: Vec<Addr>,
 }
 
 /// The digest that the contract has for these bonds, these roles in the order of assignment, and this score table.
@@ -121,24 +139,33 @@ pub(crate) fn commit_bonds(storage: &mut dyn Storage, node_ids: &[NodeId]) -> St
 /// Follows a new epoch.
 #[inline(never)]
 pub(crate) fn commit_roles(storage: &mut dyn Storage) -> StdResult<()> {
+    let descriptions = storage.get(NEXT_DESCRIPTIONS_KEY).unwrap_or_default();
+    storage.remove(NEXT_DESCRIPTIONS_KEY);
+    storage.remove(DESCRIPTION_PROPOSALS_KEY);
+    save_roles(storage, &descriptions)
+}
+
+fn save_roles(storage: &mut dyn Storage, descriptions: &[u8]) -> StdResult<()> {
     let mut roles = Vec::new();
     for role in Role::IN_ORDER_OF_ASSIGNMENT {
         roles.push(RoleAssignment { role, nodes: active_nodes(storage, role)? });
     }
     let scores = storage.get(SCORES_KEY).unwrap_or_default();
-    storage.set(ROLES_KEY, &roles_digest(&roles, &scores));
+    storage.set(ROLES_KEY, &[&roles_digest(&roles, &scores), descriptions].concat());
     commit(storage)
 }
 
 /// Writes the [`Commitment`]. In the middle of a first migration the roles are still missing, and it waits for them.
 #[inline(never)]
 pub(crate) fn commit(storage: &mut dyn Storage) -> StdResult<()> {
-    let Some(roles) = storage.get(ROLES_KEY) else { return Ok(()) };
+    let Some(stored) = storage.get(ROLES_KEY) else { return Ok(()) };
+    let (roles, descriptions) = stored.split_at(size_of::<Hash>());
     let top = joined(storage, &tree_key(TOP, 0), &tree_key(TOP + 1, 0));
     let commitment = Commitment {
         interval: INTERVAL.load(storage)?,
         key_rotation: KEY_ROTATION.load(storage)?,
-        digest: hash(TOP + 1, &[&roles, &top]).into(),
+        digest: hash(TOP + 1, &[roles, &top]).into(),
+        descriptions: (!descriptions.is_empty()).then(|| descriptions.into()),
     };
     storage.set(COMMITMENT_KEY, &to_json_vec(&commitment)?);
     Ok(())
@@ -153,7 +180,9 @@ pub(crate) fn rebuild(storage: &mut dyn Storage) -> StdResult<()> {
         node_ids.extend(key.try_into().ok().map(NodeId::from_be_bytes));
     }
     commit_bonds(storage, &node_ids)?;
-    if KEY_ROTATION.exists(storage) { commit_roles(storage) } else { Ok(()) }
+    let stored = storage.get(ROLES_KEY).unwrap_or_default();
+    let descriptions = stored.get(size_of::<Hash>()..).unwrap_or_default();
+    if KEY_ROTATION.exists(storage) { save_roles(storage, descriptions) } else { Ok(()) }
 }
 
 fn leaf(node_id: NodeId, node: &NymNode) -> Hash {
@@ -198,7 +227,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
     use cosmwasm_std::testing::MockStorage;
-    use cosmwasm_std::{Addr, coin, from_json};
+    use cosmwasm_std::{coin, from_json};
     use rand::rngs::StdRng;
     use rand::{Rng as _, SeedableRng as _};
 

@@ -147,6 +147,8 @@ fn gas_of_deciding(message: &Any) -> u64 {
         Some("approve_epoch") => 1_400_000,
         // It stores the roles and scores that it carries.
         Some("approve_roles") => 700_000 + 200 * message.value.len() as u64,
+        // It rewrites the approvals of all who land before it.
+        Some("approve_descriptions") => 150_000,
         _ => 0,
     }
 }

@@ -36,7 +36,7 @@ fn sample(root: &Value, schema: &Value, name: &str, account: &Addr) -> Value {
         Some("array") => json!([]),
         Some("boolean") => json!(false),
         Some("integer") => json!(1),
-        _ if name == "Binary" => json!(""),
+        _ if name.ends_with("Binary") => json!(""),
         _ if name != "Addr" && name.starts_with(char::is_uppercase) => json!("1"),
         _ if name.contains("identity") || name.ends_with("bs58") => json!(NodeIdentity::number(1).to_base58()),
         _ => json!(account),

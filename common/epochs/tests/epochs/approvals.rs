@@ -3,8 +3,10 @@
 use cosmwasm_std::Decimal;
 use nym_api_requests::scores::Scores;
 use nym_epochs::{Audit, History as _, Observer as _, Sheet};
+use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment};
 use nym_mixnet_contract::msg::{ApprovalMsg, ExecuteMsg};
 use nym_mixnet_contract::types::{EpochState, Role, RoleAssignment};
+use nyxd_client::Ledger as _;
 
 use crate::world::{View, World};
 
@@ -160,4 +162,31 @@ async fn a_proposer_that_pays_one_node_at_a_time_is_overtaken() {
         world.act(|mixnet| nym_contract_scenarios::Engine::advance_time(&mut *mixnet.engine, 10)).await;
     }
     panic!("the others have waited for it");
+}
+
+#[tokio::test]
+async fn descriptions_count_for_the_one_epoch_after_three_members_have_approved_them() {
+    let mut world = world().await;
+    let vote = async |world: &World, member: usize, hash: &[u8]| {
+        let message = ApprovalMsg::ApproveDescriptions { epoch: world.facts().await.epoch, hash: hash.into() };
+        world.members[member].mixnet.send_approval(&message, "").await.is_ok()
+    };
+    let committed = async |world: &World| {
+        let stored = world.mixnet.ledger().stored(world.mixnet.address(), COMMITMENT_KEY).await.unwrap();
+        serde_json::from_slice::<Commitment>(&stored).unwrap().descriptions.map(|hash| hash[0])
+    };
+    // List 2 replaces list 1, and a late vote does not bring that back.
+    for (member, list) in [(0, 1), (1, 1), (2, 1), (0, 2), (1, 2), (2, 2), (3, 1), (3, 3)] {
+        assert!(vote(&world, member, &[list; 32]).await);
+    }
+    assert!(!vote(&world, 0, &[4; 32]).await && !vote(&world, 1, &[4; 31]).await);
+    assert_eq!(committed(&world).await, None);
+    world.turn().await;
+    assert_eq!(committed(&world).await, Some(2));
+
+    for member in [0, 1, 1] {
+        assert!(vote(&world, member, &[3; 32]).await);
+    }
+    world.turn().await;
+    assert_eq!(committed(&world).await, None, "two votes are too few, and one of an earlier epoch does not count");
 }

@@ -2,7 +2,7 @@
 //! [`QueryMsg`] exhaustively, so these messages have their own enums.
 
 use cosmwasm_schema::{QueryResponses, cw_serde};
-use cosmwasm_std::{Addr, Binary};
+use cosmwasm_std::{Addr, Binary, HexBinary};
 
 use super::{ExecuteMsg, QueryMsg, StakeMsg, StakeQuery};
 use crate::types::{EpochId, RoleAssignment};
@@ -49,6 +49,13 @@ pub enum ApprovalMsg {
         epoch: EpochId,
         /// The most rewards or requests to handle.
         limit: u32,
+    },
+    /// Approve the node descriptions that clients use in the next epoch. The first approval of a list proposes it.
+    ApproveDescriptions {
+        /// The current epoch.
+        epoch: EpochId,
+        /// SHA-256 of the list (`docs/protocol/topology.md` §6).
+        hash: HexBinary,
     },
 }
 

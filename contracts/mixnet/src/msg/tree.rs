@@ -48,7 +48,7 @@ macro_rules! by_name {
 
 by_name! {
     AnyExecuteMsg: ExecuteMsg or
-        "require_epoch_approvals" | "propose_epoch" | "approve_epoch" | "approve_roles" | "advance_epoch",
+        "require_epoch_approvals" | "propose_epoch" | "approve_epoch" | "approve_roles" | "advance_epoch" | "approve_descriptions",
         or "complete_exit" | "undelegate_part" | "redelegate" | "cancel_move",
     AnyQueryMsg: QueryMsg or "get_epoch_approvals", or "get_oldest_exit" | "get_pending_moves" | "get_uptime"
 }
