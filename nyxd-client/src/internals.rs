@@ -11,6 +11,7 @@ use tendermint::validator::{Info, Set};
 pub use upstream_ledger::UpstreamLedger;
 
 use crate::proofs::light;
+pub use crate::proofs::light::relayed::RelayedProof;
 use crate::rpc::gas;
 use crate::{ClientError, LightClient, ProofError, ProvedState, QueryClient};
 
@@ -77,7 +78,7 @@ pub fn with_witnesses(mut light: LightClient, witnesses: Vec<QueryClient>) -> Li
 /// # Errors
 /// [`ProofError`].
 pub async fn last_state(light: &LightClient, node: &QueryClient) -> Result<(ProvedState, TrustAnchor), ProofError> {
-    let header = light.latest_header(node).await?;
+    let header = light.offered_header(node).await?;
     let hash = header.hash().as_bytes().try_into().map_err(|_| ProofError::Invalid("a block has no hash".into()))?;
     Ok((ProvedState::new(node.clone(), &header), TrustAnchor::new(header.height.value(), hash)))
 }
@@ -88,4 +89,14 @@ pub async fn last_state(light: &LightClient, node: &QueryClient) -> Result<(Prov
 /// [`ProofError::Stale`].
 pub fn ensure_recent(block: crate::Block) -> Result<(), ProofError> {
     light::ensure_recent(block.time.cast_signed())
+}
+
+/// What to tell the user of a payment that is made now, if this process has just sent a request to the chain, a nym-api or a
+/// credential proxy.
+pub fn timing_warning() -> Option<&'static str> {
+    const LINKABLE: std::time::Duration = std::time::Duration::from_secs(60);
+    crate::fronting::last_request().filter(|sent| sent.elapsed() < LINKABLE).map(|_| {
+        "this payment closely follows a direct request to the network's servers, so a signer could link it to your IP address \
+         (see docs/anonymity.md)"
+    })
 }

@@ -1,5 +1,7 @@
 //! A light client: from a trusted block to the latest one, by the validators' signatures.
 
+#[cfg(feature = "internals")]
+pub(crate) mod relayed;
 mod witnesses;
 
 use std::path::PathBuf;
@@ -80,24 +82,33 @@ impl LightClient {
     /// [`ProofError`].
     pub fn latest_state<'a>(&'a self, node: &'a QueryClient) -> BoxFuture<'a, Result<ProvedState, ProofError>> {
         Box::pin(async move {
-            let header = self.latest_header(node).await?;
+            let (header, _) = self.latest_header(node).await?;
             ensure_recent(header.time.unix_timestamp())?;
             Ok(ProvedState::new(node.clone(), &header))
         })
     }
 
-    /// The latest verified header, however old it is.
-    pub(crate) fn latest_header<'a>(&'a self, node: &'a QueryClient) -> BoxFuture<'a, Result<Header, ProofError>> {
+    /// The latest verified header, however old it is, and the one that the node has offered.
+    fn latest_header<'a>(&'a self, node: &'a QueryClient) -> BoxFuture<'a, Result<(Header, SignedHeader), ProofError>> {
         Box::pin(async move {
             let (node, known) = (&node.unconfirmed(), self.trusted().clone());
             let latest = node.within("commit", node.rpc().latest_commit()).await?.signed_header;
             let trusted = match known.clone() {
-                Some(trusted) => self.advance(node, trusted, latest, false).await?,
-                None => self.start(node, latest).await?,
+                Some(trusted) => self.advance(node, trusted, latest.clone(), false).await?,
+                None => self.start(node, latest.clone()).await?,
             };
             self.keep(known.as_ref(), &trusted).await;
-            Ok(trusted.header)
+            Ok((trusted.header, latest))
         })
+    }
+
+    /// The node's latest header, even if a later one is known. A query at the known height would let the node recognise this client.
+    pub(crate) async fn offered_header(&self, node: &QueryClient) -> Result<Header, ProofError> {
+        let (verified, offered) = self.latest_header(node).await?;
+        if offered.header != verified {
+            self.last_verified()?.verify_earlier(&offered)?;
+        }
+        Ok(offered.header)
     }
 
     /// The state after an earlier block, which the validators of the latest verified one must have signed.
@@ -110,20 +121,16 @@ impl LightClient {
         height: u64,
     ) -> BoxFuture<'a, Result<ProvedState, ProofError>> {
         Box::pin(async move {
-            let trusted =
-                self.trusted().clone().ok_or_else(|| ProofError::Invalid("no block is verified yet".into()))?;
+            let trusted = self.last_verified()?;
             self.ensure_unexpired(&trusted.header)?;
             let signed = signed_header(node, height.saturating_add(1)).await?;
-            let header = &signed.header;
-            let is_earlier = header.chain_id == trusted.header.chain_id && header.height <= trusted.header.height;
-            if !is_earlier || !is_signed_by(&signed, &trusted.next_validators)? {
-                return Err(ProofError::Invalid(format!(
-                    "the trusted validators have not signed block {}",
-                    header.height
-                )));
-            }
-            Ok(ProvedState::new(node.clone(), header))
+            trusted.verify_earlier(&signed)?;
+            Ok(ProvedState::new(node.clone(), &signed.header))
         })
+    }
+
+    fn last_verified(&self) -> Result<Trusted, ProofError> {
+        self.trusted().clone().ok_or_else(|| ProofError::Invalid("no block is verified yet".into()))
     }
 
     /// Begins with the later of the anchor and the header that was stored under another anchor.
@@ -202,46 +209,25 @@ impl LightClient {
         mut trusted: Trusted,
         latest: SignedHeader,
     ) -> Result<Trusted, ProofError> {
-        let clock_drift = Duration::from_secs(TOLERANCE.into());
-        let options = Options { trust_threshold: TrustThreshold::ONE_THIRD, trusting_period: NO_EXPIRY, clock_drift };
-        let now =
-            Time::from_unix_timestamp(machine_time(), 0).map_err(|error| ProofError::Invalid(error.to_string()))?;
-        let mut pending = vec![latest];
+        let (mut pending, mut may_bisect) = (vec![latest], self.witnesses.len() < 2);
         for _ in 0..MOST_STEPS {
             let Some(signed) = pending.pop().filter(|signed| signed.header.height > trusted.header.height) else {
                 return Ok(trusted);
             };
             let Header { height, validators_hash, next_validators_hash, .. } = signed.header;
             let signers = validators(node, height, validators_hash, &trusted.next_validators).await?;
-            let (set, trusted_set) = (set_of(&signers)?, set_of(&trusted.next_validators)?);
-            let from = TrustedBlockState {
-                chain_id: &trusted.header.chain_id,
-                header_time: trusted.header.time,
-                height: trusted.header.height,
-                next_validators: &trusted_set,
-                next_validators_hash: trusted.header.next_validators_hash,
-            };
-            let to = UntrustedBlockState { signed_header: &signed, validators: &set, next_validators: None };
-            match ProdVerifier::default().verify_update_header(to, from, &options, now) {
-                Verdict::Success => {
-                    let next_validators = validators(node, height.increment(), next_validators_hash, &signers).await?;
-                    trusted = Trusted { header: signed.header, next_validators };
-                }
-                Verdict::NotEnoughTrust(_) => {
-                    let middle = trusted.header.height.value().midpoint(height.value());
-                    if middle == trusted.header.height.value() {
-                        break;
-                    }
-                    pending.extend([signed, signed_header(node, middle).await?]);
-                }
-                Verdict::Invalid(reason) => {
-                    let reason = reason.to_string();
-                    return Err(ProofError::Invalid(format!(
-                        "block {height}: {}",
-                        reason.lines().next().unwrap_or_default()
-                    )));
-                }
+            if trusted.verify_later(&signed, &signers)? {
+                let next_validators = validators(node, height.increment(), next_validators_hash, &signers).await?;
+                trusted = Trusted { header: signed.header, next_validators };
+                continue;
             }
+            // Bisecting reveals the trusted height, so a header that the node has made up must not cause it.
+            may_bisect = may_bisect || self.compare(&trusted, &signed.header, node.rpc().url(), true).await?;
+            let middle = trusted.header.height.value().midpoint(height.value());
+            if !may_bisect || middle == trusted.header.height.value() {
+                break;
+            }
+            pending.extend([signed, signed_header(node, middle).await?]);
         }
         Err(ProofError::Invalid("too few of the trusted validators signed its blocks".into()))
     }
@@ -274,6 +260,42 @@ impl LightClient {
 
     fn trusted(&self) -> MutexGuard<'_, Option<Trusted>> {
         self.trusted.lock().expect("no holder of this lock panics")
+    }
+}
+
+impl Trusted {
+    /// False if the header is valid for its own `validators`, but at most a third of the trusted ones have signed it.
+    fn verify_later(&self, signed: &SignedHeader, validators: &[Info]) -> Result<bool, ProofError> {
+        let clock_drift = Duration::from_secs(TOLERANCE.into());
+        let options = Options { trust_threshold: TrustThreshold::ONE_THIRD, trusting_period: NO_EXPIRY, clock_drift };
+        let now =
+            Time::from_unix_timestamp(machine_time(), 0).map_err(|error| ProofError::Invalid(error.to_string()))?;
+        let (set, trusted_set) = (set_of(validators)?, set_of(&self.next_validators)?);
+        let from = TrustedBlockState {
+            chain_id: &self.header.chain_id,
+            header_time: self.header.time,
+            height: self.header.height,
+            next_validators: &trusted_set,
+            next_validators_hash: self.header.next_validators_hash,
+        };
+        let to = UntrustedBlockState { signed_header: signed, validators: &set, next_validators: None };
+        match ProdVerifier::default().verify_update_header(to, from, &options, now) {
+            Verdict::Success => Ok(true),
+            Verdict::NotEnoughTrust(_) => Ok(false),
+            Verdict::Invalid(reason) => {
+                let (height, reason) = (signed.header.height, reason.to_string());
+                Err(ProofError::Invalid(format!("block {height}: {}", reason.lines().next().unwrap_or_default())))
+            }
+        }
+    }
+
+    fn verify_earlier(&self, signed: &SignedHeader) -> Result<(), ProofError> {
+        let header = &signed.header;
+        let is_earlier = header.chain_id == self.header.chain_id && header.height <= self.header.height;
+        if !is_earlier || !is_signed_by(signed, &self.next_validators)? {
+            return Err(ProofError::Invalid(format!("the trusted validators have not signed block {}", header.height)));
+        }
+        Ok(())
     }
 }
 
@@ -317,12 +339,17 @@ async fn validators(
     for page in 1..=MOST_PAGES {
         let paging = Paging::Specific { page_number: page.into(), per_page: VALIDATORS_PER_PAGE.into() };
         let answer = node.within("validators", node.rpc().validators(height, paging)).await?;
-        // The hash covers keys and powers, not addresses.
-        all.extend(answer.validators.iter().map(|validator| Info::new(validator.pub_key, validator.power)));
+        all.extend_from_slice(&answer.validators);
         if answer.validators.len() < VALIDATORS_PER_PAGE.into() || usize::try_from(answer.total) == Ok(all.len()) {
             break;
         }
     }
+    with_hash(&all, height, hash)
+}
+
+/// Keeps only the keys and powers, which are what the hash covers.
+fn with_hash(validators: &[Info], height: Height, hash: tendermint::Hash) -> Result<Vec<Info>, ProofError> {
+    let all: Vec<_> = validators.iter().map(|validator| Info::new(validator.pub_key, validator.power)).collect();
     if set_of(&all)?.hash() != hash {
         return Err(ProofError::Invalid(format!("the validators of block {height} are not those of its header")));
     }

@@ -3,10 +3,11 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard};
 
-use cosmwasm_std::Order;
+use cosmwasm_std::{Binary, Order};
 use ics23::commitment_proof::Proof;
 use ics23::{CommitmentProof, ExistenceProof, HostFunctionsManager as Hashes};
 use prost::Message as _;
+use serde::{Deserialize, Serialize};
 use tendermint::block::{Header, Height};
 use tendermint_rpc::client::Client as _;
 
@@ -35,13 +36,40 @@ pub struct ProvedState {
 }
 
 #[derive(Clone, Debug)]
-enum Lookup {
+pub(super) enum Lookup {
     Present(Vec<u8>),
     /// The neighbours of a key that is not there.
     Absent {
         before: Option<Entry>,
         after: Option<Entry>,
     },
+}
+
+/// A node's answer about one key.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct MerkleProof {
+    pub(super) value: Binary,
+    proofs: Vec<Binary>,
+}
+
+impl MerkleProof {
+    /// For the state that the header of this height commits to.
+    pub(super) async fn fetch(node: &QueryClient, height: u64, key: &[u8]) -> Result<Self, ProofError> {
+        let height = Height::try_from(height.saturating_sub(1)).ok();
+        let query = node.rpc().abci_query(Some(format!("/store/{STORE}/key")), key, height, true);
+        let answer = node.within("abci_query", query).await?;
+        let Some(proof) = answer.proof.filter(|_| answer.code.is_ok()) else {
+            return Err(ProofError::Unavailable(answer.log));
+        };
+        Ok(Self { value: answer.value.into(), proofs: proof.ops.into_iter().map(|op| op.data.into()).collect() })
+    }
+
+    pub(super) fn verify(&self, app_hash: &[u8], key: &[u8]) -> Result<Lookup, ProofError> {
+        let proofs: Vec<_> =
+            self.proofs.iter().filter_map(|proof| CommitmentProof::decode(proof.as_slice()).ok()).collect();
+        let lookup = verify(&proofs, &app_hash.to_vec(), key, self.value.to_vec());
+        lookup.ok_or_else(|| ProofError::Invalid("a value does not match its Merkle proof".into()))
+    }
 }
 
 impl ProvedState {
@@ -96,16 +124,7 @@ impl ProvedState {
         if let Some(known) = self.lookups().get(key) {
             return Ok(known.clone());
         }
-        let height = Height::try_from(self.block.height.saturating_sub(1)).ok();
-        let query = self.node.rpc().abci_query(Some(format!("/store/{STORE}/key")), key, height, true);
-        let answer = self.node.within("abci_query", query).await?;
-        let Some(proof) = answer.proof.filter(|_| answer.code.is_ok()) else {
-            return Err(ProofError::Unavailable(answer.log));
-        };
-        let proofs: Vec<_> =
-            proof.ops.iter().filter_map(|op| CommitmentProof::decode(op.data.as_slice()).ok()).collect();
-        let lookup = verify(&proofs, &self.app_hash, key, answer.value);
-        let lookup = lookup.ok_or_else(|| ProofError::Invalid("a value does not match its Merkle proof".into()))?;
+        let lookup = MerkleProof::fetch(&self.node, self.block.height, key).await?.verify(&self.app_hash, key)?;
         let mut lookups = self.lookups();
         if lookups.len() < MOST_LOOKUPS {
             lookups.insert(key.to_vec(), lookup.clone());
@@ -135,7 +154,7 @@ fn verify(proofs: &[CommitmentProof], app_hash: &Vec<u8>, key: &[u8], value: Vec
     }
 }
 
-fn prefix(contract: &AccountId) -> Vec<u8> {
+pub(super) fn prefix(contract: &AccountId) -> Vec<u8> {
     [vec![CONTRACT_STORAGE], contract.to_bytes()].concat()
 }
 

@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, LazyLock};
 
-use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::crypto::ring;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
@@ -23,7 +23,10 @@ static VERIFIER: LazyLock<Arc<WebPkiServerVerifier>> = LazyLock::new(|| {
 pub fn tls() -> ClientConfig {
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
     let builder = builder.with_safe_default_protocol_versions().expect("ring supports the default versions");
-    builder.dangerous().with_custom_certificate_verifier(Arc::new(SystemRoots)).with_no_client_auth()
+    let mut config = builder.dangerous().with_custom_certificate_verifier(Arc::new(SystemRoots)).with_no_client_auth();
+    // A server would recognise a client by its session ticket.
+    config.resumption = Resumption::disabled();
+    config
 }
 
 /// Hands every check to [`VERIFIER`].
