@@ -259,6 +259,11 @@ impl NymApiClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn spent_tickets_segment(&self, kind: ShardKind, day: EcashDay, from: u64) -> Result<Vec<u8>> {
+        Ok(self.segment(kind, day, from).await?.0)
+    }
+
+    /// Also returns whether the response has [`crate::filter::COMPLETE_HEADER`].
+    pub(crate) async fn segment(&self, kind: ShardKind, day: EcashDay, from: u64) -> Result<(Vec<u8>, bool)> {
         let list = match kind {
             ShardKind::Signer => "shard",
             ShardKind::Aggregate => "aggregate",
@@ -270,7 +275,8 @@ impl NymApiClient {
             let response = self.transmit(self.request(Method::GET, &path)?.query(&[("from", from)])).await?;
             let Some(pause) = retry_after(&response).filter(|_| retries < MAX_RETRIES) else {
                 let (url, response) = accept(response).await?;
-                return read(response, MAX_SEGMENT_LENGTH, &url).await;
+                let is_complete = response.headers().contains_key(crate::filter::COMPLETE_HEADER);
+                return Ok((read(response, MAX_SEGMENT_LENGTH, &url).await?, is_complete));
             };
             retries += 1;
             tokio::time::sleep(pause).await;

@@ -8,9 +8,11 @@ const PROBES: u32 = 7;
 /// Size of a day's Bloom filter: 4 MiB, 32 bits per ticket when it is full.
 pub const BITS_PER_DAY: usize = BLOCKS * WORDS * 64;
 /// Fingerprints that the Bloom filter takes. With more, its false positives would grow quickly.
-const BLOOM_CAPACITY: u64 = 1 << 20;
+pub(super) const BLOOM_CAPACITY: u64 = 1 << 20;
 /// Fingerprints of a day. A filter with so many reports every ticket as a suspect, and takes no more memory.
 pub(super) const MAX_FINGERPRINTS: u64 = 1 << 24;
+/// The same for one block's list, which has 240 at most on average. Inserting into a very long one would be slow.
+const MAX_BLOCK_LIST: usize = 1024;
 
 /// The fingerprints of one spend day.
 #[derive(Clone, Debug)]
@@ -61,7 +63,10 @@ impl DayFilter {
         let block = block_of(fingerprint);
         self.distinct >= MAX_FINGERPRINTS
             || probes(fingerprint).all(|probe| self.words[block * WORDS + probe / 64] & (1 << (probe % 64)) != 0)
-            || self.overflow.get(block).is_some_and(|list| list.binary_search(&low_bits(fingerprint)).is_ok())
+            || self
+                .overflow
+                .get(block)
+                .is_some_and(|list| list.len() >= MAX_BLOCK_LIST || list.binary_search(&low_bits(fingerprint)).is_ok())
     }
 
     /// How often something was inserted.
@@ -157,6 +162,8 @@ mod tests {
         assert!([9, 5, 7].map(|fingerprint| filter.insert(fingerprint)) == [true; 3] && !filter.insert(5));
         assert_eq!((0..10).filter(|fingerprint| filter.contains(*fingerprint)).collect::<Vec<_>>(), [1, 5, 7, 9]);
         assert!(filter.set_bits() <= u64::from(PROBES));
+        (0..2000).for_each(|low| _ = filter.insert(1 << 24 | low));
+        assert!(filter.overflow[1].len() == MAX_BLOCK_LIST && filter.contains(1 << 24 | 1999) && !filter.contains(2));
         filter.distinct = MAX_FINGERPRINTS;
         assert!(filter.contains(2));
     }

@@ -1,6 +1,6 @@
 //! A provider's view: the filters of all days that matter, kept up to date from APIs' aggregates.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,8 +8,9 @@ use ed25519_dalek::VerifyingKey;
 use futures::future::join_all;
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
-use super::bits::MAX_FINGERPRINTS;
+use super::bits::{BLOOM_CAPACITY, MAX_FINGERPRINTS};
 use super::shard::BLOCK;
 use super::{DayFilter, ShardError, ShardKind, ShardReader, fingerprint, is_kept};
 use crate::client::{ClientError, NymApiClient};
@@ -19,6 +20,10 @@ use crate::error::ErrorCode;
 const READ_TIMEOUT: Duration = Duration::from_secs(25);
 /// Aggregates that are merged, so that one signer cannot hide a ticket.
 const AGGREGATES: usize = 2;
+/// An API that delivers fewer entries in [`READ_TIMEOUT`] without reaching the end counts as silent.
+const MIN_PROGRESS: usize = 25 * BLOCK;
+/// How long a complete filter is recent enough to tell a client that its ticket is unspent.
+const MAX_AGE: Duration = Duration::from_secs(300);
 
 /// Why a refresh ended early. What was read until then is used.
 #[derive(Debug, thiserror::Error)]
@@ -50,10 +55,17 @@ impl FollowError {
 #[derive(Debug, Default)]
 struct Filters {
     days: BTreeMap<EcashDay, DayFilter>,
-    /// Whether a refresh has reached the end of its lists.
-    was_complete: bool,
-    /// Whether the first download of long lists is under way.
-    is_loading: bool,
+    download: Download,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Download {
+    #[default]
+    NotStarted,
+    /// The first download of long lists is under way.
+    Loading,
+    /// A refresh last reached the end of its lists at this time.
+    Complete(Instant),
 }
 
 impl Filters {
@@ -67,12 +79,12 @@ impl Filters {
 #[derive(Clone, Debug)]
 struct Source {
     identity: VerifyingKey,
-    readers: BTreeMap<EcashDay, ShardReader>,
+    readers: HashMap<(EcashDay, ShardKind), ShardReader>,
 }
 
 impl Source {
     fn new(identity: VerifyingKey) -> Self {
-        Self { identity, readers: BTreeMap::new() }
+        Self { identity, readers: HashMap::new() }
     }
 
     /// Returns the number of new entries, and whether the lists have ended within [`READ_TIMEOUT`].
@@ -82,12 +94,15 @@ impl Source {
         today: EcashDay,
         filters: &Mutex<Filters>,
     ) -> Result<(usize, bool), FollowError> {
-        self.readers.retain(|day, _| is_kept(*day, today));
+        self.readers.retain(|(day, _), _| is_kept(*day, today));
         filters.lock().days.retain(|day, _| is_kept(*day, today));
         let mut news = 0;
         let reading = async {
             for day in (0..u32::from(VALIDITY_DAYS)).rev().filter_map(|back| today.minus_days(back).ok()) {
-                self.read_day(api, day, filters, &mut news).await?;
+                // Release `5f2fba63` leaves out what its overfull Bloom filter matches. Its own shard has those tickets.
+                if self.read_list(api, (day, ShardKind::Aggregate), filters, &mut news).await? {
+                    self.read_list(api, (day, ShardKind::Signer), filters, &mut news).await?;
+                }
             }
             Ok::<_, FollowError>(())
         };
@@ -95,18 +110,22 @@ impl Source {
         Ok((news, ended.is_some()))
     }
 
-    async fn read_day(
+    /// Returns whether an aggregate of this length may lack tickets.
+    async fn read_list(
         &mut self,
         api: &NymApiClient,
-        day: EcashDay,
+        (day, kind): (EcashDay, ShardKind),
         filters: &Mutex<Filters>,
         news: &mut usize,
-    ) -> Result<(), FollowError> {
-        let beginning = ShardReader::new(ShardKind::Aggregate, day, self.identity);
-        let (reader, mut started_over) = (self.readers.entry(day).or_insert_with(|| beginning.clone()), false);
+    ) -> Result<bool, FollowError> {
+        let beginning = ShardReader::new(kind, day, self.identity);
+        let (reader, mut started_over) = (self.readers.entry((day, kind)).or_insert_with(|| beginning.clone()), false);
         while reader.position() < MAX_FINGERPRINTS {
-            let read = match api.spent_tickets_segment(ShardKind::Aggregate, day, reader.position()).await {
-                Ok(segment) => reader.accept(&segment).map_err(|source| FollowError::Shard { day, source }),
+            let read = match api.segment(kind, day, reader.position()).await {
+                Ok((segment, is_complete)) => reader
+                    .accept(&segment)
+                    .map(|entries| (entries, is_complete))
+                    .map_err(|source| FollowError::Shard { day, source }),
                 Err(error) => Err(error.into()),
             };
             // An API that was restored from a backup has another list, or a shorter one. What it confirmed before
@@ -115,17 +134,19 @@ impl Source {
                 (*reader, started_over) = (beginning.clone(), true);
                 continue;
             }
-            let entries = read?;
+            let (entries, is_complete) = read?;
             if entries.is_empty() {
-                break;
+                return Ok(!is_complete && reader.position() > BLOOM_CAPACITY);
             }
             *news += entries.len();
             let mut filters = filters.lock();
-            filters.is_loading |= !filters.was_complete && entries.len() >= BLOCK;
+            if filters.download == Download::NotStarted && entries.len() >= BLOCK {
+                filters.download = Download::Loading;
+            }
             let filter = filters.days.entry(day).or_default();
             entries.into_iter().for_each(|entry| _ = filter.insert(entry));
         }
-        Ok(())
+        Ok(false)
     }
 }
 
@@ -193,6 +214,7 @@ impl MergedAggregates {
             }
             for result in join_all(reads).await {
                 match result {
+                    Ok((news, false)) if news < MIN_PROGRESS => {}
                     Ok((_, has_ended)) => (answered, is_complete) = (answered + 1, is_complete && has_ended),
                     Err(error) => failure = Some(error),
                 }
@@ -201,19 +223,22 @@ impl MergedAggregates {
         if let Some(error) = failure.filter(|_| answered == 0) {
             return Err(error);
         }
-        let mut filters = filters.lock();
-        filters.was_complete |= is_complete;
-        filters.is_loading &= !is_complete;
+        if is_complete && answered > 0 {
+            filters.lock().download = Download::Complete(Instant::now());
+        }
         Ok(())
     }
 
     pub(crate) fn is_loading(&self) -> bool {
-        self.filters.lock().is_loading
+        self.filters.lock().download == Download::Loading
+    }
+
+    pub(crate) fn is_current(&self) -> bool {
+        matches!(self.filters.lock().download, Download::Complete(at) if at.elapsed() < MAX_AGE)
     }
 
     pub(crate) fn is_suspect(&self, serial: &[u8; 48]) -> bool {
-        let filters = self.filters.lock();
-        filters.is_loading || filters.contains(serial)
+        self.is_loading() || self.filters.lock().contains(serial)
     }
 }
 

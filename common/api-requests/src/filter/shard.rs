@@ -12,6 +12,8 @@ use super::{ENTRY_LENGTH, VERSION};
 pub const MAX_SEGMENT_ENTRIES: usize = 1 << 16;
 /// Longest segment in bytes.
 pub const MAX_SEGMENT_LENGTH: usize = HEADER + MAX_SEGMENT_ENTRIES * ENTRY_LENGTH + SIGNATURE;
+/// Bytes of a segment that holds a whole block.
+pub(super) const WHOLE_BLOCK_LENGTH: usize = HEADER + BLOCK * ENTRY_LENGTH + SIGNATURE;
 
 const MAGIC: &[u8; 4] = b"NYMS";
 const HEADER: usize = 4 + 1 + 1 + 4 + 8 + 4 + 32 + 32;
@@ -173,7 +175,7 @@ impl ShardLog {
     pub fn keep_signature(&mut self, from: u64, segment: &[u8]) {
         let Ok(start) = usize::try_from(from) else { return };
         if start.is_multiple_of(BLOCK)
-            && segment.len() == HEADER + BLOCK * ENTRY_LENGTH + SIGNATURE
+            && segment.len() == WHOLE_BLOCK_LENGTH
             && let Some(signature) = segment.last_chunk::<SIGNATURE>()
         {
             self.signatures.insert(start / BLOCK, *signature);
