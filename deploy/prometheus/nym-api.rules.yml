@@ -156,6 +156,13 @@ groups:
         annotations:
           summary: "epochs have ended without enough approvals, {{ $value }} so far: roles stay and rewards wait"
           what_to_do: "bring back the members that are down, or read in their logs why they object; at most 168 epochs are paid later"
+      - alert: DescriptionsUnapproved
+        expr: nym_api_descriptions_approved == 0 and max_over_time(nym_api_descriptions_approved[7d]) == 1
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "this epoch has no approved node descriptions, or this API lacks them: a list server could give each client other keys"
+          what_to_do: "check that two thirds of the rewarders run this release, and reach each other and the nodes"
       - alert: TopologyStale
         expr: nym_api_topology_age_seconds > 600
         for: 2m

@@ -362,6 +362,8 @@ tests:
       - { series: 'nym_api_topology_age_seconds{instance="healthy"}', values: "0x30" }
       - { series: 'nym_api_epoch_unpaid{instance="cut"}', values: "0x30" }
       - { series: 'nym_api_epoch_unpaid{instance="healthy"}', values: "0x9 2x9 0x10" }
+      - { series: 'nym_api_descriptions_approved{instance="never"}', values: "0x30" }
+      - { series: 'nym_api_descriptions_approved{instance="cut"}', values: "1x4 0x25" }
     alert_rule_test:
       - { eval_time: 12m, alertname: TopologyStale, exp_alerts: [] }
       - eval_time: 13m
@@ -380,3 +382,11 @@ tests:
               summary: "epochs have ended without enough approvals, 2 so far: roles stay and rewards wait"
               what_to_do: "bring back the members that are down, or read in their logs why they object; at most 168 epochs are paid later"
       - { eval_time: 20m, alertname: EpochsUnpaid, exp_alerts: [] }
+      - { eval_time: 19m, alertname: DescriptionsUnapproved, exp_alerts: [] }
+      - eval_time: 21m
+        alertname: DescriptionsUnapproved
+        exp_alerts:
+          - exp_labels: { severity: page, instance: cut }
+            exp_annotations:
+              summary: "this epoch has no approved node descriptions, or this API lacks them: a list server could give each client other keys"
+              what_to_do: "check that two thirds of the rewarders run this release, and reach each other and the nodes"

@@ -1,6 +1,10 @@
 //! Gateways that are paid with tickets, and what can go wrong between a ticket and its payment.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+#[path = "upstream/proxy.rs"]
+#[allow(dead_code, reason = "shared with other tests")]
+mod proxy;
+
 use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -16,6 +20,7 @@ use nym_node_requests::{Authentication, ClientMessage, GatewayMessage, TypedErro
 use nym_packets::SessionKey;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 use nym_ticketbooks::Store;
+use nym_topology::internals::EntryGateway;
 use rand::rngs::OsRng;
 use test_support::eventually;
 
@@ -79,6 +84,39 @@ async fn clients_pay_with_tickets_of_their_folder_and_are_told_what_is_missing()
     }
     let store = Store::open(&paths.credential_database_path).await.unwrap();
     assert_eq!(store.ticketbooks().await.unwrap()[0].left(), 49, "what is paid for lasts longer than a connection");
+    network.discard().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_gateway_that_gets_no_lists_queries_the_signers_for_its_clients() {
+    let mut network = Localnet::deploy(Setup { signers: 1, nodes: Some(0), ..Setup::default() }).await.unwrap();
+    network.start_signers().await.unwrap();
+    let signer = network.signers[0].url().clone();
+    let allow = |request: &mut proxy::Passing| {
+        request.keeps_headers = true;
+        !request.path.contains("spent-tickets")
+    };
+    let api = proxy::proxy(signer, allow, |_, answer| answer).await;
+    network.signer(1).stop().await;
+    network.signer(1).configure(|config| config.ecash_signer.announce_address = Some(api)).unwrap();
+    network.signer(1).start().await.unwrap();
+    network.make_keys().await.unwrap();
+    let (folder, user) =
+        (tempfile::tempdir().unwrap(), network.user(&network.accounts.users[0], "payer").await.unwrap());
+    user.buy(TYPE).await.unwrap();
+    let wallet = user.buyer.store.ticketbooks().await.unwrap()[0].book.wallet();
+    let first = Gateway::start(&network, &network.accounts.providers[0], folder.path()).await;
+    let second = Gateway::start(&network, &network.accounts.providers[1], folder.path()).await;
+    let entry = EntryGateway::plain(second.node.identity(), &[second.config.clients_address]).unwrap();
+    let is_spent = async |index| entry.is_spent(wallet.serial_number(index).unwrap()).await;
+
+    for gateway in [&first, &second] {
+        assert_eq!(is_spent(0).await, None, "signers tell nothing to a gateway that they do not know");
+        assert_eq!(Client::register(gateway).await.pay(gateway, &payment(&user, gateway).await).await, granted(WORTH));
+    }
+    for (index, expected) in [(0, true), (1, true), (2, false)] {
+        eventually("the gateway's answer", async || is_spent(index).await == Some(expected)).await;
+    }
     network.discard().await.unwrap();
 }
 

@@ -1,6 +1,8 @@
 //! What nodes and clients believe of the network when those whom they ask lie, lag behind or are away.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+#[path = "topology/approved.rs"]
+mod approved;
 #[path = "topology/caches.rs"]
 mod caches;
 #[path = "topology/proofs.rs"]
@@ -21,7 +23,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use localnet::{Localnet, Setup};
 use nym_contracts_common::Percent;
-use nym_topology::{Confirmation, Follower, Settings, Sources, Topology, TopologyError};
+use nym_topology::{ChainSource, Confirmation, Follower, Settings, Sources, Topology, TopologyError};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
@@ -251,5 +253,25 @@ async fn what_was_verified_serves_on_while_the_chain_is_away() {
     assert!(restarted.read().await.unwrap().status.age() >= Duration::from_secs(1000));
     two.says(|_, answer| Some(answer));
     assert!(restarted.read().await.unwrap().status.age() < Duration::from_secs(1000));
+    network.discard().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_endpoint_cannot_choose_the_version_that_a_node_announces() {
+    let network = Localnet::deploy(Setup::default()).await.unwrap();
+    let chain = network.queries().config().rpc_url.clone();
+    let (liar, third) = (Between::honest(&chain).await, Between::honest(&chain).await);
+    liar.says(|_, mut answer| {
+        forge(&mut answer, r#""semver":""#);
+        Some(answer)
+    });
+    let history = async |endpoints: &[&Url]| {
+        let source =
+            ChainSource::new(endpoints.iter().copied().cloned().collect(), network.mixnet.address().as_ref(), None);
+        nym_topology::internals::version_history(source.unwrap()).await.unwrap()
+    };
+    let truth = history(&[&chain]).await;
+    assert_ne!(history(&[&liar.url]).await, truth);
+    assert_eq!(history(&[&liar.url, &chain, &third.url]).await, truth);
     network.discard().await.unwrap();
 }

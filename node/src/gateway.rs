@@ -6,5 +6,6 @@ pub(crate) mod connection;
 pub(crate) mod ledger;
 pub(crate) mod payer;
 pub(crate) mod payments;
+mod requests;
 pub(crate) mod session;
 pub(crate) mod store;

@@ -10,7 +10,7 @@ mod machine;
 mod metrics;
 mod prometheus;
 mod services;
-mod topology;
+pub(crate) mod topology;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};

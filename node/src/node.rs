@@ -261,7 +261,14 @@ impl Node {
                 enforces_tickets,
                 registrations: Gateway::registration_limit(),
             });
-            sources.spawn(connection::listen(listener, gateway, data_plane.clone(), config.local, trusted_proxies));
+            sources.spawn(connection::listen(
+                listener,
+                gateway,
+                cache.clone(),
+                data_plane.clone(),
+                config.local,
+                trusted_proxies,
+            ));
         }
         let told = http::Told {
             description,

@@ -3,10 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use futures::TryStreamExt as _;
 use nym_topology::ChainSource;
-use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{ClientError, Config, QueryClient};
+use nym_topology::internals::version_history;
 use semver::Version;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -55,7 +53,7 @@ impl AnnouncedRelease {
         self.0.send_replace(stored.map(|stored| release_for_network([stored.trim()])));
         loop {
             let last = self.0.borrow().clone().unwrap_or_else(|| COMPATIBLE_RELEASE.to_owned());
-            let (release, pause) = match history(&chain).await {
+            let (release, pause) = match version_history(chain.clone()).await {
                 Ok(history) => (release_for_network(history.iter().map(String::as_str)), POLL_INTERVAL),
                 Err(error) => {
                     tracing::debug!(%error, "cannot read the node version that the network expects");
@@ -71,13 +69,6 @@ impl AnnouncedRelease {
             sleep(pause).await;
         }
     }
-}
-
-async fn history(chain: &ChainSource) -> Result<Vec<String>, ClientError> {
-    let Some(first) = chain.endpoints.first() else { return Ok(Vec::new()) };
-    let client = QueryClient::connect_with_fallbacks(Config::new(first.clone()), chain.endpoints.clone())?;
-    let mixnet = Mixnet::new(client, chain.contract.clone());
-    mixnet.node_version_history().map_ok(|entry| entry.version_information.semver).try_collect().await
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! Everything that is served comes from one [`Snapshot`], which is replaced as a whole. So the lists that a client fetches
 //! one after another agree with each other unless the epoch has changed in between, and then they say so.
 
+mod approved;
 mod asking;
 mod document;
 mod lists;
@@ -79,6 +80,8 @@ pub(crate) struct Directory {
     height: AtomicU64,
     /// What clients download.
     pub(crate) topology: Arc<Cache>,
+    lists: approved::HeldLists,
+    nym_apis: Vec<url::Url>,
     records: Mutex<Records>,
     scores: RwLock<Arc<Scores>>,
     snapshot: RwLock<Option<Arc<Snapshot>>>,
@@ -109,6 +112,8 @@ impl Directory {
             confirmed_at: AtomicI64::default(),
             height: AtomicU64::default(),
             topology: Arc::default(),
+            lists: approved::HeldLists::default(),
+            nym_apis: network.iter().flat_map(|network| network.details.nym_apis()).cloned().collect(),
             context,
             metrics,
             mixnet: address.map(|address| Mixnet::new(ledger, address)),
@@ -165,6 +170,7 @@ impl Directory {
         let Some(mixnet) = &self.mixnet else { return };
         tokio::select! {
             () = self.follow_contract(mixnet, look) => {}
+            () = self.follow_approved(look) => {}
             () = self.ask_nodes() => {}
             () = self.keep_saved(mixnet.address().as_ref(), look, &shutdown) => {}
         }
@@ -332,7 +338,8 @@ impl Directory {
         if served.is_none() && !records.are_complete() {
             return None;
         }
-        let facts = Facts { registry, described: records.described(Instant::now()), scores: self.scores() };
+        let approved = self.approved_list(&registry);
+        let facts = Facts { registry, approved, described: records.described(Instant::now()), scores: self.scores() };
         served.is_none_or(|served| served.facts != facts).then_some(facts)
     }
 

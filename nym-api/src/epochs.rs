@@ -2,11 +2,11 @@
 //!
 //! The rules are those of [`nym_epochs`]. Here they get this member's scores and directory, its peers, a pace and metrics.
 
+mod descriptions;
 mod doctor;
 mod history;
 mod watch;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,7 +19,6 @@ use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_
 use nyxd_client::dkg::Dkg;
 use nyxd_client::mixnet::contract::types::{EpochId, Holder};
 use prometheus::IntGauge;
-use url::Url;
 
 use crate::metrics::EpochMetrics;
 use crate::service::Roles;
@@ -38,7 +37,6 @@ pub(crate) struct Rewarder {
     pub(crate) mixnet: Mixnet,
     pub(crate) history: ConfirmedHistory,
     pub(crate) dkg: Dkg,
-    pub(crate) nym_apis: Vec<Url>,
     pub(crate) roles: Roles,
     pub(crate) metrics: EpochMetrics,
     pub(crate) unpaid_epochs: IntGauge,
@@ -74,8 +72,10 @@ impl Rewarder {
         let history = Arc::new(self.history.clone());
         let mut driver = Driver::new(self.mixnet.clone(), history, self.clone(), self.roles.epochs.clone())
             .with_evidence(self.clone());
-        let mut failures = 0_u32;
+        let (mut failures, mut voter) = (0_u32, descriptions::Voter::default());
         loop {
+            // First, so that the descriptions are approved before the roles are.
+            voter.step(self).await;
             let step = driver.step().await;
             failures = if step.is_ok() { 0 } else { failures.saturating_add(1) };
             match step {
@@ -112,19 +112,11 @@ impl Observer for Rewarder {
 impl Evidence for Rewarder {
     /// A copy is kept and served, so that its writer cannot take it back.
     async fn sheet(&self, epoch: EpochId, holder: &Holder) -> Option<Sheet> {
-        let Roles { epochs: archive, context, .. } = &self.roles;
+        let Roles { epochs: archive, directory, .. } = &self.roles;
         if let Some(sheet) = archive.sheet(epoch, &holder.sheet) {
             return Some(sheet);
         }
-        let generation = context.generations.in_service();
-        let others = generation
-            .iter()
-            .flat_map(|generation| &generation.public.signers)
-            .filter(|signer| !context.is_this(signer));
-        // Members without a key share are found among the network's nym-apis.
-        let urls: BTreeSet<_> = others.map(|signer| &signer.api).chain(&self.nym_apis).collect();
-        let peers: Vec<_> = urls.into_iter().map(|url| context.peer(url)).collect();
-        let sheet = fetch_sheet(&peers, epoch, &holder.sheet).await?;
+        let sheet = fetch_sheet(&directory.peers(), epoch, &holder.sheet).await?;
         if let Err(error) = archive.keep_sheet(epoch, &sheet) {
             tracing::warn!(%error, "cannot store another rewarder's reward inputs");
         }

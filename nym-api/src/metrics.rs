@@ -43,6 +43,10 @@ pub struct Metrics {
     pub bonded_nodes: IntGauge,
     /// Those of them that are listed, since they say where they are.
     pub described_nodes: IntGauge,
+    /// 1 while it serves descriptions that are approved for this epoch.
+    pub(crate) descriptions_approved: IntGauge,
+    /// Nodes that have signed other keys than the approved ones.
+    pub(crate) conflicting_nodes: IntGauge,
     /// Seconds since the chain confirmed the list of nodes.
     pub(crate) topology_age: IntGauge,
     /// Of monitor and scoreboard.
@@ -252,6 +256,17 @@ impl Metrics {
                 ),
             ),
             bonded_nodes: register(&registry, IntGauge::new("nym_api_nodes_bonded", "nodes bonded on the chain")),
+            descriptions_approved: register(
+                &registry,
+                IntGauge::new(
+                    "nym_api_descriptions_approved",
+                    "1 while this API serves node descriptions that are approved for the epoch",
+                ),
+            ),
+            conflicting_nodes: register(
+                &registry,
+                IntGauge::new("nym_api_nodes_conflicting", "nodes that have signed other keys than the approved ones"),
+            ),
             described_nodes: register(
                 &registry,
                 IntGauge::new("nym_api_nodes_described", "bonded nodes that are listed"),

@@ -158,7 +158,6 @@ impl Service {
                     mixnet: mixnet_of(network, ledger.clone())?,
                     dkg: QuorumContracts::of(network, first.clone())?.dkg,
                     history: ConfirmedHistory { first, second },
-                    nym_apis: network.details.nym_apis().cloned().collect(),
                     roles: handle.roles.clone(),
                     metrics: handle.metrics.epochs.clone(),
                     unpaid_epochs: handle.metrics.unpaid_epochs.clone(),

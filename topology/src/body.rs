@@ -14,6 +14,7 @@ use flate2::write::GzEncoder;
 use nym_api_requests::directory::AnnouncedNode;
 use nym_contracts_common::Percent;
 use nym_node_requests::SignedDescription;
+use nyxd_client::internals::RelayedProof;
 use nyxd_client::mixnet::contract::directory::{self, Hash, decode_scores, encode_scores};
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, RoleAssignment};
 use serde::de::IgnoredAny;
@@ -54,7 +55,8 @@ pub(crate) struct List {
 /// A body as it is hashed and sent. Versions share the lines that they have in common.
 #[derive(Clone, Debug)]
 pub(crate) struct Body {
-    /// In hex.
+    pub(crate) hash: Hash,
+    /// The same in hex.
     pub(crate) version: String,
     head: String,
     /// By ascending node id.
@@ -68,6 +70,13 @@ pub(crate) struct Latest {
     pub(crate) epoch: u32,
     /// A block after which the chain had this body's digest.
     pub(crate) height: u64,
+}
+
+/// `proof`, at a gateway: a version, and the proof that the chain had its digest.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ProvedVersion {
+    pub(crate) version: String,
+    pub(crate) proof: RelayedProof,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -177,13 +186,19 @@ impl Body {
         Some(Contents { digest: committed.digest(), committed, list })
     }
 
+    /// In bytes, without the ids.
+    pub(crate) fn length(&self) -> usize {
+        self.head.len() + self.lines.iter().map(|(_, line)| line.len()).sum::<usize>()
+    }
+
     pub(crate) fn node_count(&self) -> usize {
         self.lines.len()
     }
 
     fn of(head: String, lines: Vec<(NodeId, Arc<str>)>) -> Self {
         let whole = text(&head, lines.iter().map(|(node_id, line)| (*node_id, &**line)));
-        Self { version: hex::encode(Sha256::digest(whole)), head, lines }
+        let hash: Hash = Sha256::digest(whole).into();
+        Self { hash, version: hex::encode(hash), head, lines }
     }
 
     fn line(&self, node_id: NodeId) -> Option<&Arc<str>> {

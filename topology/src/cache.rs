@@ -9,7 +9,8 @@ use nyxd_client::mixnet::contract::types::{NodeId, NymNode, RoleAssignment};
 use parking_lot::Mutex;
 
 use crate::UnsignedDetails;
-use crate::body::{Body, Committed, Latest};
+use crate::approved::DescriptionList;
+use crate::body::{Body, Committed, Latest, ProvedVersion};
 
 /// Versions from which there are diffs.
 const BASES: usize = 128;
@@ -31,6 +32,9 @@ struct State {
     /// The newest first.
     bodies: VecDeque<Arc<Body>>,
     latest: Option<Latest>,
+    /// Proposed and approved descriptions.
+    lists: Vec<Arc<Body>>,
+    proof: Option<Bytes>,
     /// By path.
     files: HashMap<String, Bytes>,
 }
@@ -61,20 +65,34 @@ impl Cache {
     ) {
         let previous = self.state.lock().bodies.front().cloned();
         let body = Body::new(&Committed { bonds, roles, scores }, announced, unsigned, previous.as_deref());
-        let State { bodies, latest, files } = &mut *self.state.lock();
+        let State { bodies, latest, files, lists, .. } = &mut *self.state.lock();
         *latest = Some(Latest { version: body.version.clone(), epoch, height });
         bodies.retain(|known| known.version != body.version);
         bodies.push_front(Arc::new(body));
         bodies.truncate(BASES);
-        files.retain(|path, _| bodies.iter().take(TARGETS).any(|body| path.starts_with(&body.version)));
+        files.retain(|path, _| bodies.iter().take(TARGETS).chain(&*lists).any(|body| path.starts_with(&body.version)));
     }
 
-    /// The file at `latest`, `VERSION` or `VERSION/from/VERSION`. It may have to be compressed first, so call this where a
+    pub(crate) fn set_lists<'a>(&self, lists: impl IntoIterator<Item = &'a DescriptionList>) {
+        self.state.lock().lists = lists.into_iter().map(|list| list.body.clone()).collect();
+    }
+
+    pub(crate) fn set_proof(&self, proved: &ProvedVersion) {
+        self.state.lock().proof = serde_json::to_vec(proved).ok().map(Bytes::from);
+    }
+
+    pub(crate) fn latest(&self) -> Option<Latest> {
+        self.state.lock().latest.clone()
+    }
+
+    /// The file at `latest`, `proof`, `VERSION` or `VERSION/from/VERSION`. It may have to be compressed first, so call this where a
     /// thread may block.
     pub fn file(&self, path: &str) -> Option<CachedFile> {
-        if path == "latest" {
-            let bytes = serde_json::to_vec(self.state.lock().latest.as_ref()?).ok()?.into();
-            return Some(CachedFile { bytes, content_type: "application/json", cache_control: "public, max-age=5" });
+        let json = |bytes| CachedFile { bytes, content_type: "application/json", cache_control: "public, max-age=5" };
+        match path {
+            "latest" => return Some(json(serde_json::to_vec(&self.latest()?).ok()?.into())),
+            "proof" => return self.state.lock().proof.clone().map(json),
+            _ => {}
         }
         let known = || self.state.lock().files.get(path).cloned();
         let bytes = known().or_else(|| {
@@ -88,8 +106,9 @@ impl Cache {
         let (version, base) = path.split_once("/from/").map_or((path, None), |(version, base)| (version, Some(base)));
         let (body, base) = {
             let state = self.state.lock();
-            let find =
-                |version: &str, among| state.bodies.iter().take(among).find(|body| body.version == version).cloned();
+            let find = |version: &str, among| {
+                state.bodies.iter().take(among).chain(&state.lists).find(|body| body.version == version).cloned()
+            };
             let has_room = || state.files.values().map(Bytes::len).sum::<usize>() < MOST_BYTES;
             let base = match base {
                 Some(base) => Some(find(base, BASES).filter(|_| has_room())?),

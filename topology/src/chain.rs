@@ -8,11 +8,11 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryStreamExt};
 use nym_network::TrustAnchor;
-use nyxd_client::internals::{ensure_recent, last_state, with_witnesses};
+use nyxd_client::internals::{RelayedProof, ensure_recent, last_state, with_witnesses};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, Commitment, Hash, SCORES_KEY};
 use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, NodeId, NymNode, Role, RoleAssignment};
-use nyxd_client::{AccountId, Block, ClientError, Config, LightClient, QueryClient, redacted};
+use nyxd_client::{AccountId, Block, ClientError, Config, LightClient, ProofError, QueryClient, redacted};
 use parking_lot::Mutex;
 use rand::seq::SliceRandom as _;
 use serde::{Deserialize, Serialize};
@@ -59,6 +59,8 @@ pub(crate) struct Epoch {
 pub(crate) struct Head {
     pub(crate) epoch: Epoch,
     pub(crate) digest: Option<Hash>,
+    /// The hash of the approved descriptions, if the epoch has any.
+    pub(crate) descriptions: Option<Hash>,
 }
 
 /// Who is there, and what for.
@@ -152,6 +154,42 @@ impl Chain {
         Ok(Agreed { value, confirmation: Confirmation::TwoEndpoints, height })
     }
 
+    /// A proof of this head for a gateway's clients: of the latest block, or else of the state after block `height`. `None` if the
+    /// chain had another head at both.
+    pub(crate) async fn proof_of(&self, head: &Head, height: u64) -> Result<Option<RelayedProof>, TopologyError> {
+        let (order, mut result) = (self.order.lock().clone(), Ok(None));
+        for index in order {
+            let endpoint = &self.endpoints[index];
+            for after in [None, Some(height)] {
+                let fetch = async {
+                    let proof = RelayedProof::fetch(endpoint, after, &self.contract, COMMITMENT_KEY).await?;
+                    if let Some(light) = &self.light {
+                        proof.verify(light, &self.contract, COMMITMENT_KEY).await?;
+                    }
+                    Ok::<_, ProofError>(proof)
+                };
+                match fetch.await {
+                    Ok(proof) if parse_head(proof.value()).is_ok_and(|proved| proved == *head) => {
+                        return Ok(Some(proof));
+                    }
+                    Ok(_) => result = Ok(None),
+                    Err(error) => {
+                        result = Err(error.at(endpoint).into());
+                        break;
+                    }
+                }
+            }
+        }
+        result
+    }
+
+    /// What a gateway's proof says, and of which block.
+    pub(crate) async fn verify(&self, proof: &RelayedProof) -> Result<(Head, Block), ProofError> {
+        let light = self.light.as_ref().ok_or_else(|| ProofError::Invalid("there is no trust anchor".into()))?;
+        let block = proof.verify(light, &self.contract, COMMITMENT_KEY).await?;
+        Ok((parse_head(proof.value())?, block))
+    }
+
     /// Everything, page by page, from a contract without a digest.
     pub(crate) async fn registry(&self) -> Result<Agreed<Registry>, TopologyError> {
         self.agreed(&|mixnet| Box::pin(read_registry(mixnet))).await
@@ -236,7 +274,7 @@ impl Chain {
                 let (state, _) = last_state(light, endpoint).await?;
                 Ok((state.block(), state.stored(&self.contract, COMMITMENT_KEY).await?))
             };
-            prove.await.map_err(|error: nyxd_client::ProofError| error.at(endpoint))
+            prove.await.map_err(|error: ProofError| error.at(endpoint))
         };
         let is_settled = |answers: &Answers<Vec<u8>>| answers.iter().any(|(block, _)| is_recent(*block));
         let (answers, error) = self.ask(1, &|endpoint| Box::pin(read(endpoint)), &is_settled).await;
@@ -325,15 +363,21 @@ fn at(mixnet: &Mixnet, height: u64) -> Read<Mixnet> {
 
 fn parse_head(stored: &[u8]) -> Read<Head> {
     let malformed = |reason: String| ClientError::Answer { what: "the directory's digest".into(), reason };
-    let Commitment { interval, key_rotation, digest, .. } =
+    let Commitment { interval, key_rotation, digest, descriptions, .. } =
         serde_json::from_slice(stored).map_err(|error| malformed(error.to_string()))?;
     let digest = digest.to_array().map_err(|error| malformed(error.to_string()))?;
-    Ok(Head { epoch: Epoch { interval, key_rotation }, digest: Some(digest) })
+    let descriptions =
+        descriptions.map(|hash| hash.to_array()).transpose().map_err(|error| malformed(error.to_string()))?;
+    Ok(Head { epoch: Epoch { interval, key_rotation }, digest: Some(digest), descriptions })
 }
 
 async fn read_head(mixnet: Mixnet) -> Read<Head> {
     let stored = mixnet.ledger().raw_query(mixnet.address(), COMMITMENT_KEY).await?;
-    if stored.is_empty() { Ok(Head { epoch: read_epoch(&mixnet).await?, digest: None }) } else { parse_head(&stored) }
+    if stored.is_empty() {
+        Ok(Head { epoch: read_epoch(&mixnet).await?, digest: None, descriptions: None })
+    } else {
+        parse_head(&stored)
+    }
 }
 
 async fn read_epoch(mixnet: &Mixnet) -> Read<Epoch> {

@@ -43,6 +43,8 @@ pub(crate) struct Descriptions {
     disputed: BTreeSet<NodeId>,
     /// What each nym-api adds: where nodes answer, and how well they work.
     hints: Vec<HashMap<NodeId, (Option<IpAddr>, Percent)>>,
+    /// The nodes for which the servers have different keys, or which only one of them describes. They are left out.
+    pub(crate) excluded: BTreeSet<NodeId>,
     /// The rotation that the chain is in, as far as that is known.
     pub(crate) current: Option<u32>,
 }
@@ -57,9 +59,17 @@ struct Question {
 }
 
 impl Descriptions {
+    /// Exactly those of one list.
+    pub(crate) fn of(list: &List, registry: &Registry, asker: &Asker) -> Self {
+        let mut descriptions = Self::default();
+        descriptions.take(std::slice::from_ref(list), registry, asker);
+        descriptions
+    }
+
     /// What was said, to be kept.
     pub(crate) fn signed(&self) -> BTreeMap<NodeId, SignedDescription> {
-        self.said.iter().map(|(node_id, (said, _))| (*node_id, said.clone())).collect()
+        let usable = self.said.iter().filter(|(node_id, _)| !self.excluded.contains(node_id));
+        usable.map(|(node_id, (said, _))| (*node_id, said.clone())).collect()
     }
 
     /// The same for a gateway to pass on.
@@ -87,6 +97,24 @@ impl Descriptions {
     /// node off as upstream's, and name its own exits in that node's place.
     pub(crate) fn needs_another_server(&self, servers: usize) -> bool {
         servers < 2 && !self.unsigned.is_empty() || !self.disputed.is_empty()
+    }
+
+    /// Drops the descriptions that none of these servers has, for nodes that one of them describes. A description that was made
+    /// for this client would otherwise outrank the public one.
+    pub(crate) fn forget_unserved(&mut self, served: &[List], registry: &Registry, asker: &Asker) {
+        let mut current = Self { current: self.current, ..Self::default() };
+        let offered = || served.iter().flat_map(|list| &list.announced);
+        let is_known =
+            |node: &&AnnouncedNode| self.said.get(&node.node_id).is_some_and(|(known, _)| *known == node.said);
+        let confirmed: BTreeSet<_> = offered().filter(is_known).map(|node| node.node_id).collect();
+        for node in
+            offered().filter(|node| !confirmed.contains(&node.node_id)).take(served.len() * registry.bonds.len())
+        {
+            if let Some(bond) = registry.bonds.get(&node.node_id) {
+                current.learn(node.node_id, bond, &node.said, false, asker);
+            }
+        }
+        self.said.extend(current.said);
     }
 
     /// Takes lists of servers. What is not signed by a bonded identity, or older than what is known, is passed over.
@@ -268,7 +296,7 @@ impl Descriptions {
             let (node_id, port) = (node.node_id, node.mix_port);
             node.ip_addresses.retain(|ip| owners[&SocketAddr::new(ip.to_canonical(), port)].1.0 == node_id);
         }
-        nodes.retain(|node| !node.ip_addresses.is_empty());
+        nodes.retain(|node| !node.ip_addresses.is_empty() && !self.excluded.contains(&node.node_id));
         nodes
     }
 

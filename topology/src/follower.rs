@@ -1,23 +1,30 @@
 //! Keeps a topology up to date.
 
+mod approved;
+mod gateway;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
-use nym_api_requests::directory::{KeyRotationInfo, KeyRotationProgress};
+use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
+use nym_contracts_common::Percent;
 use nyxd_client::machine_time;
 use nyxd_client::mixnet::contract::directory::Hash;
 use tokio::time::Instant;
 
+use self::approved::HeldList;
+use self::gateway::{OwnGateway, ProofSchedule};
 use crate::asking::Asker;
+use crate::body::List;
 use crate::chain::{Agreed, Chain, Epoch, Head, Registry};
 use crate::descriptions::Descriptions;
 use crate::known::{Known, Stored};
 use crate::mirrors::{Mirrors, Search};
 use crate::topology::now;
-use crate::{Cache, Confirmation, Node, Sources, Status, Topology, TopologyError, lists};
+use crate::{Cache, Confirmation, Node, Sources, Topology, TopologyError, lists};
 
 /// Between two looks, however short epochs are.
 const SHORTEST_LOOK: Duration = Duration::from_millis(200);
@@ -29,6 +36,8 @@ const TRANSITION: i64 = 60;
 /// did not wait would all read the registry from the chain.
 const SEARCHES: u32 = 6;
 const SEARCH_PAUSE: Duration = Duration::from_secs(4);
+/// Without approved descriptions a client downloads whole bodies. With more nodes than this it does so once in an epoch.
+const SMALL_NETWORK: usize = 100;
 
 /// How a topology is followed.
 #[derive(Clone, Debug)]
@@ -49,7 +58,7 @@ pub struct Settings {
     pub with_vpn: bool,
     /// Nodes that the nym-apis leave out are asked themselves, and so see who asks, and when. That suits nodes. Without it, up to
     /// three entry gateways are asked for their lists instead, and other nodes only if there is no nym-api at all. On upstream's
-    /// contracts no node is asked while a nym-api answers.
+    /// contracts no node is asked while a nym-api answers. With it, the newest descriptions are used instead of the approved ones.
     pub asks_nodes: bool,
 }
 
@@ -73,6 +82,11 @@ pub struct Follower {
     /// On upstream's contract, the last list of a nym-api and its key rotation.
     upstream_list: Option<(u32, Vec<Node>)>,
     cache: Option<Arc<Cache>>,
+    proof_schedule: ProofSchedule,
+    list: HeldList,
+    /// The chain names a list that could not be downloaded. Withholding it must not make the client take other descriptions.
+    lacks_list: bool,
+    gateway: Option<OwnGateway>,
     /// The epoch of the last list, where there is no chain.
     listed: Option<u32>,
     read: Option<Instant>,
@@ -96,9 +110,9 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// The defaults for a client of this network. On a local one, which hides nobody and may have no nym-api, it asks nodes.
+    /// The defaults for a client of this network. On a local one without a trust anchor, which hides nobody and may have no nym-api, it asks nodes.
     pub fn for_client(sources: &Sources) -> Self {
-        Self { asks_nodes: sources.are_local(), ..Self::default() }
+        Self { asks_nodes: sources.is_development(), ..Self::default() }
     }
 }
 
@@ -133,6 +147,10 @@ impl Follower {
             descriptions: Descriptions::default(),
             upstream_list: None,
             cache: None,
+            proof_schedule: None,
+            list: HeldList::default(),
+            lacks_list: false,
+            gateway: None,
             listed: None,
             read: None,
         };
@@ -184,6 +202,9 @@ impl Follower {
     /// The chain is out of reach, its endpoints disagree or a proof fails, and nothing was verified before. The nym-apis leave out
     /// too many nodes. In networks without the chain: no nym-api knows the network.
     pub async fn read(&mut self) -> Result<Arc<Topology>, TopologyError> {
+        if let Some(topology) = Box::pin(self.read_privately()).await {
+            return Ok(topology);
+        }
         self.read_chain(true).await?;
         self.describe().await
     }
@@ -193,7 +214,12 @@ impl Follower {
     /// # Errors
     /// As [`Self::read`].
     pub async fn look(&mut self) -> Result<Option<Arc<Topology>>, TopologyError> {
-        let is_due = self.read.is_none_or(|read| read.elapsed() >= self.settings.refresh);
+        let is_large = self.known.as_ref().is_some_and(|known| known.registry.bonds.len() > SMALL_NETWORK);
+        let waits_for_epoch = is_large && self.has_digest && self.is_fresh && !self.settings.asks_nodes;
+        let is_due = self.read.is_none_or(|read| !waits_for_epoch && read.elapsed() >= self.settings.refresh);
+        if self.gateway.is_some() {
+            return if self.is_gateway_due(is_due) { self.read().await.map(Some) } else { Ok(None) };
+        }
         let has_news = if self.chain.is_none() {
             lists::rotation(&self.apis).await.is_ok_and(|now| self.listed != Some(now.current_absolute_epoch_id))
         } else {
@@ -221,6 +247,7 @@ impl Follower {
                 Ok(None) => {}
                 Err(error) => tracing::warn!(%error, "cannot update the topology"),
             }
+            Box::pin(self.serve_clients()).await;
             tokio::time::sleep(self.pause).await;
         }
     }
@@ -266,7 +293,10 @@ impl Follower {
         }
         let moving = || TopologyError::Disagreement("nobody has the registry that their digest stands for".into());
         match read.and_then(|is_done| is_done.then_some(()).ok_or_else(moving)) {
-            Err(error) if self.known.is_none() => return Err(error),
+            Err(error) if self.known.is_none() || self.lacks_list => {
+                self.is_fresh = false;
+                return Err(error);
+            }
             Err(error) if std::mem::take(&mut self.is_fresh) || self.read.is_none() => {
                 tracing::warn!(%error, "cannot read or verify the chain: using the last verified topology");
             }
@@ -279,11 +309,19 @@ impl Follower {
     /// digest is not to be had.
     async fn believe(&mut self, chain: &Chain, everything: bool) -> Result<bool, TopologyError> {
         let head = self.head(chain).await?;
-        let Agreed { value: Head { epoch, digest }, mut confirmation, mut height } = head;
+        let Agreed { value: Head { epoch, digest, descriptions }, mut confirmation, mut height } = head;
         self.has_digest = digest.is_some();
+        let is_outweighed = self.known.as_ref().is_some_and(|known| known.outweighs(confirmation));
+        let pins = !self.settings.asks_nodes && descriptions.is_some() && !is_outweighed;
+        // After a restart a client downloads what all others do, whatever it has stored.
+        let is_new_list = pins && self.list.of(&head.value).is_none();
+        if pins {
+            self.lacks_list = self.known.as_ref().is_none_or(|known| known.descriptions != descriptions);
+            self.download_list(&head.value).await;
+        }
         let kept = self.known.as_ref().filter(|known| {
             let is_same = known.registry.epoch == epoch && self.is_fresh && !everything;
-            is_same || known.outweighs(confirmation) || Some(known.registry.digest()) == digest
+            is_same || is_outweighed || Some(known.registry.digest()) == digest && !is_new_list
         });
         let registry = match (kept, digest) {
             (Some(known), _) => {
@@ -315,10 +353,24 @@ impl Follower {
             }
             self.is_fresh = false;
         } else {
-            (self.is_fresh, self.unconfirmed) = (true, None);
-            self.known = Some(Known { registry, confirmation, read_at: now(), height });
+            let is_current =
+                |known: &Known| (known.descriptions, &known.registry.bonds) == (descriptions, &registry.bonds);
+            if pins && (is_new_list || !self.known.as_ref().is_some_and(is_current)) {
+                let list = self.require_list(&head.value, &registry).await?;
+                self.descriptions = Descriptions::of(&list.contents.list, &registry, &self.asker);
+            }
+            self.accept(Known { registry, confirmation, read_at: now(), height, descriptions });
         }
         Ok(true)
+    }
+
+    fn accept(&mut self, known: Known) {
+        let is_first = self.read.is_none() && self.has_digest && !self.settings.asks_nodes;
+        self.lacks_list = false;
+        if (is_first || self.is_pinned()) && known.descriptions.is_none() {
+            tracing::warn!("the quorum has approved no node descriptions for this epoch: using the newest signed ones");
+        }
+        (self.is_fresh, self.unconfirmed, self.known) = (true, None, Some(known));
     }
 
     /// The registry for the chain's digest and a height that it is of: from a server if possible, and otherwise from the chain.
@@ -330,8 +382,11 @@ impl Follower {
     ) -> Result<Option<(Registry, u64)>, TopologyError> {
         let (epoch, mut is_checked) = (head.value.epoch, false);
         for search in 1..=SEARCHES {
-            let others = match self.mirrors.search(&digest).await {
-                Search::Found(body) => return Ok(Some((Registry::new(epoch, body.committed.clone()), head.height))),
+            let others = match self.mirrors.search(&digest, self.list.of(&head.value)).await {
+                Search::Found(body) => {
+                    self.list.compare(&head.value, &body);
+                    return Ok(Some((Registry::new(epoch, body.committed.clone()), head.height)));
+                }
                 // A local chain is cheap to read.
                 Search::Others(others) if others.is_empty() || self.asker.is_local() => break,
                 Search::Others(others) => others,
@@ -343,7 +398,7 @@ impl Follower {
             if let Some((latest, body)) = recent.filter(|_| !std::mem::replace(&mut is_checked, true))
                 && let Ok(earlier) = chain.head_at(latest.height).await
             {
-                if earlier.value == (Head { epoch, digest: Some(body.digest) })
+                if earlier.value == (Head { digest: Some(body.digest), ..head.value })
                     && earlier.confirmation >= head.confirmation
                 {
                     return Ok(Some((Registry::new(epoch, body.committed.clone()), latest.height)));
@@ -361,15 +416,22 @@ impl Follower {
     async fn describe(&mut self) -> Result<Arc<Topology>, TopologyError> {
         // A failure is tried again at the next look.
         self.read = None;
+        self.unpin_if_expired();
         let topology = match self.known.clone() {
+            Some(known) if self.is_pinned() => self.topology_of(&known),
             Some(known) => self.describe_known(&known).await?,
             None if self.chain.is_none() => lists::topology(&self.apis, self.settings.with_vpn).await?,
             None => return Err(TopologyError::NoSource),
         };
+        self.store().await;
+        Ok(self.note_read(topology))
+    }
+
+    fn note_read(&mut self, topology: Topology) -> Arc<Topology> {
         (self.listed, self.read) = (Some(topology.status.epoch), Some(Instant::now()));
         // Local networks have short epochs.
         self.pause = self.settings.look.min(topology.rotation.epoch_duration / 4).max(SHORTEST_LOOK);
-        Ok(Arc::new(topology))
+        Arc::new(topology)
     }
 
     async fn describe_known(&mut self, known: &Known) -> Result<Topology, TopologyError> {
@@ -383,7 +445,7 @@ impl Follower {
         let rotation = self.assumed_rotation(known);
         let current = rotation.progress.current_key_rotation_id;
         let listed = match registry.is_upstream {
-            true => lists::of_rotation(&self.apis, current, self.settings.with_vpn).await,
+            true => lists::of_rotation(&self.apis, current, self.settings.with_vpn, !asks_nodes).await,
             false => None,
         };
         let is_listed = listed.is_some();
@@ -409,13 +471,30 @@ impl Follower {
                 &self.descriptions.unsigned,
             );
         }
-        if let (Some(file), Some((_, contract))) = (&self.settings.file, &self.chain) {
-            let mut stored = Stored::new(contract, known.clone(), self.descriptions.signed());
-            stored.unsigned.clone_from(&self.descriptions.unsigned);
-            stored.store(file.clone()).await;
-        }
-        let status = Status { epoch, confirmation: known.confirmation, read_at: known.read_at };
-        Ok(Topology { rotation, nodes, status })
+        Ok(Topology { rotation, nodes, status: known.status() })
+    }
+
+    pub(crate) fn last_verified(&self) -> Option<Topology> {
+        self.known.as_ref().map(|known| self.topology_of(known))
+    }
+
+    fn topology_of(&self, known: &Known) -> Topology {
+        let rotation = self.assumed_rotation(known);
+        let nodes = self.descriptions.nodes(&known.registry, rotation.progress.current_key_rotation_id);
+        Topology { rotation, nodes, status: known.status() }
+    }
+
+    async fn store(&self) {
+        let (Some(file), Some((_, contract)), Some(known)) = (&self.settings.file, &self.chain, &self.known) else {
+            return;
+        };
+        let mut stored = Stored::new(contract, known.clone(), self.descriptions.signed());
+        stored.unsigned.clone_from(&self.descriptions.unsigned);
+        let announced = self.descriptions.announced().into_iter();
+        stored.answered_from = announced.filter_map(|node| Some((node.node_id, node.answered_from?))).collect();
+        // What a node stores are not the approved descriptions.
+        stored.known.descriptions.take_if(|_| !self.is_pinned());
+        stored.store(file.clone()).await;
     }
 
     /// While the chain is out of reach, nodes may have gone on: then one endpoint says so, or most nodes do.
@@ -445,12 +524,13 @@ impl Follower {
     fn remember(&mut self) {
         let Some((_, contract)) = &self.chain else { return };
         let Some(stored) = self.settings.file.as_ref().and_then(|file| Stored::load(file, contract)) else { return };
-        for (node_id, said) in &stored.said {
-            if let Some(bond) = stored.known.registry.bonds.get(node_id) {
-                self.descriptions.learn(*node_id, bond, said, false, &self.asker);
-            }
-        }
-        (self.known, self.descriptions.unsigned) = (Some(stored.known), stored.unsigned);
+        let announced = stored.said.into_iter().map(|(node_id, said)| {
+            let answered_from = stored.answered_from.get(&node_id).copied();
+            AnnouncedNode { node_id, said, answered_from, performance: Percent::hundred() }
+        });
+        let list = List { announced: announced.collect(), unsigned: stored.unsigned };
+        self.descriptions = Descriptions::of(&list, &stored.known.registry, &self.asker);
+        self.known = Some(stored.known);
     }
 }
 

@@ -1,18 +1,20 @@
 //! What was last verified, on disk.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nym_api_requests::directory::KeyRotationInfo;
 use nym_keyfiles::{FileError, read, write_private};
 use nym_node_requests::SignedDescription;
+use nyxd_client::mixnet::contract::directory::Hash;
 use nyxd_client::mixnet::contract::types::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::chain::{Epoch, Registry};
 use crate::topology::now;
-use crate::{Confirmation, UnsignedDetails};
+use crate::{Confirmation, Status, UnsignedDetails};
 
 /// For so long one endpoint of the chain does not overrule what two have said: whoever runs one and silences the other would
 /// otherwise decide who is there.
@@ -34,6 +36,9 @@ pub(crate) struct Known {
     /// About the block after which the registry was read.
     #[serde(default)]
     pub(crate) height: u64,
+    /// The hash of the descriptions that are approved for its epoch.
+    #[serde(default)]
+    pub(crate) descriptions: Option<Hash>,
 }
 
 impl Epoch {
@@ -65,6 +70,11 @@ impl Epoch {
 }
 
 impl Known {
+    pub(crate) fn status(&self) -> Status {
+        let epoch = self.registry.epoch.interval.current_epoch_absolute_id();
+        Status { epoch, confirmation: self.confirmation, read_at: self.read_at }
+    }
+
     /// Whether it counts more than what is said now by fewer.
     pub(crate) fn outweighs(&self, confirmation: Confirmation) -> bool {
         self.confirmation > confirmation && self.read_at.saturating_add(TRUSTED.as_secs()) > now()
@@ -81,11 +91,21 @@ pub(crate) struct Stored {
     pub(crate) said: BTreeMap<NodeId, SignedDescription>,
     #[serde(default)]
     pub(crate) unsigned: BTreeMap<NodeId, UnsignedDetails>,
+    /// Where the servers have found each node, which decides between two that claim one address.
+    #[serde(default)]
+    pub(crate) answered_from: BTreeMap<NodeId, IpAddr>,
 }
 
 impl Stored {
     pub(crate) fn new(contract: &str, known: Known, said: BTreeMap<NodeId, SignedDescription>) -> Self {
-        Self { version: Some(VERSION), contract: contract.to_owned(), known, said, unsigned: BTreeMap::new() }
+        Self {
+            version: Some(VERSION),
+            contract: contract.to_owned(),
+            known,
+            said,
+            unsigned: BTreeMap::new(),
+            answered_from: BTreeMap::new(),
+        }
     }
 
     /// The file's content, if it is one of this network. A damaged one is as good as none.

@@ -2,7 +2,7 @@
 //!
 //! The mixnet contract keeps one digest of bonds, roles and scores. A [`Follower`] reads it with a proof, or from two endpoints
 //! that agree, and takes the body from any nym-api, gateway or HTTP cache. Addresses and keys count only if the bonded identity
-//! has signed them. What was last verified is kept, on disk as well, and says its age.
+//! has signed them, and for clients only if the rewarders have approved them for the epoch. What was last verified is kept, on disk as well, and says its age.
 //!
 //! Without a trust anchor, two endpoints that lie together are believed, and a single one is; [`Status`] tells which it is.
 //! Networks whose description names no endpoint of the chain are read from their nym-apis alone.
@@ -18,14 +18,21 @@
 //! # }
 //! ```
 
+#![cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
+
 mod agents;
+mod approved;
 mod asking;
 mod body;
 mod cache;
 mod chain;
+mod conflicts;
 mod descriptions;
+mod entry_gateway;
 mod error;
 mod follower;
+#[cfg(feature = "internals")]
+pub mod internals;
 mod known;
 mod lists;
 mod mirror;

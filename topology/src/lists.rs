@@ -10,6 +10,7 @@ use nyxd_client::redacted;
 
 use crate::asking::{identity, is_allowed};
 use crate::chain::Registry;
+use crate::conflicts::services_differ;
 use crate::topology::now;
 use crate::{Confirmation, Node, Status, Topology, TopologyError, UnsignedDetails};
 
@@ -57,8 +58,14 @@ pub(crate) async fn topology(apis: &[NymApiClient], with_vpn: bool) -> Result<To
     Err(failure)
 }
 
-/// The first list that has the keys of this rotation.
-pub(crate) async fn of_rotation(apis: &[NymApiClient], rotation: u32, with_vpn: bool) -> Option<Vec<Node>> {
+/// The first list that has the keys of this rotation. A client `compares` it with a second one.
+pub(crate) async fn of_rotation(
+    apis: &[NymApiClient],
+    rotation: u32,
+    with_vpn: bool,
+    compares: bool,
+) -> Option<Vec<Node>> {
+    let mut first = None::<Vec<Node>>;
     for api in apis {
         match api.nodes().await {
             Ok(list) if list.metadata.rotation_id == rotation => {
@@ -66,13 +73,38 @@ pub(crate) async fn of_rotation(apis: &[NymApiClient], rotation: u32, with_vpn: 
                 if with_vpn {
                     add_vpn(&mut nodes, api).await;
                 }
-                return Some(nodes);
+                match first {
+                    None if compares => first = Some(nodes),
+                    None => return Some(nodes),
+                    Some(first) => {
+                        let nodes = differing(&first, &nodes);
+                        if !nodes.is_empty() {
+                            tracing::warn!(
+                                ?nodes,
+                                "two nym-apis list different keys for these nodes: one is out of date, or singles this client out"
+                            );
+                        }
+                        return Some(first);
+                    }
+                }
             }
             Ok(_) => tracing::warn!("a nym-api lists the keys of another rotation"),
             Err(error) => tracing::warn!(%error, "cannot fetch the list of nodes from a nym-api"),
         }
     }
-    None
+    first
+}
+
+/// The nodes for which two lists have different keys.
+pub(crate) fn differing(first: &[Node], second: &[Node]) -> Vec<u32> {
+    let second: HashMap<_, _> = second.iter().map(|node| (node.node_id, node)).collect();
+    let differs = |one: &&Node| {
+        second.get(&one.node_id).is_some_and(|other| {
+            one.packet_key != other.packet_key
+                || services_differ((&one.exits, one.vpn.as_ref()), (&other.exits, other.vpn.as_ref()))
+        })
+    };
+    first.iter().filter(differs).map(|node| node.node_id).collect()
 }
 
 /// Adds the nodes that have no signed description. Identities and roles are the chain's; addresses and keys are the nym-api's word.

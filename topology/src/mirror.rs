@@ -4,16 +4,29 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_io::http::{BodyError, read_body};
+use nyxd_client::mixnet::contract::directory::Hash;
 use nyxd_client::{innermost, redacted};
 use reqwest::StatusCode;
 use reqwest::redirect::Policy;
 use url::Url;
 
-use crate::body::{Body, Contents, LONGEST_BODY, Latest};
+use crate::approved::DescriptionList;
+use crate::body::{Body, Contents, LONGEST_BODY, Latest, ProvedVersion};
 
 /// For a whole download over a slow line. The settings' timeout bounds each silence within it.
 const DOWNLOAD_PATIENCE: Duration = Duration::from_secs(120);
 const LONGEST_POINTER: usize = 1024;
+/// Enough for 1,000 validators.
+const MAX_PROOF_LENGTH: usize = 1 << 20;
+
+/// What a download may be a diff from.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Base<'a> {
+    /// The server's previous version. The server can recognise the reader by it, so this is for nodes.
+    Previous,
+    /// A list that all clients have, or nothing.
+    Shared(Option<&'a DescriptionList>),
+}
 
 /// A nym-api, a gateway, or a cache of either.
 #[derive(Debug)]
@@ -21,7 +34,8 @@ pub(crate) struct Mirror {
     http: reqwest::Client,
     /// Ends in `v1/topology/`.
     folder: Url,
-    /// The last download, from which the next is a diff.
+    /// The client's own gateway is never reached through a front.
+    pub(crate) is_own_gateway: bool,
     last: Option<(Body, Arc<Contents>)>,
 }
 
@@ -44,7 +58,12 @@ impl Mirror {
 
     /// For the server whose routes begin at `base`, which ends in a slash.
     pub(crate) fn new(http: reqwest::Client, base: &Url) -> Self {
-        Self { http, folder: base.join("v1/topology/").unwrap_or_else(|_| base.clone()), last: None }
+        Self {
+            http,
+            folder: base.join("v1/topology/").unwrap_or_else(|_| base.clone()),
+            is_own_gateway: false,
+            last: None,
+        }
     }
 
     pub(crate) fn name(&self) -> String {
@@ -53,25 +72,49 @@ impl Mirror {
 
     pub(crate) async fn latest(&self) -> Result<Latest, MirrorError> {
         let latest = serde_json::from_slice::<Latest>(&self.get("latest", LONGEST_POINTER).await?).ok();
-        // It becomes part of a path.
-        let is_hash = |text: &str| text.len() == 64 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
-        latest.filter(|latest| is_hash(&latest.version)).ok_or(MirrorError::Invalid("its latest version is malformed"))
+        latest.ok_or(MirrorError::Invalid("its latest version is malformed"))
+    }
+
+    pub(crate) async fn proof(&self) -> Result<ProvedVersion, MirrorError> {
+        let file = self.get("proof", MAX_PROOF_LENGTH).await?;
+        serde_json::from_slice(&file).map_err(|_| MirrorError::Invalid("its proof is malformed"))
     }
 
     /// Its latest body. Only the hash is checked here: whether it is the chain's is for the caller to find out.
-    pub(crate) async fn fetch(&mut self) -> Result<(Latest, Arc<Contents>), MirrorError> {
+    pub(crate) async fn fetch(&mut self, base: Base<'_>) -> Result<(Latest, Arc<Contents>), MirrorError> {
         let latest = self.latest().await?;
-        let mut body = Err(MirrorError::Missing);
-        if let Some((base, contents)) = &self.last {
-            if base.version == latest.version {
-                return Ok((latest, contents.clone()));
-            }
-            body = self.download(&latest.version, Some(base)).await;
+        let contents = self.body(&latest.version, base).await?;
+        Ok((latest, contents))
+    }
+
+    pub(crate) async fn body(&mut self, version: &str, base: Base<'_>) -> Result<Arc<Contents>, MirrorError> {
+        let base = match (&self.last, base) {
+            (Some((last, contents)), _) if last.version == version => return Ok(contents.clone()),
+            (last, Base::Previous) => last.as_ref().map(|(body, _)| body),
+            (_, Base::Shared(list)) => list.map(|list| &*list.body),
+        };
+        let body = self.diff_or_whole(version, base).await?;
+        Ok(self.last.insert(body).1.clone())
+    }
+
+    pub(crate) async fn list(
+        &self,
+        hash: &Hash,
+        base: Option<&DescriptionList>,
+    ) -> Result<DescriptionList, MirrorError> {
+        let (body, contents) = self.diff_or_whole(&hex::encode(hash), base.map(|list| &*list.body)).await?;
+        Ok(DescriptionList { body: Arc::new(body), contents })
+    }
+
+    async fn diff_or_whole(&self, version: &str, base: Option<&Body>) -> Result<(Body, Arc<Contents>), MirrorError> {
+        // It becomes part of a path.
+        if version.len() != 64 || !version.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+            return Err(MirrorError::Invalid("its latest version is malformed"));
         }
-        if matches!(body, Err(MirrorError::Missing)) {
-            body = self.download(&latest.version, None).await;
+        match self.download(version, base).await {
+            Err(MirrorError::Missing) if base.is_some() => self.download(version, None).await,
+            downloaded => downloaded,
         }
-        Ok((latest, self.last.insert(body?).1.clone()))
     }
 
     async fn download(&self, version: &str, base: Option<&Body>) -> Result<(Body, Arc<Contents>), MirrorError> {
@@ -89,7 +132,11 @@ impl Mirror {
     async fn get(&self, path: &str, limit: usize) -> Result<Vec<u8>, MirrorError> {
         let silent = |error: reqwest::Error| MirrorError::Silent(innermost(&error.without_url()));
         let url = self.folder.join(path).map_err(|error| MirrorError::Silent(error.to_string()))?;
-        let response = nyxd_client::fronting::send(self.http.get(url)).await.map_err(silent)?;
+        let response = match self.is_own_gateway {
+            true => nym_io::http::send(self.http.get(url)).await,
+            false => nyxd_client::fronting::send(self.http.get(url)).await,
+        };
+        let response = response.map_err(silent)?;
         if response.status() == StatusCode::NOT_FOUND {
             return Err(MirrorError::Missing);
         }

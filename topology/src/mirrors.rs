@@ -11,11 +11,12 @@ use nyxd_client::mixnet::contract::types::{NodeId, NymNode, Role};
 use rand::seq::{IteratorRandom as _, SliceRandom as _};
 use url::Url;
 
+use crate::approved::DescriptionList;
 use crate::body::{Contents, Latest, List};
 use crate::chain::Registry;
 use crate::descriptions::Descriptions;
-use crate::mirror::{Mirror, MirrorError};
-use crate::{Asker, Node, Settings, TopologyError};
+use crate::mirror::{Base, Mirror, MirrorError};
+use crate::{Asker, Node, Settings, TopologyError, conflicts};
 
 /// Gateways that are asked when the nym-apis leave nodes out. A follower keeps them, so that few ever see its address.
 const GATEWAYS: usize = 3;
@@ -33,6 +34,7 @@ pub(crate) struct Mirrors {
     apis: Vec<(NymApiClient, Mirror)>,
     gateways: BTreeMap<NodeId, Mirror>,
     request_timeout: Duration,
+    is_client: bool,
 }
 
 /// What the servers have for a digest.
@@ -51,7 +53,7 @@ impl Mirrors {
         let apis = urls.iter().map(|url| NymApiClient::over(http.clone(), url.clone()));
         let mut apis: Vec<_> = apis.map(|api| (api.clone(), Mirror::new(downloads.clone(), api.base()))).collect();
         apis.shuffle(&mut rand::thread_rng());
-        Ok(Self { apis, gateways: BTreeMap::new(), request_timeout })
+        Ok(Self { apis, gateways: BTreeMap::new(), request_timeout, is_client: !settings.asks_nodes })
     }
 
     /// The epoch that the first server is in.
@@ -59,18 +61,41 @@ impl Mirrors {
         Some(self.apis.first()?.1.latest().await.ok()?.epoch)
     }
 
-    /// Looks for the body with this digest.
-    pub(crate) async fn search(&mut self, digest: &Hash) -> Search {
-        let mut others = Vec::new();
+    /// The approved descriptions with this hash, from the first server that has them.
+    pub(crate) async fn list(&mut self, hash: &Hash, base: Option<&DescriptionList>) -> Option<DescriptionList> {
         for _ in 0..self.apis.len() {
-            match fetch(&mut self.apis[0].1).await {
+            // Before the download, which the caller may give up: a slow server must not stay the first.
+            self.apis.rotate_left(1);
+            let (_, mirror) = self.apis.last()?;
+            if let Ok(list) = logged(mirror.list(hash, base).await, mirror) {
+                self.apis.rotate_right(1);
+                return Some(list);
+            }
+        }
+        for mirror in self.gateways.values() {
+            if let Ok(list) = logged(mirror.list(hash, base).await, mirror) {
+                return Some(list);
+            }
+        }
+        None
+    }
+
+    fn base<'a>(&self, approved: Option<&'a DescriptionList>) -> Base<'a> {
+        if self.is_client { Base::Shared(approved) } else { Base::Previous }
+    }
+
+    /// Looks for the body with this digest.
+    pub(crate) async fn search(&mut self, digest: &Hash, approved: Option<&DescriptionList>) -> Search {
+        let (mut others, base) = (Vec::new(), self.base(approved));
+        for _ in 0..self.apis.len() {
+            match fetch(&mut self.apis[0].1, base).await {
                 Ok((_, contents)) if contents.digest == *digest => return Search::Found(contents),
                 other => others.extend(other.ok()),
             }
             self.apis.rotate_left(1);
         }
         for gateway in self.gateways.values_mut() {
-            match fetch(gateway).await {
+            match fetch(gateway, base).await {
                 Ok((_, contents)) if contents.digest == *digest => return Search::Found(contents),
                 other => others.extend(other.ok()),
             }
@@ -79,7 +104,7 @@ impl Mirrors {
     }
 
     /// Takes descriptions from one server after another until few are missing. Without approved scores it asks every nym-api,
-    /// because their median is all there is. Returns whether a nym-api has served descriptions.
+    /// because their median is all there is. A client compares two at least. Returns whether a nym-api has served descriptions.
     ///
     /// # Errors
     /// If a third of some role is missing and `asks_gateways`, but most do not answer.
@@ -90,17 +115,43 @@ impl Mirrors {
         asker: &Asker,
         asks_gateways: bool,
     ) -> Result<bool, TopologyError> {
-        let (groups, mut lists) = (expected(registry), Vec::new());
+        let (mut lists, excluded) = (Vec::new(), std::mem::take(&mut descriptions.excluded));
+        let are_served = self.collect(&mut lists, descriptions, (registry, rotation), asker, asks_gateways).await;
+        descriptions.excluded = excluded;
+        if self.is_client && lists.len() > 1 {
+            descriptions.forget_unserved(&lists, registry, asker);
+        }
+        if self.is_client && !lists.is_empty() {
+            descriptions.excluded = conflicts::among(&Vec::from_iter(&lists), &registry.bonds, rotation);
+            conflicts::report(&descriptions.excluded, "they are not used");
+            descriptions.excluded.extend(unconfirmed(descriptions, &lists, registry, rotation).unwrap_or_default());
+        }
+        are_served
+    }
+
+    async fn collect(
+        &mut self,
+        lists: &mut Vec<List>,
+        descriptions: &mut Descriptions,
+        (registry, rotation): (&Registry, u32),
+        asker: &Asker,
+        asks_gateways: bool,
+    ) -> Result<bool, TopologyError> {
+        let (groups, base) = (expected(registry), self.base(None));
         let lacks =
             |descriptions: &Descriptions, one_in| is_thin(&groups, &descriptions.nodes(registry, rotation), one_in);
-        descriptions.take(&lists, registry, asker);
+        let (is_client, needs_third) = (self.is_client, self.is_client && self.apis.len() > 1);
+        let is_confirmed = |descriptions: &Descriptions, lists: &[List]| {
+            !is_client || unconfirmed(descriptions, lists, registry, rotation).is_some()
+        };
+        descriptions.take(lists, registry, asker);
         for _ in 0..self.apis.len() {
             let (api, mirror) = &mut self.apis[0];
-            if let Some(list) = list_of(api, mirror).await {
+            if let Some(list) = list_of(api, mirror, base).await {
                 lists.push(list);
-                descriptions.take(&lists, registry, asker);
+                descriptions.take(lists, registry, asker);
                 let is_settled = !lacks(descriptions, DOUBTFUL) && !descriptions.needs_another_server(lists.len());
-                if !registry.scores.is_empty() && is_settled {
+                if !registry.scores.is_empty() && is_settled && is_confirmed(descriptions, lists) {
                     break;
                 }
             }
@@ -108,21 +159,23 @@ impl Mirrors {
         }
         // A node signs a short description too, which hides its exits. Only upstream's nodes have no other.
         let is_shortened = groups.iter().any(|group| DOUBTFUL * descriptions.count_short(group) > group.len());
-        if !asks_gateways || !(is_shortened || lacks(descriptions, DOUBTFUL)) {
+        if !asks_gateways
+            || !(is_shortened || lacks(descriptions, DOUBTFUL) || needs_third && !is_confirmed(descriptions, lists))
+        {
             return Ok(!lists.is_empty());
         }
         self.choose_gateways(registry, asker);
         let (from_apis, mut silent) = (lists.len(), Vec::new());
         for (node_id, gateway) in &mut self.gateways {
-            let Ok((_, contents)) = fetch(gateway).await else {
+            let Ok((_, contents)) = fetch(gateway, base).await else {
                 silent.push(*node_id);
                 continue;
             };
             lists.push(contents.list.clone());
-            descriptions.take(&lists, registry, asker);
+            descriptions.take(lists, registry, asker);
             // Wrong ports would cut nodes off as well as leaving them out does.
             let is_disputed = groups.iter().any(|group| DOUBTFUL * descriptions.count_disputed(group) > group.len());
-            if !is_disputed && !lacks(descriptions, DOUBTFUL) {
+            if !is_disputed && !lacks(descriptions, DOUBTFUL) && is_confirmed(descriptions, lists) {
                 break;
             }
         }
@@ -142,7 +195,7 @@ impl Mirrors {
     }
 
     /// At random from the chain's list, so that no server decides who checks it.
-    fn choose_gateways(&mut self, registry: &Registry, asker: &Asker) {
+    pub(crate) fn choose_gateways(&mut self, registry: &Registry, asker: &Asker) {
         self.gateways.retain(|node_id, _| registry.bonds.contains_key(node_id));
         let entries = registry
             .roles
@@ -157,8 +210,11 @@ impl Mirrors {
     }
 }
 
-async fn fetch(mirror: &mut Mirror) -> Result<(Latest, Arc<Contents>), MirrorError> {
-    let fetched = mirror.fetch().await;
+async fn fetch(mirror: &mut Mirror, base: Base<'_>) -> Result<(Latest, Arc<Contents>), MirrorError> {
+    logged(mirror.fetch(base).await, mirror)
+}
+
+fn logged<T>(fetched: Result<T, MirrorError>, mirror: &Mirror) -> Result<T, MirrorError> {
     match &fetched {
         Ok(_) | Err(MirrorError::Missing) => {}
         Err(error @ MirrorError::Silent(_)) => {
@@ -170,12 +226,30 @@ async fn fetch(mirror: &mut Mirror) -> Result<(Latest, Arc<Contents>), MirrorErr
 }
 
 /// Earlier releases serve the descriptions without a body.
-async fn list_of(api: &NymApiClient, mirror: &mut Mirror) -> Option<List> {
-    match fetch(mirror).await {
+async fn list_of(api: &NymApiClient, mirror: &mut Mirror, base: Base<'_>) -> Option<List> {
+    match fetch(mirror, base).await {
         Ok((_, contents)) => Some(contents.list.clone()),
         Err(MirrorError::Missing) => Some(List { announced: api.announced_nodes().await.ok()?, ..List::default() }),
         Err(_) => None,
     }
+}
+
+/// The nodes whose description fewer than two of these lists have. `None` if a client cannot do without so many.
+fn unconfirmed(
+    descriptions: &Descriptions,
+    lists: &[List],
+    registry: &Registry,
+    rotation: u32,
+) -> Option<BTreeSet<NodeId>> {
+    let unconfirmed = conflicts::unconfirmed(&descriptions.signed(), lists, rotation);
+    let mut groups = expected(registry).into_iter();
+    (lists.len() > 1 && groups.all(|group| DOUBTFUL * group.intersection(&unconfirmed).count() <= group.len()))
+        .then_some(unconfirmed)
+}
+
+/// Whether so many nodes are missing that another server has to confirm it.
+pub(crate) fn is_doubtful(registry: &Registry, nodes: &[Node]) -> bool {
+    is_thin(&expected(registry), nodes, DOUBTFUL)
 }
 
 /// The nodes that the chain says are working: those of each active role, and the rest with a good score.

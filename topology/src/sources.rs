@@ -1,6 +1,6 @@
 //! Whom to ask.
 
-use nym_network::NymNetworkDetails;
+use nym_network::{NymNetworkDetails, TrustAnchor};
 use nyxd_client::{AccountId, parse_address};
 use url::{Host, Url};
 
@@ -53,6 +53,11 @@ impl Sources {
             return Err(TopologyError::NoSource);
         }
         Ok(Self { nym_apis, chain })
+    }
+
+    pub(crate) fn is_development(&self) -> bool {
+        let mut endpoints = self.chain.iter().flat_map(|chain| &chain.endpoints);
+        self.are_local() && !endpoints.any(|url| matches!(TrustAnchor::of(url), Ok(Some(_))))
     }
 
     /// Whether all of it is on this machine or in its network: then so are the nodes.

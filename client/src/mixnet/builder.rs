@@ -220,7 +220,8 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self
     }
 
-    /// Is told of each socket to the gateway before it connects. Those to the chain and to nym-apis are not among them.
+    /// Is told of each socket to the gateway before it connects. Those to the chain and to nym-apis are not among them. With a callback,
+    /// the client reads the node list and the spent tickets from those servers, and not from its gateway.
     #[cfg(unix)]
     #[must_use]
     pub fn with_connection_fd_callback(mut self, callback: Arc<dyn Fn(super::RawFd) + Send + Sync>) -> Self {

@@ -194,7 +194,7 @@ impl Plan {
                 return Ok(());
             }
             let (_keeper, known) = (self.store.keeper()?, self.store.registrations().await?);
-            let mut directory = self.directory()?;
+            let mut directory = self.directory().await?;
             let listing = self.read(&mut directory).await?;
             let wanted = self.gateway.or(known.active).filter(|wanted| known.key(*wanted).is_some());
             let account = match wanted.and_then(|wanted| listing.gateway(wanted)) {
@@ -220,7 +220,7 @@ impl Plan {
     async fn connect_now(&self) -> Result<MixnetClient> {
         let keeper = self.store.keeper()?;
         self.keys().await?;
-        let mut directory = self.directory()?;
+        let mut directory = self.directory().await?;
         let listing = self.read(&mut directory).await?;
         if let Some(transceiver) = &self.settings.transceiver {
             let taken =
@@ -232,11 +232,12 @@ impl Plan {
         }
         let (listing, mut account, mut connection) = self.find_gateway(&mut directory, listing).await?;
         let gateway = account.gateway.identity;
+        let entry = account.gateway.http(&self.access);
+        directory.set_gateway(entry.clone());
         // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
-        let wallet = self
-            .settings
-            .pays
-            .then(|| Arc::new(Wallet::new(self.purse.clone(), gateway.to_bytes(), self.network.clone())));
+        let wallet = self.settings.pays.then(|| {
+            Arc::new(Wallet::new(self.purse.clone(), gateway.to_bytes(), self.network.clone()).screened_by(entry))
+        });
         if let Some(wallet) = &wallet {
             let mut paid = top_up(&account, connection, Some(wallet), true).await;
             // Upstream's gateways refuse a ticket that was reserved on an earlier day.
@@ -249,13 +250,19 @@ impl Plan {
         self.start(gateway, Carrier::Websocket(Box::new(account), connection, wallet), keeper, directory, listing).await
     }
 
-    fn directory(&self) -> Result<Directory> {
+    /// A client that has run before reads the network through its gateway.
+    async fn directory(&self) -> Result<Directory> {
         let (settings, agent) =
             (self.settings.config.topology, self.settings.user_agent.as_ref().map(ToString::to_string));
-        match self.settings.provider.clone() {
-            Some(provider) => Ok(Directory::of_program(provider, settings)),
-            None => Directory::new(&self.network, settings, self.store.topology_file(), agent),
+        if let Some(provider) = self.settings.provider.clone() {
+            return Ok(Directory::of_program(provider, settings));
         }
+        let mut directory = Directory::new(&self.network, settings, self.store.topology_file(), agent)?;
+        if self.settings.transceiver.is_none() && self.store.topology_file().is_some() {
+            let own = self.gateway.or(self.store.registrations().await?.active);
+            directory.set_gateway(own.and_then(|own| directory.stored_gateway(own)?.http(&self.access)));
+        }
+        Ok(directory)
     }
 
     /// The network's nodes, which are waited for if the program wants that.
@@ -382,6 +389,7 @@ impl Plan {
                 token.cancel();
             }
         })));
+        let sources = nym_topology::Sources::of(&self.network).ok().filter(|_| directory.allows_hearsay());
         if !config.topology.disable_refreshing {
             let (token, following) = (ended.clone(), directory.follow(listings.clone()).boxed());
             tasks.spawn(shutdown.track(async move { token.run_until_cancelled(following).await.unwrap_or_default() }));
@@ -394,7 +402,7 @@ impl Plan {
             handles,
             has_listener: false,
             listings,
-            nym_apis: nym_topology::Sources::of(&self.network).map(|sources| sources.nym_apis).unwrap_or_default(),
+            nym_apis: sources.map(|sources| sources.nym_apis).unwrap_or_default(),
             shown: Box::default(),
             connection,
             ended,

@@ -8,6 +8,7 @@ use std::time::Duration;
 use nym_client_core::gateways::GatewayListeners;
 use nym_client_core::topology::working;
 use nym_network::NymNetworkDetails;
+use nym_topology::internals::{EntryGateway, ThroughGateway as _};
 use nym_topology::{Confirmation, Follower, NymTopology, RoutingNode, Settings, Sources, Status, TopologyProvider};
 use parking_lot::Mutex;
 use rand::seq::SliceRandom;
@@ -15,6 +16,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::NodeIdentity;
+use super::gateway::Access;
 use super::topology::{Topology, chosen_routes, percent, routes};
 use crate::{ClientCoreError, Result, config};
 
@@ -93,6 +95,25 @@ impl Directory {
 
     pub(super) fn of_program(provider: Provider, settings: config::Topology) -> Self {
         Self { source: Source::Program(provider), settings }
+    }
+
+    /// A gateway of the stored list, if it could prove a newer one.
+    pub(super) fn stored_gateway(&self, identity: NodeIdentity) -> Option<Gateway> {
+        let Source::Network(follower) = &self.source else { return None };
+        let nodes = NymTopology::from(&*follower.stored()?);
+        nodes.entry_capable_nodes().find(|node| node.identity_key == identity).and_then(Gateway::new)
+    }
+
+    /// Reads the network through this gateway from now on.
+    pub(super) fn set_gateway(&mut self, gateway: Option<EntryGateway>) {
+        if let Source::Network(follower) = &mut self.source {
+            follower.set_gateway(gateway);
+        }
+    }
+
+    /// Whether a nym-api may be asked for exits that the list lacks.
+    pub(super) fn allows_hearsay(&self) -> bool {
+        !matches!(&self.source, Source::Network(follower) if follower.is_exclusive())
     }
 
     /// What there is now.
@@ -207,6 +228,16 @@ impl Gateway {
         let (port, tls) = (entry.clients_ws_port, entry.hostname.clone().zip(entry.clients_wss_port));
         let addresses: Vec<_> = entry.ip_addresses.iter().map(|ip| SocketAddr::new(*ip, port)).collect();
         (!addresses.is_empty()).then_some(Self { identity: node.identity_key, addresses, tls })
+    }
+
+    /// Its HTTP routes, at the endpoint that the WebSocket uses. A program that must be told of each socket to the gateway gets none: the
+    /// requests would enter its tunnel, and show the exit who the gateway is.
+    pub(super) fn http(&self, access: &Access) -> Option<EntryGateway> {
+        match access.force_tls {
+            _ if access.on_socket.is_some() => None,
+            true => self.tls.as_ref().and_then(|(host, port)| EntryGateway::tls(self.identity.to_bytes(), host, *port)),
+            false => EntryGateway::plain(self.identity.to_bytes(), &self.addresses),
+        }
     }
 
     /// As stores keep them.

@@ -33,6 +33,8 @@ mod deprecated;
 mod encoded;
 mod error;
 mod exchange;
+#[cfg(feature = "internals")]
+pub mod internals;
 mod ordering;
 mod pending;
 mod progress;

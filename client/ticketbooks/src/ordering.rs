@@ -2,7 +2,10 @@
 //! The proxy is trusted with the credit only: its shares are verified under the chain's keys.
 
 use nym_api_requests::KeyGeneration;
-use nym_ecash::{BlindedSignature, EcashDay, IssuedTicketBook, SecretKeyUser, TicketType};
+use nym_ecash::{
+    AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, BlindedSignature, EcashDay, IssuedTicketBook,
+    SecretKeyUser, TicketType, verify_coin_indices, verify_expiration_dates,
+};
 use nyxd_client::Ledger;
 use rand::rngs::OsRng;
 use serde::Deserialize;
@@ -15,6 +18,12 @@ use crate::{Apis, Buyer, CredentialProxy, ProxyError, Result, TicketbookError};
 
 /// How often one call asks for an order that is pending.
 const ASKINGS: u32 = 3;
+
+#[derive(Deserialize)]
+struct PublicSignatures {
+    coin_indices: AggregatedCoinIndicesSignatures,
+    expiration_dates: AggregatedExpirationDateSignatures,
+}
 
 #[derive(Deserialize)]
 struct Order {
@@ -56,7 +65,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let shares = self.shares_of(proxy, &order, is_new).await?;
         let generation =
             if shares.epoch_id == generation.epoch_id { generation } else { self.keys_of(&order, &shares).await? };
-        self.fetch_public_data(&generation, order.expiration).await?;
+        self.public_data_from(proxy, &generation, order.expiration).await?;
         let mut collection = Collection::new(&order, &generation);
         for Share { node_index, bs58_encoded_share } in shares.shares.iter().take(generation.signers.len()) {
             let mut bytes = [0; 96];
@@ -98,9 +107,32 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         // An order keeps its date. One that is stored while the proxy is away would give a ticketbook with fewer days.
         let (credit, today) = futures::join!(proxy.credit(), self.today());
         let (_, expiration) = (credit?, today?.default_expiration().map_err(TicketbookError::from)?);
-        self.fetch_public_data(generation, expiration).await?;
+        self.public_data_from(proxy, generation, expiration).await?;
         let order = Purchase::new(&SecretKeyUser::random(&mut OsRng), ticket_type, expiration, &mut OsRng);
         Ok(self.store.keep_order(&proxy.account, order).await?)
+    }
+
+    /// A signer that this buyer contacted would link the proxy's next request to its address. So signers are contacted only if the
+    /// proxy has no valid signatures.
+    async fn public_data_from(
+        &self,
+        proxy: &CredentialProxy,
+        generation: &KeyGeneration,
+        expiration: EcashDay,
+    ) -> Result<()> {
+        let (epoch_id, key) = (generation.epoch_id, generation.master());
+        if self.store.public_data(epoch_id, expiration).await.is_err()
+            && let Ok(PublicSignatures { coin_indices, expiration_dates }) =
+                proxy.call(&format!("signatures/{epoch_id}/{expiration}"), None).await
+            && (coin_indices.epoch_id, expiration_dates.epoch_id, expiration_dates.expiration_date)
+                == (epoch_id, epoch_id, expiration)
+            && verify_coin_indices(key.key(), key, &coin_indices.signatures, &mut OsRng).is_ok()
+            && verify_expiration_dates(key.key(), expiration, &expiration_dates.signatures, &mut OsRng).is_ok()
+        {
+            self.store.keep_coin_indices(&coin_indices, true).await?;
+            self.store.keep_expiration_dates(&expiration_dates, true).await?;
+        }
+        self.fetch_public_data(generation, expiration).await
     }
 
     async fn shares_of(&self, proxy: &CredentialProxy, order: &Purchase, is_new: bool) -> Result<Shares, ProxyError> {

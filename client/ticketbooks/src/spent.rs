@@ -14,6 +14,8 @@ use lists::{Failure, Watched};
 use nym_api_requests::KeyGeneration;
 use nym_ecash::{EcashDay, IssuedTicketBook, TICKETBOOK_SIZE};
 use nyxd_client::Ledger;
+use rand::rngs::OsRng;
+use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::store::{BookKey, book_key};
@@ -25,8 +27,8 @@ const WITNESSES: usize = 2;
 const SIGNERS_AT_ONCE: usize = WITNESSES + 1;
 /// For the chain to name the signers, and for them to say what lists they have.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
-/// For all downloads of a check. The next check continues them.
-const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(15);
+/// For all downloads of a check: a week of ten million tickets a day, at the rate that a signer allows.
+const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(900);
 /// The least that slow signers are waited for once enough others have answered.
 const GRACE: Duration = Duration::from_millis(500);
 /// Between an incomplete check and the next, so that an outage does not delay every payment.
@@ -53,6 +55,12 @@ pub(crate) struct Checked {
     retry_at: Option<Instant>,
 }
 
+impl Checked {
+    pub(crate) fn is_complete(&self) -> bool {
+        self.retry_at.is_none()
+    }
+}
+
 impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// Marks the tickets that signers list as spent, and the earlier ones of their ticketbooks, as spent in the store. Call it
     /// before paying: each ticketbook is checked once while the store is open, and further calls ask nobody.
@@ -64,8 +72,8 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         held.retain(|held| held.left() > 0 && !held.expiration.is_expired(today));
         let books: Vec<_> = held.iter().map(|held| (&held.book, held.total)).collect();
         let mut outcome = SpentCheck { skipped: 0, is_complete: true };
-        for (held, checked) in held.iter().zip(self.check(&books).await?) {
-            outcome.is_complete &= checked.retry_at.is_none();
+        for (held, checked) in held.iter().zip(self.check(&books, Some(today)).await?) {
+            outcome.is_complete &= checked.is_complete();
             if checked.next > held.used && self.store.skip_to(held.id, checked.next).await? {
                 outcome.skipped += checked.next - held.used;
             }
@@ -85,17 +93,34 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// # Errors
     /// As [`Self::skip_spent_tickets`].
     pub async fn is_next_ticket_spent(&self, book: &IssuedTicketBook, end: u64) -> Result<bool> {
-        Ok(self.check(&[(book, end)]).await?.iter().any(|checked| checked.next > book.spent_tickets))
+        Ok(self.check(&[(book, end)], None).await?.iter().any(|checked| checked.next > book.spent_tickets))
     }
 
-    async fn check(&self, books: &[(&IssuedTicketBook, u64)]) -> Result<Vec<Checked>> {
+    /// Without `today` all days are read.
+    pub(crate) async fn check(
+        &self,
+        books: &[(&IssuedTicketBook, u64)],
+        today: Option<EcashDay>,
+    ) -> Result<Vec<Checked>> {
         // Held throughout: other payments wait for the result.
         let mut checks = self.store.checks.lock().await;
         let is_current = |checked: &Checked| checked.retry_at.is_none_or(|retry| Instant::now() < retry);
-        let due = books.iter().filter(|(book, end)| !checks.get(&book_key(book, *end)).is_some_and(is_current));
-        let due = due.map(|(book, end)| Watched::new(book, *end)).collect::<Result<Vec<_>>>()?;
+        let mut due = Vec::new();
+        for (book, end) in books {
+            let key = book_key(book, *end);
+            if !checks.get(&key).is_some_and(is_current) {
+                let last_check = match today {
+                    Some(today) => self.store.last_check(&key, today).await?,
+                    None => None,
+                };
+                due.push(Watched::new(book, *end, last_check)?);
+            }
+        }
         if !due.is_empty() {
             let found = Box::pin(self.ask_quorum(&due)).await?;
+            if let Some(today) = today.filter(|_| found.iter().all(Checked::is_complete)) {
+                self.store.complete_check(due.iter().map(|book| book.key).collect(), today).await?;
+            }
             checks.extend(due.iter().map(|book| book.key).zip(found));
         }
         Ok(books.iter().map(|(book, end)| checks[&book_key(book, *end)]).collect())
@@ -132,12 +157,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     async fn read_signers(&self, generation: &KeyGeneration, books: &[Watched]) -> Result<bool> {
         let asking = generation.signers.iter().map(|signer| self.lists_of(signer));
         let mut signers = gather(asking, SIGNERS_AT_ONCE.min(generation.threshold)).await;
-        let mut known = Vec::new();
-        for book in books {
-            known.extend(self.store.spent_reports(&book.key).await?.into_keys());
-        }
-        // Those that were read before have the least to download.
-        signers.sort_by_key(|lists| Reverse(known.iter().filter(|key| *key == lists.identity.as_bytes()).count()));
+        signers.shuffle(&mut OsRng);
         let mut missing = witnesses(generation);
         for group in signers.chunks(SIGNERS_AT_ONCE) {
             let reading = group.iter().map(|lists| self.read_lists(lists, books));

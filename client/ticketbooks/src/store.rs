@@ -18,7 +18,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use bookmarks::{BookKey, Bookmark, book_key};
+pub(crate) use bookmarks::{BookKey, book_key};
 pub use books::{HeldTicketbook, Reservation};
 pub use emergency::Emergency;
 pub use globals::Kept;

@@ -54,3 +54,6 @@ export async function collect(stream: ReadableStream<Uint8Array>, most: number):
   for (let part; (part = (await reader.read()).value);) whole.add(part);
   return whole.bytes();
 }
+
+export const toHex = (bytes: ArrayLike<number>): string =>
+  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");

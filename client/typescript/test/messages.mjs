@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { gunzipSync, gzipSync } from "node:zlib";
 
 import { network, newPage, site, watchSockets } from "./support.mjs";
 import { pageFromWebpack } from "./webpack.mjs";
@@ -156,6 +157,18 @@ export function messages() {
     await roundTrip({ ...network, nyxdUrl: [network.nyxdUrl, network.nyxdUrl.replace("127.0.0.1", "localhost")] });
     await assert.rejects(roundTrip({ ...network, nyxdUrl: [network.nyxdUrl, site] }), /no two endpoints/);
 
+    await page.route("**/v1/topology/*", async (route) => {
+      const response = await route.fetch();
+      const list = gunzipSync(await response.body()).toString();
+      await route.fulfill({ response, body: gzipSync(list.replace(/\n.*\n$/, "\n")) });
+    });
+    await assert.rejects(roundTrip(network), /other node descriptions than the approved ones/);
+
+    // In an epoch without approved descriptions, the nodes' signatures are checked.
+    await page.route(network.nyxdUrl, async (route) => {
+      if (!route.request().postData()?.includes("RawContractState")) return route.fallback();
+      await route.fulfill({ response: await route.fetch(), json: { result: { response: { code: 0 } } } });
+    });
     await page.route("**/announced", async (route) => {
       const response = await route.fetch();
       const json = await response.json();

@@ -31,6 +31,8 @@ mod features;
 mod machine;
 mod registration;
 mod services;
+#[cfg(feature = "internals")]
+pub mod spent_query;
 mod statistics;
 mod vpn;
 

@@ -66,6 +66,7 @@ pub(super) fn routes() -> OpenApiRouter<Arc<Proxy>> {
     let routes = OpenApiRouter::new()
         .routes(routes!(account))
         .routes(routes!(summary))
+        .routes(routes!(super::backends::public_signatures))
         .routes(routes!(redeem_voucher))
         .routes(routes!(claim_transfer))
         .routes(routes!(add_device))

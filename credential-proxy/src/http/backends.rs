@@ -250,6 +250,21 @@ fn master(generation: &KeyGeneration) -> Value {
     json!({"epochId": generation.epoch_id, "bs58EncodedKey": generation.master().key().to_base58()})
 }
 
+/// The quorum's public signatures, so that a buyer need not contact a signer.
+#[utoipa::path(
+    get,
+    path = "/account/{account}/signatures/{epoch}/{expiration}",
+    params(("account" = String, Path), ("epoch" = u64, Path), ("expiration" = String, Path, format = Date)),
+    responses((status = 200, description = "`{coin_indices, expiration_dates}`"))
+)]
+pub(super) async fn public_signatures(
+    State(proxy): Shared,
+    Path((_, epoch_id, date)): Path<(String, u64, EcashDay)>,
+) -> Result<Json<Value>> {
+    let (indices, dates) = signatures(&proxy, Which { epoch_id: Some(epoch_id), expiration_date: Some(date) }).await?;
+    Ok(Json(json!({"coin_indices": indices["signatures"], "expiration_dates": dates["signatures"]})))
+}
+
 /// On ticket numbers and on days, verified.
 async fn signatures(proxy: &Arc<Proxy>, which: Which) -> Result<(Value, Value)> {
     let (epoch_id, today) = (keys(proxy, which.epoch_id).await?.epoch_id, proxy.today().await?);

@@ -36,6 +36,9 @@ async fn a_sole_endpoint_or_a_server_that_forges_is_detected_on_nyxd() {
     assert_eq!(client.read().await.unwrap().nodes.len(), 5);
     assert!(client.verification().starts_with("proved"), "{}", client.verification());
 
+    super::approved::a_gateway_proves_the_list_and_cannot_forge_it(&network, with(anchor, &endpoint.url), &endpoint)
+        .await;
+
     let mut expired = anchor;
     expired.period = Duration::from_secs(1);
     assert!(refusal(expired).await.contains("run `nym-cli block trust-anchor`"));

@@ -9,6 +9,8 @@ use nym_admission::internals::peer_among;
 use nym_admission::{AddressRange, Peer, Places};
 use nym_io::net::{TcpListener, TcpStream};
 use nym_node_requests::GatewayMessage;
+use nym_topology::Cache;
+use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
@@ -19,6 +21,7 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 use tokio_tungstenite::{WebSocketStream, accept_hdr_async_with_config};
 use url::Url;
 
+use super::requests;
 use super::session::{Gateway, Incoming, Reaction, Session};
 use crate::accept::accept_as;
 use crate::data_plane::DataPlane;
@@ -47,21 +50,33 @@ const FORWARDED_FOR: &str = "x-forwarded-for";
 pub(crate) async fn listen(
     listener: TcpListener,
     gateway: Arc<Gateway>,
+    cache: Arc<Cache>,
     data_plane: Arc<DataPlane>,
     local: bool,
     proxies: Vec<AddressRange>,
 ) {
     // Who is behind a proxy is known only after the upgrade, so the connections are shared out once more then.
     let (peer, clients) = (|address| peer_among(&proxies, address), Places::new(MOST_CONNECTIONS));
+    let router = requests::router(gateway.clone(), cache);
     accept_as(peer, listener, MOST_CONNECTIONS, std::future::pending(), |stream, address| {
-        serve(stream, address, peer(address.ip()), clients.clone(), gateway.clone(), data_plane.clone(), local)
+        let (peer, router) = (peer(address.ip()), router.clone());
+        let (clients, gateway, data_plane) = (clients.clone(), gateway.clone(), data_plane.clone());
+        async move {
+            // Longer reads bypass this buffer.
+            let mut stream = BufReader::with_capacity(requests::PREFIX_LENGTH, stream);
+            match timeout(UPGRADE_PATIENCE, stream.fill_buf()).await {
+                Ok(Ok(prefix)) if requests::is_request(prefix) => Box::pin(crate::http::serve(stream, router)).await,
+                Ok(Ok(_)) => serve(stream, address, peer, clients, gateway, data_plane, local).await,
+                _ => {}
+            }
+        }
     })
     .await;
 }
 
 #[allow(clippy::result_large_err, reason = "the library says what a refusal is")]
 async fn serve(
-    stream: TcpStream,
+    stream: BufReader<TcpStream>,
     address: SocketAddr,
     mut peer: Peer,
     clients: Places,
@@ -114,7 +129,7 @@ fn is_of_this_machine(origin: &HeaderValue) -> bool {
 }
 
 struct Connection {
-    socket: WebSocketStream<TcpStream>,
+    socket: WebSocketStream<BufReader<TcpStream>>,
     session: Session,
     gateway: Arc<Gateway>,
     data_plane: Arc<DataPlane>,

@@ -5,6 +5,7 @@ mod keys;
 mod payouts;
 mod presenting;
 mod redemption;
+mod screening;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use nym_admission::RateLimit;
 use nym_api_requests::{Clock, ProviderClient, SpentTickets};
 use nym_ecash::verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory};
 use nym_ecash::{CoinIndexProof, CredentialSpendingData, PreparedKey, SerialNumber};
@@ -99,6 +101,8 @@ pub(crate) struct Payments {
     pace: Pace,
     keys: Keys,
     spent: SpentTickets,
+    /// Limits the requests to signers that clients cause without paying.
+    lookups: RateLimit,
     /// Held during a refresh of `spent`.
     refreshing: tokio::sync::Mutex<()>,
     /// Until when payments wait for that refresh.
@@ -186,6 +190,7 @@ impl Payments {
             clock,
             pace,
             spent: SpentTickets::default(),
+            lookups: screening::lookup_limit(),
             refreshing: tokio::sync::Mutex::default(),
             spent_deadline: Mutex::new(Instant::now()),
             waiting: Semaphore::new(MOST_WAITING),

@@ -14,6 +14,7 @@ use nym_api_requests::scores::Scores;
 use nym_contracts_common::Percent;
 use nym_network::Network;
 use nym_node_requests::{HostKeys, SignedDescription, USUAL_MIX_PORT};
+use nym_topology::internals::DescriptionList;
 use nym_topology::{UnsignedDetails, packet_key};
 use nyxd_client::mixnet::contract::types::NodeId;
 use serde_json::json;
@@ -29,6 +30,7 @@ use super::scored::detailed_performance;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Facts {
     pub(crate) registry: Arc<Registry>,
+    pub(crate) approved: Option<DescriptionList>,
     pub(crate) described: BTreeMap<NodeId, Arc<Description>>,
     pub(crate) scores: Arc<Scores>,
 }
@@ -80,7 +82,7 @@ impl Facts {
 impl Snapshot {
     /// What is served of these facts from `now` on, in Unix seconds.
     pub(crate) fn new(facts: Facts, now: i64) -> Self {
-        let Facts { registry, described, scores } = &facts;
+        let Facts { registry, described, scores, .. } = &facts;
         let refreshed_at = OffsetDateTime::from_unix_timestamp(now).unwrap_or(OffsetDateTime::UNIX_EPOCH);
         let rotation = KeyRotationInfo::new(&registry.interval, registry.key_rotation);
         let metadata = ListMetadata {
@@ -314,7 +316,7 @@ mod tests {
         let can = |mixnode_enabled, gateway_enabled| Roles { mixnode_enabled, gateway_enabled, ..Roles::default() };
         let described = [(1, can(true, false)), (2, can(true, false)), (3, can(false, true)), (4, can(true, true))];
         let described = described.map(|(id, roles)| (id.into(), Arc::new(description([id; 32], [7; 32], roles))));
-        Facts { registry: Arc::new(registry), described: described.into(), scores: Arc::default() }
+        Facts { approved: None, registry: Arc::new(registry), described: described.into(), scores: Arc::default() }
     }
 
     fn read(document: &Document) -> (NodeList<SkimmedNode>, Vec<u32>) {

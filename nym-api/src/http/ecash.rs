@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, Query, State};
-use axum::http::{HeaderValue, header};
+use axum::http::HeaderValue;
 use axum::response::{IntoResponse, Response};
 use futures::TryFutureExt as _;
 use nym_api_requests::ecash::{
@@ -13,7 +13,7 @@ use nym_api_requests::ecash::{
     VerifyEcashTicketResponse,
 };
 use nym_api_requests::error::{CONSUMED_HEADER, PAYABLE_HEADER, RECORDED_HEADER};
-use nym_api_requests::filter::{ShardKind, SpentTicketsStatus};
+use nym_api_requests::filter::{ShardKind, SpentTicketsStatus, segment_headers};
 use nym_api_requests::issued::{
     IssuedTicketbooksChallengeCommitmentResponseBody, IssuedTicketbooksCountResponse,
     IssuedTicketbooksDataResponseBody, IssuedTicketbooksForCountResponse, IssuedTicketbooksForResponseBody,
@@ -384,16 +384,11 @@ pub(super) async fn spent_tickets_aggregate(
     segment(&roles, ShardKind::Aggregate, &date, &query).await
 }
 
-/// Bytes of a segment with 8192 entries (`docs/protocol/spent-tickets.md` §3).
-const WHOLE_BLOCK_LENGTH: usize = 150 + 8192 * nym_api_requests::filter::ENTRY_LENGTH;
-
 async fn segment(roles: &Roles, kind: ShardKind, date: &str, query: &FromQuery) -> ApiResult<Response> {
     let bytes = roles.spent_tickets.segment(kind, day(date)?, query.from.unwrap_or(0)).await?.ok_or_else(|| {
         ApiError::refused(ErrorCode::Malformed, "`from` is past the end of the list: read it from the start")
     })?;
-    // A whole block changes only if the signer is restored from a backup.
-    let caching = if bytes.len() == WHOLE_BLOCK_LENGTH { "public, max-age=300" } else { "no-store" };
-    Ok(([(header::CONTENT_TYPE, "application/octet-stream"), (header::CACHE_CONTROL, caching)], bytes).into_response())
+    Ok((segment_headers(&bytes), bytes).into_response())
 }
 
 fn day(text: &str) -> ApiResult<EcashDay> {

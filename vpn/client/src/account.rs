@@ -6,13 +6,14 @@ use std::time::Duration;
 use ed25519_dalek::SigningKey;
 use futures::future::{FutureExt, LocalBoxFuture, join_all};
 use nym_api_requests::KeyGeneration;
-use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
+use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TicketType};
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
+use nym_ticketbooks::internals::screen;
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
-use nym_topology::Sources;
+use nym_topology::internals::is_development;
 use nyxd_client::{
     AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time, redacted,
 };
@@ -56,9 +57,7 @@ impl Account {
         // Boxed: so it is compiled here, and not once more in every program.
         async move {
             let store = Store::open(&home.path(TICKETS)).await?;
-            let is_local =
-                Sources::of(&network.details).is_ok_and(|sources| sources.chain.is_some() && sources.are_local());
-            let calendar = is_local.then(|| queries(&network)).transpose()?;
+            let calendar = is_development(&network.details).then(|| queries(&network).ok()).flatten();
             Ok(Self {
                 home,
                 network,
@@ -256,13 +255,33 @@ impl Account {
 
     /// Skips the tickets that another copy of the folder has spent. False if the quorum could not tell which those are.
     pub(crate) async fn skip_spent(&self) -> Result<bool> {
+        let Some(checker) = self.checker() else { return Ok(true) };
+        Ok(checker.skip_spent_tickets(self.today().await?).await?.is_complete)
+    }
+
+    /// The same before a payment to this gateway, unless `is_spent` denies it for the ticket.
+    pub(crate) async fn screen(
+        &self,
+        kind: Kind,
+        gateway: [u8; 32],
+        is_spent: impl AsyncFnOnce(SerialNumber) -> Option<bool>,
+    ) -> Result<bool> {
+        let Some(checker) = self.checker() else { return Ok(true) };
+        Ok(screen(checker, (ticket_type(kind), &gateway), self.today().await?, is_spent).await?)
+    }
+
+    /// What the user must know of a payment that is made now.
+    pub(crate) fn timing_warning(&self) -> Option<&'static str> {
+        nyxd_client::internals::timing_warning().filter(|_| !is_development(&self.network.details))
+    }
+
+    fn checker(&self) -> Option<&Buyer<QueryClient, HttpApis>> {
         let checker = self.checker.get_or_init(|| {
             let QuorumContracts { ecash, dkg, .. } =
                 QuorumContracts::of(&self.network, queries(&self.network).ok()?).ok()?;
             Some(Buyer::new(self.store.clone(), ecash, dkg, HttpApis::new(PATIENCE).ok()?))
         });
-        let Some(checker) = checker else { return Ok(true) };
-        Ok(checker.skip_spent_tickets(self.today().await?).await?.is_complete)
+        checker.as_ref()
     }
 
     /// The same payment with today's date, if its ticketbook is still valid.

@@ -1,6 +1,8 @@
 //! Does what the [`Machine`] wants: attempts, tunnels and pauses, on a thread that may wait for the disk. Packets and proxies
 //! never wait for it.
 
+mod selection;
+
 use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -9,6 +11,7 @@ use std::time::Duration;
 use nym_keyfiles::FileLock;
 use nym_netstack::Stack;
 use nym_topology::Topology;
+use nym_topology::internals::EntryGateway;
 use nym_wireguard::Transport;
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
@@ -16,7 +19,7 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::gateways::{Choice, Directory, Gateway, Listed, Standing};
+use crate::gateways::{Choice, Directory, Gateway, Listed};
 use crate::machine::{Machine, State};
 use crate::meter::most_tickets;
 use crate::names::{Names, Rules};
@@ -73,6 +76,8 @@ pub(crate) struct Client {
     /// A gateway was topped up.
     pub(crate) spent: Notify,
     pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
+    /// The entry, if it tells whether a ticket was spent.
+    pub(crate) screener: RefCell<Option<EntryGateway>>,
     /// Tickets of this run, for entries and for exits,
     pub(crate) paid: [Cell<u64>; 2],
     /// and how many of each the person has asked for.
@@ -177,6 +182,7 @@ impl Client {
             exports,
             spent: Notify::new(),
             topology: directory.topology.subscribe(),
+            screener: RefCell::default(),
             paid: Default::default(),
             wished: Cell::new(0),
             used: Used::default(),
@@ -230,8 +236,8 @@ impl Client {
 
     async fn serve(&self, directory: &mut Directory, wanted: &Wanted, anew: bool) -> Result<Infallible> {
         self.leave_mixnet().await;
-        let listed = directory.list(wanted.route.needs_features()).await?;
-        let pair = self.choose(&listed, &wanted.choice, &wanted.route, anew).await?;
+        let pair = Box::pin(self.select(directory, &wanted.choice, &wanted.route, anew)).await?;
+        let pair = pair.each_ref();
         if let Some(timing) = wanted.route.mixnet {
             return mixnet::serve(self, directory, pair, timing).await;
         }
@@ -240,38 +246,20 @@ impl Client {
         tunnel.keep_up().await
     }
 
-    /// The gateways of an attempt. Those that have been paid come first, unless they are chosen `anew`.
-    pub(crate) async fn choose<'a>(
-        &self,
-        listed: &'a [Listed],
-        choice: &Choice,
-        route: &Route,
-        anew: bool,
-    ) -> Result<[&'a Listed; 2]> {
-        let visits = if route.mixnet.is_some() { Some(mixnet::visits(&self.account).await?) } else { None };
-        let standing = |kind, gateway: &Gateway| {
-            let (sessions, now) = (self.sessions.borrow(), machine_time());
-            if let Some((_, how)) = sessions.cheats(now).find(|(who, _)| **who == gateway.identity()) {
-                return Standing::Barred(how.clone());
-            }
-            let stored = match &visits {
-                Some(visits) if kind == Kind::Entry && visits.join(gateway.identity()).exists() => Standing::Known,
-                Some(_) => Standing::New,
-                None => sessions.standing(kind, gateway, self.exports, now),
-            };
-            let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
-            failed.into_iter().chain(anew.then_some(Standing::New)).fold(stored, Standing::max)
-        };
-        let pair = route.pair(choice, listed, &standing)?;
-        self.note(|machine, _| machine.chosen(pair[0].gateway.identity()));
-        Ok(pair)
-    }
-
     /// One attempt with WireGuard.
     pub(crate) async fn connect<'a>(&'a self, [first, second]: [&'a Listed; 2], by_bridge: bool) -> Result<Tunnel<'a>> {
         let mut mtu = self.account.home.options()?.mtu;
         let (mut entry, mut exit) =
             (Tab::open(self, Kind::Entry, &first.gateway), Tab::open(self, Kind::Exit, &second.gateway));
+        // No ticket has this serial number.
+        let screener = match first
+            .http(by_bridge)
+            .filter(|_| first.gateway.vpn.demands_tickets || second.gateway.vpn.demands_tickets)
+        {
+            Some(http) => http.is_spent([0; 48]).await.map(|_| http),
+            None => None,
+        };
+        self.screener.replace(screener);
         entry.provide().await?;
         exit.provide().await?;
         // Before anybody is paid.

@@ -35,12 +35,12 @@ pub async fn export(
     let options = account.home.options()?;
     // Other WireGuards have neither a bridge nor a mixnet.
     let route = Route { mixnet: None, uses_bridge: false, ..options.route() };
-    let listed = directory.list(route.needs_features()).await?;
     let rules = watch::channel(Rules::new(&account.home, &options)?).1;
     let client = Client::new(account, watch::channel(settings.clone()).1, rules, &directory, true)?;
     std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
     client.wish(tickets.into());
-    let mut tunnel = client.connect(client.choose(&listed, &settings.gateways, &route, false).await?, false).await?;
+    let pair = client.select(&mut directory, &settings.gateways, &route, false).await?;
+    let mut tunnel = client.connect(pair.each_ref(), false).await?;
     for (keeper, hop) in tunnel.keepers.iter_mut().zip(&tunnel.hops) {
         // The machine would take any address for its own, that of its router too.
         if hop.ipv4.octets()[..2] != GATEWAY_IPV4.octets()[..2]

@@ -180,7 +180,7 @@ impl Wish {
         }))
     }
 
-    fn is_met_by(&self, gateway: &Gateway) -> bool {
+    pub(crate) fn is_met_by(&self, gateway: &Gateway) -> bool {
         match self {
             Self::Random => true,
             Self::Country(country) => gateway.country().is_some_and(|own| nym_input::country(country) == Ok(&own)),

@@ -121,14 +121,18 @@ impl Sessions {
         Standing::New
     }
 
-    /// The current session, or a new one, which takes over the unanswered payment of an expired one.
+    /// The current session, or a new one, which takes over the unanswered payment of an expired one that has carried nothing. A
+    /// top-up expires with its key, as the balance does: under a new key it would link the two.
     pub(crate) fn open(&self, kind: Kind, gateway: String, is_exported: bool, now: i64) -> Session {
         if let Some(known) = self.find(kind, &gateway, is_exported, now) {
             return known.clone();
         }
         let new = Session::new(kind, gateway, is_exported, now);
-        let unanswered =
-            self.sessions.iter().filter(|old| old.is_same_hop(&new)).find_map(|old| old.unanswered.clone());
+        let unanswered = self
+            .sessions
+            .iter()
+            .filter(|old| old.is_same_hop(&new) && !old.has_served)
+            .find_map(|old| old.unanswered.clone());
         Session { tickets: unanswered.is_some().into(), unanswered, ..new }
     }
 
@@ -184,6 +188,26 @@ impl Session {
             is_excused: false,
             is_unchecked: false,
             is_audited: true,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_payment_of_a_key_that_has_carried_nothing_moves_to_the_next_key() {
+        for has_served in [false, true] {
+            let mut sessions = Sessions::default();
+            sessions.put(&Session {
+                unanswered: Some(vec![1]),
+                has_served,
+                ..Session::new(Kind::Exit, "exit".into(), false, 0)
+            });
+            let is_repeated =
+                |now: u64| sessions.open(Kind::Exit, "exit".into(), false, now.cast_signed()).unanswered.is_some();
+            assert_eq!((is_repeated(KEY_LIFE - 1), is_repeated(KEY_LIFE)), (true, !has_served));
         }
     }
 }

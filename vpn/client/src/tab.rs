@@ -28,6 +28,8 @@ pub(crate) struct Tab<'a> {
     pub(crate) session: Session,
     /// Traffic may flow that the disk does not know of.
     pub(crate) is_carrying: bool,
+    /// Set once a payment could be linked to this machine.
+    pub(crate) timing_warning: Option<&'static str>,
 }
 
 impl<'a> Tab<'a> {
@@ -35,7 +37,7 @@ impl<'a> Tab<'a> {
     pub(crate) fn open(client: &'a Client, kind: Kind, gateway: &'a Gateway) -> Self {
         let (identity, now) = (gateway.identity(), machine_time());
         let session = client.sessions.borrow().open(kind, identity, client.exports, now);
-        Self { client, gateway, kind, session, is_carrying: false }
+        Self { client, gateway, kind, session, is_carrying: false, timing_warning: None }
     }
 
     /// Bytes for a ticket.
@@ -45,7 +47,7 @@ impl<'a> Tab<'a> {
 
     /// Makes sure of a first ticket, so that no gateway waits for a purchase, and the other one is not paid in vain.
     pub(crate) async fn provide(&self) -> Result<()> {
-        if self.gateway.vpn.demands_tickets {
+        if self.gateway.vpn.demands_tickets && self.client.screener.borrow().is_none() {
             // Also if no ticket is due: signers that are asked just before a top-up could link it to this address.
             self.client.account.skip_spent().await?;
         }
@@ -76,13 +78,25 @@ impl<'a> Tab<'a> {
                     "tickets are being spent without application traffic: disconnect, and choose other gateways";
                 return Err(Error::NoGateway(advice.into()));
             }
-            self.session.is_unchecked = !account.skip_spent().await?;
+            // The exit is not queried: by calling a ticket spent, it could make this client contact the signers.
+            let (screener, mut is_silent) = (self.client.screener.borrow().clone(), false);
+            // An entry that has seen the serial number and keeps silent must not have the ticket spent through another one.
+            let is_spent = async |serial| {
+                let verdict = screener?.is_spent(serial).await;
+                is_silent = verdict.is_none();
+                verdict.or(Some(false))
+            };
+            self.session.is_unchecked = !Box::pin(account.screen(kind, key, is_spent)).await? || is_silent;
             let mut payment = account.payment(kind, key).await;
             if matches!(payment, Err(Error::NoTickets(_))) {
                 self.buy().await?;
                 payment = account.payment(kind, key).await;
             }
             self.session.unanswered = Some(payment?);
+            if let Some(warning) = account.timing_warning() {
+                tracing::warn!(%kind, "{warning}");
+                self.timing_warning = Some(warning);
+            }
             self.session.tickets += 1;
             self.client.paid[kind as usize].update(|paid| paid + 1);
             self.session.meter.pay(self.worth());

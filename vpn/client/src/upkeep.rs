@@ -169,7 +169,7 @@ impl<'a> Keeper<'a> {
         let paid = self.fill(self.reserve()).await;
         let is_paid = paid.is_ok();
         self.shown.warning = match paid {
-            Ok(()) => self.shortage().await?,
+            Ok(()) => self.shortage().await?.or(self.tab.timing_warning.map(str::to_owned)),
             Err(error) if self.expected < EMPTY || matches!(error, Error::Cheated { .. }) => return Err(error),
             Err(error) => Some(error.to_string()),
         };

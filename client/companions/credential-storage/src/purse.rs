@@ -12,6 +12,7 @@ use nym_credentials::{
     IssuedTicketBook,
 };
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
+use nym_ticketbooks::internals::{check_again, screen};
 use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError, is_bought_by};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
@@ -160,12 +161,48 @@ impl Purse {
         provider: &[u8; 32],
         now: i64,
     ) -> Result<Vec<u8>> {
-        if self.memory.is_none() {
-            buyer.skip_spent_tickets(EcashDay::containing(now)?).await?;
+        self.pay_unspent(buyer, (ticket_type, provider), now, async |_| None).await
+    }
+
+    /// As [`Self::checked_payment`], but the quorum's lists are read only if `is_spent` does not deny it for the ticket.
+    #[cfg(feature = "internals")]
+    pub async fn screened_payment(
+        &self,
+        buyer: &Buyer<impl Ledger, impl Apis>,
+        wanted: (TicketType, &[u8; 32]),
+        now: i64,
+        is_spent: impl AsyncFnOnce(SerialNumber) -> Option<bool>,
+    ) -> Result<Vec<u8>> {
+        self.pay_unspent(buyer, wanted, now, is_spent).await
+    }
+
+    async fn pay_unspent(
+        &self,
+        buyer: &Buyer<impl Ledger, impl Apis>,
+        (ticket_type, provider): (TicketType, &[u8; 32]),
+        now: i64,
+        is_spent: impl AsyncFnOnce(SerialNumber) -> Option<bool>,
+    ) -> Result<Vec<u8>> {
+        // The gateway hears of one ticket only: spent ones would tell it of earlier sessions.
+        let mut query = Some(is_spent);
+        if let Some(is_spent) = query.take_if(|_| self.memory.is_none()) {
+            screen(buyer, (ticket_type, provider), EcashDay::containing(now)?, is_spent).await?;
         }
         let withdraw = async {
             for _ in 0..MOST_SKIPPED {
                 let Some(next) = self.storage.withdraw(ticket_type).await? else { return Ok(None) };
+                if let Some(is_spent) = query.take() {
+                    let book = &next.ticketbook.0;
+                    match is_spent(book.wallet().serial_number(book.spent_tickets)?).await {
+                        Some(false) => return Ok(Some(next)),
+                        Some(true) => {
+                            if let Err(error) = check_again(buyer, book, next.total_tickets.into()).await {
+                                return self.storage.give_back(&next).await.and(Err(error.into()));
+                            }
+                        }
+                        None => {}
+                    }
+                }
                 if !buyer.is_next_ticket_spent(&next.ticketbook.0, next.total_tickets.into()).await? {
                     return Ok(Some(next));
                 }

@@ -1,10 +1,11 @@
-//! Reading one signer's lists of spent tickets from where the last check stopped.
+//! Reading one signer's lists of spent tickets. Each is read from its start, because a signer would recognise a store by the
+//! position at which it resumes.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use ed25519_dalek::VerifyingKey;
-use futures::future::try_join_all;
 use nym_api_requests::KeyGenerationError;
 use nym_api_requests::filter::{ShardError, ShardKind, ShardReader, fingerprint};
 use nym_api_requests::quorum::Signer;
@@ -15,15 +16,15 @@ use tokio::time::timeout;
 use url::Url;
 
 use super::ANSWER_TIMEOUT;
-use crate::store::{BookKey, Bookmark, book_key};
+use crate::store::{BookKey, book_key};
 use crate::{Apis, Buyer, Result, TicketbookError};
 
-/// Reading resumes at a multiple of this. An exact position would let the signer recognise the store.
+/// Entries of a segment, except for the last of a list.
 const BLOCK: u64 = 8192;
-/// Entries between two writes of the progress.
-const SAVE_EVERY: u64 = 8 * BLOCK;
-/// Entries of one list in one check, about 10 MB.
-const MOST_ENTRIES: u64 = 256 * BLOCK;
+/// Entries of one list, about 84 MB.
+const MAX_ENTRIES: u64 = 1 << 24;
+/// For one segment, with the pauses that a busy signer demands.
+const SEGMENT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Why lists were not read to their end.
 #[derive(Debug, thiserror::Error)]
@@ -40,7 +41,7 @@ pub(super) enum Failure {
     Segment(#[from] ShardError),
     #[error("a list is shorter than announced")]
     Truncated,
-    #[error("a list has more than {MOST_ENTRIES} new entries")]
+    #[error("a list has more than {MAX_ENTRIES} entries")]
     TooLong,
     #[error(transparent)]
     Store(#[from] TicketbookError),
@@ -64,14 +65,17 @@ pub(super) struct Lists<'a> {
 }
 
 impl Watched {
-    pub(super) fn new(book: &IssuedTicketBook, end: u64) -> Result<Self> {
+    /// A payment may state the day before it is made, so that day before the `last_check` is read again.
+    pub(super) fn new(book: &IssuedTicketBook, end: u64, last_check: Option<i64>) -> Result<Self> {
+        let first = book.expiration_date.first_spending_day()?;
+        let unread = last_check.map(|time| EcashDay::containing(time)?.minus_days(1)).transpose()?;
         let wallet = book.wallet();
         let ticket = |index| Ok((fingerprint(&wallet.serial_number(index)?), index));
         Ok(Self {
             key: book_key(book, end),
             epoch_id: book.epoch_id,
             used: book.spent_tickets,
-            days: book.expiration_date.first_spending_day()?..=book.expiration_date,
+            days: unread.unwrap_or(first).max(first)..=book.expiration_date,
             tickets: (book.spent_tickets..end.min(TICKETBOOK_SIZE)).map(ticket).collect::<Result<_>>()?,
         })
     }
@@ -88,54 +92,37 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
 
     /// Reads the days on which the ticketbooks are valid, and stores what it finds.
     pub(super) async fn read_lists(&self, lists: &Lists<'_>, books: &[Watched]) -> Result<(), Failure> {
-        let days = lists.lengths.keys().filter(|day| books.iter().any(|book| book.days.contains(*day)));
-        try_join_all(days.map(|day| self.read_list(lists, *day, books))).await.map(drop)
-    }
-
-    async fn read_list(&self, lists: &Lists<'_>, day: EcashDay, books: &[Watched]) -> Result<(), Failure> {
-        let (signer, length) = (lists.identity.as_bytes(), lists.lengths[&day]);
-        let beginning =
-            Bookmark { position: 0, head: ShardReader::new(ShardKind::Signer, day, lists.identity).head(), read: 0 };
-        let (mut marks, mut found, mut tickets) = (Vec::new(), Vec::new(), HashMap::new());
-        for (place, book) in books.iter().filter(|book| book.days.contains(&day)).enumerate() {
-            marks.push(self.store.bookmark(&book.key, signer, day).await?.unwrap_or(beginning));
-            found.push((book.key, 0));
-            tickets.extend(book.tickets.iter().map(|(fingerprint, index)| (*fingerprint, (place, *index))));
-        }
-        if marks.iter().all(|mark| mark.read == length) {
-            return Ok(());
-        }
-        // A signer that was restored from a backup has a shorter list, or another one. It is read from its beginning.
-        let earliest = marks.into_iter().min_by_key(|mark| mark.position);
-        let mut mark = earliest.filter(|mark| mark.position < length).unwrap_or(beginning);
-        let resume =
-            |mark: Bookmark| ShardReader::resume(ShardKind::Signer, day, lists.identity, mark.position, mark.head);
-        let (mut reader, mut downloaded) = (resume(mark), 0);
-        while reader.position() < length {
-            if downloaded >= MOST_ENTRIES {
-                return Err(Failure::TooLong);
-            }
-            let segment = self.apis.spent_tickets_segment(lists.api, day, reader.position()).await;
-            let entries = match reader.accept(&segment.map_err(Failure::Api)?) {
-                Err(ShardError::Rewritten(1..)) if downloaded == 0 => {
-                    (mark, reader) = (beginning, resume(beginning));
-                    continue;
-                }
-                Ok(entries) if entries.is_empty() => return Err(Failure::Truncated),
-                entries => entries?,
-            };
-            downloaded += entries.len() as u64;
-            for &(place, index) in entries.iter().filter_map(|entry| tickets.get(entry)) {
-                found[place].1 = (index + 1).max(found[place].1);
-            }
-            mark.read = reader.position();
-            if mark.read.is_multiple_of(BLOCK) {
-                (mark.position, mark.head) = (mark.read, reader.head());
-            }
-            if mark.read >= length || mark.read.is_multiple_of(SAVE_EVERY) {
-                self.store.keep_bookmark(signer, day, mark, &found).await?;
+        // One at a time, which keeps within a signer's rate limit.
+        for day in lists.lengths.keys().rev() {
+            if books.iter().any(|book| book.days.contains(day)) {
+                self.read_list(lists, *day, books).await?;
             }
         }
         Ok(())
+    }
+
+    async fn read_list(&self, lists: &Lists<'_>, day: EcashDay, books: &[Watched]) -> Result<(), Failure> {
+        let (length, mut found, mut tickets) = (lists.lengths[&day], Vec::new(), HashMap::new());
+        if length > MAX_ENTRIES {
+            return Err(Failure::TooLong);
+        }
+        for (place, book) in books.iter().filter(|book| book.days.contains(&day)).enumerate() {
+            found.push((book.key, 0));
+            tickets.extend(book.tickets.iter().map(|(fingerprint, index)| (*fingerprint, (place, *index))));
+        }
+        let mut reader = ShardReader::new(ShardKind::Signer, day, lists.identity);
+        let start = reader.head();
+        while reader.position() < length {
+            let segment =
+                timeout(SEGMENT_TIMEOUT, self.apis.spent_tickets_segment(lists.api, day, reader.position())).await?;
+            let entries = reader.accept(&segment.map_err(Failure::Api)?)?;
+            if reader.position() < length && (entries.is_empty() || !reader.position().is_multiple_of(BLOCK)) {
+                return Err(Failure::Truncated);
+            }
+            for &(place, index) in entries.iter().filter_map(|entry| tickets.get(entry)) {
+                found[place].1 = (index + 1).max(found[place].1);
+            }
+        }
+        Ok(self.store.keep_report(lists.identity.as_bytes(), day, start, &found).await?)
     }
 }

@@ -1,5 +1,5 @@
-//! How far each ticketbook was compared with each signer's lists of spent tickets. This is kept in the same file as the
-//! ticketbooks, so a restored copy reads everything that was listed after it was made.
+//! What the signers have listed of each ticketbook, and when it was last checked. This is kept in the same file as the ticketbooks,
+//! so a restored copy reads every day since it was made.
 
 use std::collections::HashMap;
 
@@ -12,60 +12,49 @@ use crate::{Result, TicketbookError};
 /// Identifies a ticketbook together with the end of its tickets: importing more of them starts a new comparison.
 pub(crate) type BookKey = [u8; 32];
 
-/// A place in one signer's list of one day.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Bookmark {
-    /// Where reading resumes.
-    pub(crate) position: u64,
-    /// The list's chain value there.
-    pub(crate) head: [u8; 32],
-    /// Entries that were compared.
-    pub(crate) read: u64,
-}
+/// In the place of a signer's identity, this marks a day on which a check was completed.
+const COMPLETED: [u8; 32] = [0; 32];
 
 pub(crate) fn book_key(book: &IssuedTicketBook, end: u64) -> BookKey {
     Sha256::new_with_prefix(super::books::fingerprint(book)).chain_update(end.to_be_bytes()).finalize().into()
 }
 
 impl Store {
-    pub(crate) async fn bookmark(&self, book: &BookKey, signer: &[u8; 32], day: EcashDay) -> Result<Option<Bookmark>> {
-        let row = sqlx::query("SELECT * FROM bookmark WHERE book = ? AND signer = ? AND day = ?")
+    /// The Unix time of the last day, up to `today`, on which a check of the ticketbook was completed.
+    pub(crate) async fn last_check(&self, book: &BookKey, today: EcashDay) -> Result<Option<i64>> {
+        sqlx::query_scalar("SELECT max(day) FROM bookmark WHERE book = ? AND signer = ? AND day <= ?")
             .bind(book.as_slice())
-            .bind(signer.as_slice())
-            .bind(i64::from(day.timestamp()))
-            .fetch_optional(&self.pool)
+            .bind(COMPLETED.as_slice())
+            .bind(i64::from(today.timestamp()))
+            .fetch_one(&self.pool)
             .await
-            .map_err(TicketbookError::database("read its check for spent tickets"))?;
-        let Some(row) = row else { return Ok(None) };
-        Ok(Some(Bookmark {
-            position: unsigned(&row, "position")?,
-            head: array(&row, "head")?,
-            read: unsigned(&row, "entries")?,
-        }))
+            .map_err(TicketbookError::database("read its check for spent tickets"))
     }
 
-    /// `found` has the index after the last listed ticket of each ticketbook, or 0.
-    pub(crate) async fn keep_bookmark(
+    pub(crate) async fn complete_check(&self, books: Vec<BookKey>, today: EcashDay) -> Result<()> {
+        self.keep_report(&COMPLETED, today, [0; 32], &books.into_iter().map(|book| (book, 0)).collect::<Vec<_>>()).await
+    }
+
+    /// `found` has the index after the last listed ticket of each ticketbook, or 0. `head` is the chain value at the start of
+    /// the list, which release `5f2fba63` needs after a rollback.
+    pub(crate) async fn keep_report(
         &self,
         signer: &[u8; 32],
         day: EcashDay,
-        mark: Bookmark,
+        head: [u8; 32],
         found: &[(BookKey, u64)],
     ) -> Result<()> {
         let failed = || TicketbookError::database("save its check for spent tickets");
         let mut change = self.pool.begin().await.map_err(failed())?;
         for (book, next) in found {
             sqlx::query(
-                "INSERT INTO bookmark (book, signer, day, position, head, entries, next_ticket) VALUES (?, ?, ?, ?, ?, ?, ?)
-                 ON CONFLICT DO UPDATE SET position = excluded.position, head = excluded.head, entries = excluded.entries,
-                     next_ticket = max(next_ticket, excluded.next_ticket)",
+                "INSERT INTO bookmark (book, signer, day, position, head, entries, next_ticket) VALUES (?, ?, ?, 0, ?, 0, ?)
+                 ON CONFLICT DO UPDATE SET next_ticket = max(next_ticket, excluded.next_ticket)",
             )
             .bind(book.as_slice())
             .bind(signer.as_slice())
             .bind(i64::from(day.timestamp()))
-            .bind(integer(mark.position))
-            .bind(mark.head.as_slice())
-            .bind(integer(mark.read))
+            .bind(head.as_slice())
             .bind(integer(*next))
             .execute(&mut *change)
             .await

@@ -88,7 +88,11 @@ impl Store {
         Ok(())
     }
 
-    async fn unanswered(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<Option<CredentialSpendingData>> {
+    pub(crate) async fn unanswered(
+        &self,
+        ticket_type: TicketType,
+        provider: &[u8; 32],
+    ) -> Result<Option<CredentialSpendingData>> {
         let row = sqlx::query("SELECT data FROM unanswered WHERE provider = ? AND ticket_type = ?")
             .bind(provider.as_slice())
             .bind(i64::from(ticket_type.number()))

@@ -50,28 +50,62 @@ async fn one_signer_can_neither_burn_nor_hide_tickets_nor_stall_the_check() {
 }
 
 #[tokio::test]
-async fn only_new_entries_are_downloaded_unless_a_signer_was_restored() {
+async fn stores_that_a_signer_has_treated_differently_send_the_same_requests() {
     let (quorum, book) = bought(Issuers::new(3).await).await;
     let (folder, signers) = (tempfile::tempdir().unwrap(), [1, 2]);
     quorum.set(3, Signing::Offline);
-    let open = async || Store::open(&folder.path().join("store.db")).await.unwrap();
-    open().await.insert(&book, 50).await.unwrap();
-    let start = async || {
-        let (skipped, _) = check(&quorum, &open().await).await;
+    let open = async |name| Store::open(&folder.path().join(name)).await.unwrap();
+    let start = async |name| {
+        let (skipped, _) = check(&quorum, &open(name).await).await;
         let mut positions = std::mem::take(&mut quorum.state.lock().spent.positions);
         positions.sort_unstable();
         (skipped, positions)
     };
-    list(&quorum, &signers, 0..9000).await;
-    assert_eq!(start().await, (0, vec![0, 0, 8192, 8192]));
-    assert_eq!(start().await, (0, vec![]));
+    for (name, entries) in [("one.db", 0..10), ("other.db", 10..9000)] {
+        open(name).await.insert(&book, 50).await.unwrap();
+        list(&quorum, &signers, entries).await;
+        assert_eq!(start(name).await.0, 0);
+    }
     list(&quorum, &signers, [ticket(&book, 0)]).await;
-    assert_eq!(start().await, (1, vec![8192, 8192]));
+    for name in ["one.db", "other.db"] {
+        assert_eq!(start(name).await, (1, vec![0, 0, 8192, 8192]), "{name}");
+    }
 
-    for (index, length) in [(1, 9500), (2, 10)] {
+    // The signers are restored from backups, and the store is not used for two days.
+    quorum.state.lock().spent.logs.clear();
+    list(&quorum, &signers, [ticket(&book, 1)]).await;
+    quorum.pass_days(2).await;
+    assert_eq!(start("one.db").await, (1, vec![0, 0]));
+    assert_eq!(start("one.db").await, (0, vec![]), "days that were over at the last check are not read again");
+}
+
+#[tokio::test]
+async fn signers_are_contacted_only_if_the_gateway_suspects_a_ticket_and_it_cannot_burn_one() {
+    let (quorum, book) = bought(issuers_of_today().await).await;
+    for is_own in [false, true] {
+        let purse = if is_own { Purse::new(OwnStore::default()) } else { Purse::new(ReadyStorage::default()) };
+        purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
+        let buyer = quorum.buyer(purse.store().await.unwrap().clone());
+        let pay = async |next, verdict| {
+            let is_spent = async |serial| {
+                assert_eq!(fingerprint(&serial), ticket(&book, next));
+                Some(verdict)
+            };
+            let paid = purse.screened_payment(&buyer, (TYPE, &PROVIDER), quorum.now().await, is_spent).await.ok()?;
+            purse.answered(TYPE, &PROVIDER).await.unwrap();
+            let paid = fingerprint(&CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers()[0]);
+            let has_downloaded = !std::mem::take(&mut quorum.state.lock().spent.positions).is_empty();
+            Some(((0..50).find(|index| ticket(&book, *index) == paid).unwrap(), has_downloaded))
+        };
         quorum.state.lock().spent.logs.clear();
-        list(&quorum, &signers, std::iter::once(ticket(&book, index)).chain(1..length)).await;
-        assert_eq!(start().await.0, 1, "another list of {length} entries");
+        list(&quorum, &ALL, 0..10).await;
+        assert_eq!(pay(0, false).await, Some((0, false)));
+        assert_eq!(pay(1, true).await, Some((1, true)));
+        list(&quorum, &ALL, [ticket(&book, 2), ticket(&book, 3)]).await;
+        ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
+        assert_eq!(pay(2, true).await, None);
+        quorum.state.lock().signing.clear();
+        assert_eq!(pay(2, true).await, Some((4, true)));
     }
 }
 

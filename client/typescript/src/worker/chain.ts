@@ -1,5 +1,5 @@
 // What the mixnet contract says: who is bonded, and what for.
-import { concat, decode, encode, fromLatin1 } from "../bytes.js";
+import { type Bytes, concat, decode, encode, fromLatin1, toHex } from "../bytes.js";
 import { MOST_PAGES, ask } from "./asking.js";
 import { firstOf, reasonOf } from "./waiting.js";
 
@@ -11,6 +11,10 @@ export interface Registry {
   exits: number[];
   rotation: number;
   epochSeconds: number;
+  /** The hash of the descriptions that are approved for this epoch, if any are. */
+  descriptions?: string;
+  /** The approved scores, as fractions. */
+  scores: Record<number, number>;
 }
 
 /** What the only endpoint says, or what two say alike. A block may come between their answers, so they have three tries. */
@@ -31,7 +35,9 @@ export function readRegistry(endpoints: string[], contract: string, signal: Abor
 }
 
 async function read(endpoint: string, contract: string, signal: AbortSignal): Promise<Registry> {
-  const query = (message: object) => queryContract(endpoint, contract, message, signal);
+  const query = async (message: object): Promise<any> =>
+    JSON.parse(decode(await queryContract(endpoint, contract, "Smart", JSON.stringify(message), signal)));
+  const stored = (key: string): Promise<Bytes> => queryContract(endpoint, contract, "Raw", key, signal);
   const role = async (role: string): Promise<number[]> => (await query({ get_role_assignment: { role } })).nodes;
   const bonds = async () => {
     const identities: Registry["identities"] = {};
@@ -42,12 +48,14 @@ async function read(endpoint: string, contract: string, signal: AbortSignal): Pr
     }
     return identities;
   };
-  const [identities, layers, gateways, { rotation_id }, { interval }] = await Promise.all([
+  const [identities, layers, gateways, { rotation_id }, { interval }, commitment, scores] = await Promise.all([
     bonds(),
     Promise.all(["l1", "l2", "l3"].map(role)),
     Promise.all(["eg", "xg"].map(role)),
     query({ get_key_rotation_id: {} }),
     query({ get_current_interval_details: {} }),
+    stored("directory"),
+    stored("directory_scores"),
   ]);
   return {
     identities,
@@ -56,21 +64,38 @@ async function read(endpoint: string, contract: string, signal: AbortSignal): Pr
     exits: gateways[1],
     rotation: rotation_id,
     epochSeconds: interval.epoch_length.secs,
+    descriptions: commitment.length > 0 ? JSON.parse(decode(commitment)).descriptions : undefined,
+    scores: decodeScores(scores),
   };
 }
 
+/** docs/protocol/topology.md §2. */
+function decodeScores(table: Bytes): Registry["scores"] {
+  const scores: Registry["scores"] = {};
+  for (let at = 0, id = 0; at + 1 < table.length; at += 2) {
+    id += table[at];
+    if (table[at + 1] <= 100) scores[id] = table[at + 1] / 100;
+  }
+  return scores;
+}
+
 /** Both protobuf messages consist of strings only, which is not worth a library. */
-async function queryContract(endpoint: string, contract: string, message: object, signal: AbortSignal): Promise<any> {
+async function queryContract(
+  endpoint: string,
+  contract: string,
+  kind: "Smart" | "Raw",
+  text: string,
+  signal: AbortSignal,
+): Promise<Bytes> {
   const varint = (value: number): number[] => (value < 128 ? [value] : [(value & 127) | 128, ...varint(value >> 7)]);
-  const fields = [contract, JSON.stringify(message)].map(encode);
+  const fields = [contract, text].map(encode);
   const request = concat(fields.flatMap((field, index) => [[((index + 1) << 3) | 2], varint(field.length), field]));
-  const data = Array.from(request, (byte) => byte.toString(16).padStart(2, "0")).join("");
-  const params = { path: "/cosmwasm.wasm.v1.Query/SmartContractState", data, prove: false };
+  const params = { path: `/cosmwasm.wasm.v1.Query/${kind}ContractState`, data: toHex(request), prove: false };
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "abci_query", params });
   const { result, error } = await ask(endpoint, signal, { method: "POST", body });
-  if (!result?.response.value)
+  if (!result || result.response.code || (kind === "Smart" && !result.response.value))
     throw new Error(`${endpoint} has no mixnet contract ${contract}: ${result?.response.log ?? error?.message}`);
-  const answer = fromLatin1(atob(result.response.value));
+  const answer = fromLatin1(atob(result.response.value ?? ""));
   const endOfLength = answer.findIndex((byte, index) => index > 0 && byte < 128);
-  return JSON.parse(decode(answer.subarray(endOfLength + 1)));
+  return answer.subarray(endOfLength + 1);
 }

@@ -1,6 +1,7 @@
 // The network's nodes. docs/sdk.md says who is trusted for what.
+import { decode, toHex } from "../bytes.js";
 import type { NetworkOptions } from "../page/options.js";
-import { ask, askList } from "./asking.js";
+import { ask, askList, download } from "./asking.js";
 import { readRegistry } from "./chain.js";
 import type { Core } from "./core.js";
 import { firstOf } from "./waiting.js";
@@ -82,14 +83,16 @@ export class Directory {
   }
 
   private async checked(api: string, contract: string, signal: AbortSignal): Promise<Listing> {
-    const [{ identities, layers, gateways, exits, rotation, epochSeconds }, { items }] = await Promise.all([
-      readRegistry(this.endpoints, contract, signal),
-      askList(`${api}/v1/nym-nodes/announced`, signal),
-    ]);
+    const registry = await readRegistry(this.endpoints, contract, signal);
+    const { identities, layers, gateways, exits, rotation, epochSeconds, descriptions, scores } = registry;
+    const items = descriptions
+      ? await this.approved(api, descriptions, signal)
+      : (await askList(`${api}/v1/nym-nodes/announced`, signal)).items;
     const announced = new Map(items.map((node) => [node.node_id, node]));
     const nodes = Object.entries(identities).flatMap(([number, identity]) => {
       const id = Number(number);
-      const { said = null, performance } = announced.get(id) ?? {};
+      const { said = null, performance: hint = 1 } = announced.get(id) ?? {};
+      const performance = scores[id] ?? hint;
       const signed = this.core.call<any>("client.verify", { identity, said }).value;
       if (!signed) return [];
       const { keys, hostname, ip_address } = signed.host;
@@ -122,6 +125,15 @@ export class Directory {
       epochSeconds,
       checkedBy: this.endpoints.length > 1 ? "two endpoints of the chain" : "one endpoint of the chain",
     };
+  }
+
+  /** The descriptions that all clients hold in this epoch. */
+  private async approved(api: string, hash: string, signal: AbortSignal): Promise<any[]> {
+    const list = await download(`${api}/v1/topology/${hash}`, signal);
+    if (toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", list))) !== hash)
+      throw new Error(`${api} serves other node descriptions than the approved ones: use another nym-api`);
+    const lines = decode(list).split("\n").slice(1, -1);
+    return lines.map((line) => ({ node_id: parseInt(line), said: JSON.parse(line.slice(line.indexOf(" "))).said }));
   }
 
   private async believed(api: string, signal: AbortSignal): Promise<Listing> {

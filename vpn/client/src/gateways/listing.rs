@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -11,19 +12,24 @@ use nym_api_requests::client::http_client;
 use nym_keyfiles::{read, write_private};
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
-use nym_topology::Node;
+use nym_topology::internals::{EntryGateway, ThroughGateway as _};
+use nym_topology::{Node, Topology};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
 
-use super::{Choice, Directory, Gateway, Standing};
+use super::{Choice, Directory, Gateway, Standing, Wish};
 use crate::access::has_route;
 use crate::options::Route;
 use crate::{Kind, Result};
 
 /// For a nym-api's list of features.
 const PATIENCE: Duration = Duration::from_secs(10);
+/// How long the stored features are used. They name bridges and regions, which rarely change.
+const FEATURES_MAX_AGE: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Between two looks at the network while the mixnet is in use. Local networks have short epochs, and need the shorter one.
 const LOOKS: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(30)];
+
+type Features = BTreeMap<[u8; 32], GatewayFeatures>;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Listed {
@@ -31,6 +37,8 @@ pub(crate) struct Listed {
     pub(crate) has_wireguard: bool,
     /// The port for clients of the mixnet.
     pub(crate) websocket: Option<u16>,
+    /// The same with TLS.
+    tls: Option<(String, u16)>,
     pub(crate) router: Option<Recipient>,
     pub(crate) declared: Declaration,
     pub(crate) bridge: Option<Bridge>,
@@ -39,10 +47,44 @@ pub(crate) struct Listed {
 impl Directory {
     /// All nodes that can be an entry or an exit. Their features take another request.
     pub(crate) async fn list(&mut self, with_features: bool) -> Result<Vec<Listed>> {
+        self.follower.set_gateway(None);
         let topology = self.follower.read().await?;
-        self.topology.send_replace(Some(topology.clone()));
-        let mut features = if with_features { self.features().await } else { BTreeMap::new() };
-        Ok(topology.nodes.iter().filter_map(|node| Listed::of(node, features.remove(&node.identity))).collect())
+        let features = if with_features { self.features().await } else { BTreeMap::new() };
+        Ok(self.listed(topology, features))
+    }
+
+    /// The same from the folder, with its age, if an entry could prove a newer list. Nothing is sent.
+    pub(crate) fn stored(&self, with_features: bool) -> Option<(Vec<Listed>, Duration)> {
+        let topology = self.follower.stored()?;
+        if with_features && self.features.metadata().ok()?.modified().ok()?.elapsed().ok()? > FEATURES_MAX_AGE {
+            return None;
+        }
+        let age = topology.status.age();
+        Some((self.listed(topology, self.stored_features()), age))
+    }
+
+    /// The same from this entry, and from nobody else.
+    pub(crate) async fn list_through(&mut self, entry: &Listed, route: &Route) -> Option<Vec<Listed>> {
+        self.use_entry(entry, route);
+        let topology = self.follower.read_from_gateway().await?;
+        Some(self.listed(topology, self.stored_features()))
+    }
+
+    /// Makes [`Self::follow`] read through this entry.
+    pub(crate) fn use_entry(&mut self, entry: &Listed, route: &Route) {
+        self.follower.set_gateway(entry.http(route.uses_bridge));
+    }
+
+    fn listed(&self, topology: Arc<Topology>, mut features: Features) -> Vec<Listed> {
+        let listed =
+            topology.nodes.iter().filter_map(|node| Listed::of(node, features.remove(&node.identity))).collect();
+        self.topology.send_replace(Some(topology));
+        listed
+    }
+
+    fn stored_features(&self) -> Features {
+        let stored = read(&self.features).ok().flatten().and_then(|text| serde_json::from_slice(&text).ok());
+        by_identity(stored.unwrap_or_default())
     }
 
     /// Keeps [`Self::topology`] up to date.
@@ -59,23 +101,16 @@ impl Directory {
     }
 
     /// What any nym-api lists, so that one alone hides nothing; if none answers, what they last did.
-    async fn features(&self) -> BTreeMap<[u8; 32], GatewayFeatures> {
+    async fn features(&self) -> Features {
         let asking = self.apis.iter().map(async |url| {
             let features = NymApiClient::over(http_client(PATIENCE)?, url.clone()).gateway_features().await;
             features.inspect_err(|error| tracing::debug!(%error, "cannot fetch the features of gateways"))
         });
         let lists: Vec<_> = join_all(asking).await.into_iter().flatten().collect();
-        // Of records that differ, the fullest counts. Among equals the lot decides, so a false one spoils only some attempts.
-        let by_identity = |mut list: Vec<GatewayFeatures>| {
-            list.shuffle(&mut OsRng);
-            list.sort_by_cached_key(|one| (one.verified() != Declaration::default(), one.bridge.is_some()));
-            list.into_iter().map(|one| (one.identity, one)).collect()
-        };
         if lists.is_empty() {
-            let stored = read(&self.features).ok().flatten().and_then(|text| serde_json::from_slice(&text).ok());
-            return by_identity(stored.unwrap_or_default());
+            return self.stored_features();
         }
-        let features: BTreeMap<_, _> = by_identity(lists.concat());
+        let features = by_identity(lists.concat());
         let text = serde_json::to_vec(&Vec::from_iter(features.values())).expect("it is a plain structure");
         if let Err(error) = write_private(&self.features, &text) {
             tracing::warn!(%error, "cannot save the features of gateways");
@@ -101,10 +136,19 @@ impl Listed {
             gateway,
             has_wireguard,
             websocket,
+            tls: node.entry.as_ref().and_then(|entry| entry.hostname.clone().zip(entry.wss_port)),
             router,
             declared,
             bridge,
         })
+    }
+
+    /// Its HTTP routes for clients. Whoever needs a bridge must not send them in plain text.
+    pub(crate) fn http(&self, needs_tls: bool) -> Option<EntryGateway> {
+        match needs_tls {
+            true => self.tls.as_ref().and_then(|(host, port)| EntryGateway::tls(self.gateway.key, host, *port)),
+            false => EntryGateway::plain(self.gateway.key, &[self.gateway.at(Kind::Entry, self.websocket?)]),
+        }
     }
 
     /// Where its bridge is reached from this machine.
@@ -131,6 +175,20 @@ impl Route {
         self.uses_bridge || self.is_residential || !self.region.is_empty()
     }
 
+    /// The best entry, whatever the exit.
+    pub(crate) fn entry<'a>(
+        &self,
+        choice: &Choice,
+        listed: &'a [Listed],
+        standing: &dyn Fn(Kind, &Gateway) -> Standing,
+    ) -> Option<&'a Listed> {
+        let is_wished_exit = |one: &Listed| matches!(choice.exit, Wish::Id(_)) && choice.exit.is_met_by(&one.gateway);
+        let able = listed.iter().filter(|one| one.serves(Kind::Entry, self) && !is_wished_exit(one));
+        let able: Vec<_> = able.map(|one| &one.gateway).collect();
+        let best = *choice.entry.candidates((Kind::Entry, ""), &able, standing, &mut OsRng).ok()?.first()?;
+        listed.iter().find(|one| one.gateway.key == best.key)
+    }
+
     /// As [`Choice::pair`], of the gateways that serve this route.
     pub(crate) fn pair<'a>(
         &self,
@@ -149,4 +207,11 @@ impl Route {
         Ok(pair
             .map(|gateway| listed.iter().find(|one| one.gateway.key == gateway.key).expect("it was taken from there")))
     }
+}
+
+/// Of records that differ, the fullest counts. Among equals the lot decides, so a false one spoils only some attempts.
+fn by_identity(mut list: Vec<GatewayFeatures>) -> Features {
+    list.shuffle(&mut OsRng);
+    list.sort_by_cached_key(|one| (one.verified() != Declaration::default(), one.bridge.is_some()));
+    list.into_iter().map(|one| (one.identity, one)).collect()
 }

@@ -209,6 +209,12 @@ async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(
         context.note(format!("getting a {kind} ticketbook; one costs {price}"));
         account.buy(kind, &mut |step| tracing::info!("{step}")).await?;
     }
+    if account.timing_warning().is_some() {
+        context.note(
+            "if you connect within the next minutes, a signer could link your first tickets to this purchase"
+                .to_owned(),
+        );
+    }
     // Settings may have changed meanwhile.
     context.ask(Request::Configure(Box::new(context.home.settings()?))).await?;
     summary(context, &account).await

@@ -2,12 +2,15 @@
 
 use std::fs;
 use std::io::Write;
+use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use localnet::{Localnet, beside, command};
 use nym_network::Network;
 use nym_sdk::mixnet::MixnetClientBuilder;
 use nym_ticketbooks::{Include, Store};
+use nym_topology::internals::EntryGateway;
+use nym_topology::{Follower, Settings, Sources};
 use nym_vpnc::TICKETS;
 use serde_json::Value;
 
@@ -32,6 +35,7 @@ async fn a_vpn_folder(network: &Localnet, person: &Person) {
     person.connects().await;
     person.types("disconnect").await;
     listed(network, 2).await;
+    gateways_know(network, &person.home.path(TICKETS)).await;
 
     for name in ["sessions.json", TICKETS, "tickets.db-wal", "tickets.db-shm"] {
         let _absent = fs::remove_file(person.home.path(name));
@@ -52,6 +56,7 @@ async fn a_ticketbook_file(network: &Localnet) {
         succeeds(offline.env_clear().current_dir(network.path("")));
     }
     for (store, spent) in [("first.db", 1), ("sdk.db", 2)] {
+        gateways_know(network, &network.path("first.db")).await;
         let details = Network::read_env_file(&network.env_file()).unwrap().details;
         let builder = MixnetClientBuilder::new_ephemeral().network_details(details.into());
         let client = builder.with_ticket_store(network.path(store)).build().unwrap();
@@ -122,4 +127,20 @@ fn succeeds(command: &mut Command) -> Output {
     let output = command.output().unwrap();
     assert!(output.status.success(), "{output:?}");
     output
+}
+
+/// Waits until every gateway knows the last spent ticket of each ticketbook in this store.
+async fn gateways_know(network: &Localnet, file: &Path) {
+    let sources = Sources::of(&network.details().unwrap()).unwrap();
+    let topology = Follower::new(sources, Settings::default()).unwrap().read().await.unwrap();
+    let store = Store::open(file).await.unwrap();
+    for held in store.ticketbooks().await.unwrap().iter().filter(|held| held.used > 0) {
+        let serial = held.book.wallet().serial_number(held.used - 1).unwrap();
+        for (node, entry) in topology.nodes.iter().filter_map(|node| Some((node, node.entry.as_ref()?))) {
+            let gateway = EntryGateway::plain(node.identity, &[(node.ip_addresses[0], entry.ws_port).into()]).unwrap();
+            let knows = async || gateway.is_spent(serial).await == Some(true);
+            test_support::eventually_within(std::time::Duration::from_secs(300), "a gateway's filter", knows).await;
+        }
+    }
+    store.close().await;
 }

@@ -1,0 +1,247 @@
+//! A node and a cache that try to tell clients apart.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use futures::TryStreamExt as _;
+use localnet::{Localnet, Setup};
+use nym_api_requests::directory::AnnouncedNode;
+use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment, SCORES_KEY};
+use nym_mixnet_contract::types::{NodeId, NymNode, RoleAssignment};
+use nym_node_requests::{Signed, SignedDescription};
+use nym_topology::internals::{DescriptionList, EntryGateway, ThroughGateway as _, serve_lists};
+use nym_topology::{Asker, Cache, Sources, Topology};
+use test_support::eventually;
+use tokio::net::TcpListener;
+use url::Url;
+
+use super::{Between, follower, nodes_follow, read, settled, sources};
+
+/// It serves a description of the first node that was signed for one client.
+#[derive(Default)]
+struct Accomplice {
+    cache: Cache,
+    requests: Mutex<Vec<String>>,
+}
+
+impl Accomplice {
+    async fn start() -> (Arc<Self>, Url) {
+        let file = async |State(this): State<Arc<Self>>, Path(path): Path<String>| {
+            this.requests.lock().unwrap().push(path.clone());
+            this.cache.file(&path).map(|file| file.bytes).ok_or(StatusCode::NOT_FOUND)
+        };
+        let (this, listener) = (Arc::<Self>::default(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let router = Router::new().route("/v1/topology/{*path}", axum::routing::get(file)).with_state(this.clone());
+        let url = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
+        tokio::spawn(axum::serve(listener, router).into_future());
+        (this, url)
+    }
+
+    async fn offer(&self, network: &Localnet, key: u8) {
+        let scores = network.queries().raw_query(network.mixnet.address(), SCORES_KEY).await.unwrap();
+        let at =
+            (commitment(network).await.interval.current_epoch_absolute_id(), network.queries().height().await.unwrap());
+        let announced = with_key(network, key).await;
+        self.cache.publish(at, bonds(network).await, roles(network).await, scores, &announced, &BTreeMap::new());
+        self.requests.lock().unwrap().clear();
+    }
+}
+
+async fn with_key(network: &Localnet, key: u8) -> Vec<AnnouncedNode> {
+    let mut announced = network.signers[0].api().announced_nodes().await.unwrap();
+    let SignedDescription::Whole(signed) = &mut announced[0].said else { panic!("it is short") };
+    let (mut said, mut identities) =
+        (signed.data.clone(), network.accounts.operators.iter().map(localnet::Account::node_identity));
+    let identity = identities.find(|identity| identity.verifying_key().to_bytes() == said.host.keys.ed25519_identity);
+    (said.host.keys.primary_x25519_sphinx_key.public_key, said.signed_at) =
+        ([key; 32], said.signed_at + u64::from(key));
+    said.host.keys.pre_announced_x25519_sphinx_key.iter_mut().for_each(|next| next.public_key = [key; 32]);
+    *signed = Signed::new(said, &identity.unwrap());
+    announced
+}
+
+async fn bonds(network: &Localnet) -> BTreeMap<NodeId, NymNode> {
+    network.mixnet.nodes().map_ok(|bond| (bond.node_id, bond.node)).try_collect().await.unwrap()
+}
+
+async fn roles(network: &Localnet) -> Vec<RoleAssignment> {
+    let set = network.mixnet.rewarded_set().await.unwrap();
+    set.by_role().map(|(role, nodes)| RoleAssignment { role, nodes: nodes.clone() }).collect()
+}
+
+async fn commitment(network: &Localnet) -> Commitment {
+    serde_json::from_slice(&network.queries().raw_query(network.mixnet.address(), COMMITMENT_KEY).await.unwrap())
+        .unwrap()
+}
+
+async fn approved(network: &Localnet) -> DescriptionList {
+    let hash = commitment(network).await.descriptions.unwrap().to_array().unwrap();
+    let apis: Vec<_> = network.signers.iter().map(|signer| signer.api().clone()).collect();
+    DescriptionList::fetch(&apis, &hash).await.unwrap()
+}
+
+fn through(network: &Localnet, servers: &[&Url]) -> Sources {
+    sources(network, servers, &[&network.queries().config().rpc_url])
+}
+
+fn keys(topology: &Topology) -> Vec<[u8; 32]> {
+    topology.nodes.iter().filter_map(|node| node.packet_key).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_clients_of_an_epoch_get_the_same_keys_and_send_the_same_requests() {
+    let mut network = settled(Setup { warp: true, no_monitors: true, ..Setup::default() }).await;
+    let ((accomplice, cache), folder) = (Accomplice::start().await, tempfile::tempdir().unwrap());
+    let honest = network.signers[0].url().clone();
+    let start =
+        async |sources, client: u8| follower(sources, Some(&folder.path().join(client.to_string()))).read().await;
+    let truth = keys(&read(through(&network, &[&honest])).await.unwrap());
+
+    // Nothing is approved yet, so a sole server is believed. A second one shows the conflict, and two displace the false key.
+    accomplice.offer(&network, 1).await;
+    for client in [1, 3] {
+        assert_eq!(keys(&start(through(&network, &[&cache]), client).await.unwrap())[0], [1; 32]);
+    }
+    assert_eq!(keys(&read(through(&network, &[&cache, &honest])).await.unwrap()), truth[1..]);
+    assert_eq!(keys(&start(through(&network, &[&honest, &honest]), 3).await.unwrap()), truth);
+
+    localnet::appoint_rewarders(&network, true).await.unwrap();
+    localnet::next_epoch(&network).await.unwrap();
+    serve_lists(&accomplice.cache, [&approved(&network).await]);
+    for client in [1, 2] {
+        accomplice.offer(&network, client).await;
+        assert_eq!(keys(&start(through(&network, &[&cache]), client).await.unwrap()), truth);
+    }
+    let mut requests = Vec::new();
+    for client in [1, 2, 4] {
+        accomplice.offer(&network, 3).await;
+        start(through(&network, &[&cache]), client).await.unwrap();
+        requests.push(accomplice.requests.lock().unwrap().clone());
+    }
+    assert!(requests.iter().all(|sent| sent.len() == 3 && *sent == requests[0]), "{requests:?}");
+
+    // A cache that withholds the list is replaced by gateways, and without those there is an error.
+    let (withholding, cache) = Accomplice::start().await;
+    withholding.offer(&network, 1).await;
+    let is_served = async |network: &Localnet, server| {
+        read(through(network, &[server])).await.map(|told| assert_eq!(keys(&told), truth)).is_ok()
+    };
+    eventually("gateways to serve the list", async || is_served(&network, &cache).await).await;
+    for node in network.nodes.drain(..) {
+        node.stop().await;
+    }
+    for client in [3, 5] {
+        let error = start(through(&network, &[&cache]), client).await.unwrap_err().to_string();
+        assert!(error.contains("descriptions that are approved"), "{error}");
+    }
+    network.signer(1).stop().await;
+    network.signer(1).start().await.unwrap();
+    eventually("the signer to serve the list from its disk", async || is_served(&network, &honest).await).await;
+    network.discard().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_rotate_with_the_quorum_and_without_it() {
+    let setup = Setup {
+        signers: 3,
+        nodes: Some(5),
+        warp: true,
+        no_monitors: true,
+        key_validity: Some(3),
+        epoch: Some(Duration::from_secs(40)),
+        ..Setup::default()
+    };
+    let network = localnet::mixing(setup).await.unwrap();
+    let mut client = follower(through(&network, &[network.signers[0].url()]), None);
+    let mut newest = {
+        let settings = nym_topology::Settings { asks_nodes: true, ..Default::default() };
+        nym_topology::Follower::new(through(&network, &[]), settings).unwrap()
+    };
+    for has_quorum in [true, false] {
+        localnet::appoint_rewarders(&network, has_quorum).await.unwrap();
+        let before = keys(&client.read().await.unwrap());
+        for _ in 0..3 {
+            let now = commitment(&network).await;
+            let next = now.key_rotation.rotation_id(now.interval.current_epoch_absolute_id() + 1);
+            let has_key = |node: &AnnouncedNode| matches!(&node.said, SignedDescription::Whole(said) if nym_topology::packet_key(&said.data.host.keys, next).is_some());
+            for signer in &network.signers {
+                let knows = async || signer.api().announced_nodes().await.unwrap().iter().all(has_key);
+                test_support::eventually_within(Duration::from_secs(300), "the next epoch's keys", knows).await;
+            }
+            localnet::next_epoch(&network).await.unwrap();
+            nodes_follow(&network).await;
+            assert_eq!(keys(&client.read().await.unwrap()), keys(&newest.read().await.unwrap()));
+            assert_eq!(client.is_exclusive(), has_quorum);
+        }
+        let after = keys(&client.read().await.unwrap());
+        assert!(after.len() == 5 && after.iter().all(|key| !before.contains(key)));
+    }
+
+    let (now, bonds, roles) = (commitment(&network).await, bonds(&network).await, roles(&network).await);
+    let list = |announced: &[AnnouncedNode]| DescriptionList::new(bonds.clone(), announced.to_vec(), &BTreeMap::new());
+    let (earlier, later) = (with_key(&network, 1).await, with_key(&network, 2).await);
+    let review = |own, proposed| {
+        let review = list(own).review(
+            &list(proposed),
+            now.interval.current_epoch_absolute_id(),
+            (now.interval, now.key_rotation),
+            roles.clone(),
+            &Asker::new("test", true),
+        );
+        (review.failed, review.is_unacceptable)
+    };
+    assert_eq!(
+        [review(&earlier, &later), review(&later, &earlier), review(&later, &later[2..])],
+        [(0, false), (1, true), (2, true)]
+    );
+    let without_keys = list(&later).review(
+        &list(&later),
+        900,
+        (now.interval, now.key_rotation),
+        roles.clone(),
+        &Asker::new("test", true),
+    );
+    assert!(without_keys.is_unacceptable);
+    let rotation = now.key_rotation.rotation_id(now.interval.current_epoch_absolute_id());
+    assert_eq!(list(&earlier).conflicts(&list(&later), rotation), [earlier[0].node_id]);
+    network.discard().await.unwrap();
+}
+
+/// `sources` have a trust anchor, and reach the chain through `endpoint`.
+pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, sources: Sources, endpoint: &Between) {
+    let folder = tempfile::tempdir().unwrap();
+    let start = || follower(sources.clone(), Some(&folder.path().join("topology.json")));
+    let first = start().read().await.unwrap();
+    localnet::next_epoch(network).await.unwrap();
+    endpoint.is_away();
+
+    let (mut client, node) = (start(), &first.nodes[0]);
+    let address = std::net::SocketAddr::new(node.ip_addresses[0], node.entry.as_ref().unwrap().ws_port);
+    client.set_gateway(EntryGateway::plain(node.identity, &[address]));
+    let is_newer = |told: Arc<Topology>| told.status.epoch > first.status.epoch && keys(&told).len() == 5;
+    eventually("the gateway to prove the next epoch", async || client.read_from_gateway().await.is_some_and(is_newer))
+        .await;
+
+    let forgeries = [None, Some("/proof/storage/value"), Some("/proof/signed_header/commit/signatures/0/signature")];
+    for forged in forgeries {
+        let pass_on = move |uri: axum::http::Uri| async move {
+            let file = reqwest::get(format!("http://{address}{uri}")).await.unwrap().bytes().await.unwrap();
+            let Some((mut proof, forged)) = serde_json::from_slice::<serde_json::Value>(&file).ok().zip(forged) else {
+                return file;
+            };
+            let text = proof.pointer_mut(forged).unwrap();
+            *text = format!("AAAA{}", &text.as_str().unwrap()[4..]).into();
+            proof.to_string().into()
+        };
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut client = start();
+        client.set_gateway(EntryGateway::plain(node.identity, &[listener.local_addr().unwrap()]));
+        tokio::spawn(axum::serve(listener, Router::new().fallback(pass_on)).into_future());
+        assert_eq!(client.read_from_gateway().await.is_some(), forged.is_none(), "{forged:?}");
+    }
+    endpoint.says(|_, answer| Some(answer));
+}

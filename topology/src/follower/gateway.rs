@@ -1,0 +1,188 @@
+//! Following the network through a gateway, and that gateway's part in it (`docs/protocol/topology.md` §7).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use nyxd_client::{ProofError, machine_time};
+use tokio::time::{Instant, timeout};
+
+use super::{Follower, rotation_of};
+use crate::body::{Latest, ProvedVersion};
+use crate::chain::{Chain, Head, Registry};
+use crate::descriptions::Descriptions;
+use crate::entry_gateway::EntryGateway;
+use crate::known::Known;
+use crate::mirror::{Base, Mirror, MirrorError};
+use crate::mirrors::is_doubtful;
+use crate::topology::now;
+use crate::{Confirmation, Topology};
+
+/// Seconds for which a gateway can keep its client in an epoch that has ended, with an old proof or by not answering.
+const MAX_DELAY: u64 = 900;
+/// A gateway renews its proof this often.
+const PROOF_INTERVAL: Duration = Duration::from_secs(240);
+/// The same after a failure. A development chain has no proofs.
+const PROOF_RETRY_INTERVAL: Duration = Duration::from_secs(25);
+/// For all of a gateway's requests in one round. Its own topology waits meanwhile.
+const SERVING_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A client's gateway.
+#[derive(Debug)]
+pub(super) struct OwnGateway {
+    identity: [u8; 32],
+    /// One for each of its addresses; the first has answered last.
+    mirrors: Vec<Mirror>,
+    has_served: bool,
+    has_warned: bool,
+}
+
+/// The version that a gateway last tried to prove, and when it tries again.
+pub(super) type ProofSchedule = Option<(Latest, Instant)>;
+
+#[derive(Debug, thiserror::Error)]
+enum GatewayError {
+    #[error(transparent)]
+    Download(#[from] MirrorError),
+    #[error(transparent)]
+    Proof(#[from] ProofError),
+    #[error("{0}")]
+    Refused(&'static str),
+}
+
+impl Follower {
+    pub(crate) fn takes_proofs(&self) -> bool {
+        self.chain.as_ref().is_some_and(|(chain, _)| chain.has_anchor())
+            && self.known.as_ref().is_some_and(|known| !known.registry.is_upstream)
+    }
+
+    pub(crate) fn use_gateway(&mut self, gateway: Option<EntryGateway>) {
+        let before = self.gateway.take();
+        self.gateway = gateway.filter(|_| self.takes_proofs()).map(|gateway| {
+            let same = before.filter(|before| before.identity == gateway.identity);
+            let (has_served, has_warned) = same.map_or((false, false), |same| (same.has_served, same.has_warned));
+            OwnGateway { identity: gateway.identity, mirrors: gateway.mirrors(), has_served, has_warned }
+        });
+    }
+
+    /// Whether the gateway can have something new.
+    pub(super) fn is_gateway_due(&self, is_refresh_due: bool) -> bool {
+        self.known.as_ref().is_none_or(|known| {
+            let interval = known.registry.epoch.interval;
+            !self.is_fresh
+                || is_refresh_due && !self.is_pinned()
+                || machine_time() >= interval.epoch_end_unix()
+                || now().saturating_sub(known.read_at) >= interval.epoch_length().as_secs()
+        })
+    }
+
+    /// The gateway's topology, or the last one while that is recent enough. `None` if other servers are needed.
+    pub(super) async fn read_privately(&mut self) -> Option<Arc<Topology>> {
+        if let Some(topology) = self.refresh_from_gateway().await {
+            return Some(topology);
+        }
+        let (is_pinned, interval) = (self.is_pinned(), self.known.as_ref()?.registry.epoch.interval);
+        let gateway = self.gateway.as_mut()?;
+        let grace = if gateway.has_served { MAX_DELAY.min(interval.epoch_length().as_secs() / 4) } else { 0 };
+        if (is_pinned || gateway.has_served)
+            && machine_time() < interval.epoch_end_unix().saturating_add_unsigned(grace)
+        {
+            return self.last_verified().map(|topology| self.note_read(topology));
+        }
+        if !std::mem::replace(&mut gateway.has_warned, true) {
+            tracing::warn!(
+                "the gateway does not serve a current node list: fetching it from the chain and the nym-apis, which see this IP address"
+            );
+        }
+        None
+    }
+
+    pub(crate) async fn refresh_from_gateway(&mut self) -> Option<Arc<Topology>> {
+        let ((chain, _), addresses) = (self.chain.clone()?, self.gateway.as_ref()?.mirrors.len());
+        for _ in 0..addresses {
+            let (downloaded, gateway) = (self.download_from_gateway(&chain).await, self.gateway.as_mut()?);
+            let Err(error) = downloaded else {
+                (gateway.has_served, gateway.has_warned) = (true, false);
+                self.store().await;
+                return self.last_verified().map(|topology| self.note_read(topology));
+            };
+            tracing::info!(%error, "cannot read the node list from the gateway");
+            gateway.mirrors.rotate_left(1);
+        }
+        None
+    }
+
+    async fn download_from_gateway(&mut self, chain: &Chain) -> Result<(), GatewayError> {
+        let mirror =
+            self.gateway.as_mut().and_then(|gateway| gateway.mirrors.first_mut()).ok_or(MirrorError::Missing)?;
+        let ProvedVersion { version, proof } = mirror.proof().await?;
+        let (head, block) = chain.verify(&proof).await?;
+        if block.time.saturating_add(MAX_DELAY) < now() {
+            return Err(GatewayError::Refused("its proof is too old"));
+        }
+        let known = self.known.as_ref().map(|known| known.registry.epoch);
+        if let Some(objection) = known.and_then(|known| known.objection(&head.epoch, machine_time(), false)) {
+            return Err(GatewayError::Refused(objection));
+        }
+        if let Some(hash) = &head.descriptions {
+            let list = match self.list.of(&head) {
+                Some(held) => held.clone(),
+                None => mirror.list(hash, self.list.before(&head)).await?,
+            };
+            self.list.set(&head, list);
+        }
+        let approved = self.list.of(&head);
+        let served = mirror.body(&version, Base::Shared(approved)).await?;
+        if Some(served.digest) != head.digest {
+            return Err(GatewayError::Refused("its list does not have the chain's digest"));
+        }
+        self.list.compare(&head, &served);
+        let registry = Registry::new(head.epoch, served.committed.clone());
+        let descriptions =
+            Descriptions::of(&approved.map_or(&served, |list| &list.contents).list, &registry, &self.asker);
+        let rotation = rotation_of(head.epoch).progress.current_key_rotation_id;
+        if approved.is_none() && is_doubtful(&registry, &descriptions.nodes(&registry, rotation)) {
+            return Err(GatewayError::Refused("its list lacks over a tenth of some role"));
+        }
+        let (confirmation, height) = (Confirmation::TwoEndpoints, block.height.saturating_sub(1));
+        (self.descriptions, self.has_digest) = (descriptions, true);
+        self.accept(Known { registry, confirmation, read_at: now(), height, descriptions: head.descriptions });
+        Ok(())
+    }
+
+    /// A gateway adds the approved descriptions and a recent proof to what it has published.
+    pub(super) async fn serve_clients(&mut self) -> Option<()> {
+        let (cache, (chain, _)) = (self.cache.clone().filter(|_| self.has_digest)?, self.chain.clone()?);
+        let (latest, known) = (cache.latest()?, self.known.as_ref()?);
+        if self.proof_schedule.as_ref().is_some_and(|(tried, next)| *tried == latest && Instant::now() < *next) {
+            return None;
+        }
+        let head = Head {
+            epoch: known.registry.epoch,
+            digest: Some(known.registry.digest()),
+            descriptions: known.descriptions,
+        };
+        let (height, before) = (known.height, self.list.before(&head).cloned());
+        let serving = async {
+            if head.descriptions.is_some() {
+                let is_new = self.list.of(&head).is_none();
+                let list = self.download_list(&head).await?;
+                if is_new {
+                    cache.set_lists(before.iter().chain([&list]));
+                }
+            }
+            let pause = match chain.proof_of(&head, height).await {
+                Ok(proof) => {
+                    cache.set_proof(&ProvedVersion { version: latest.version.clone(), proof: proof? });
+                    PROOF_INTERVAL
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "cannot prove the node list for clients");
+                    PROOF_RETRY_INTERVAL
+                }
+            };
+            self.proof_schedule = Some((latest, Instant::now() + pause));
+            Some(())
+        };
+        timeout(SERVING_TIMEOUT, serving).await.ok()?
+    }
+}

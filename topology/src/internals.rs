@@ -1,0 +1,66 @@
+//! For this project's programs alone. These items may change in any release.
+
+use std::sync::Arc;
+
+use futures::TryStreamExt as _;
+use nyxd_client::mixnet::Mixnet;
+
+pub use crate::approved::{DescriptionList, Review};
+use crate::chain::Chain;
+pub use crate::entry_gateway::EntryGateway;
+use crate::{Cache, ChainSource, Follower, Settings, Sources, Topology, TopologyError};
+
+/// The node versions in the mixnet contract, oldest first, as two endpoints report them.
+///
+/// # Errors
+/// No endpoint answers, or they disagree.
+pub async fn version_history(source: ChainSource) -> Result<Vec<String>, TopologyError> {
+    let read = async |mixnet: Mixnet| {
+        mixnet.node_version_history().map_ok(|entry| entry.version_information.semver).try_collect().await
+    };
+    let chain = Chain::new(source, Settings::default().request_timeout, None)?;
+    Ok(chain.agreed(&|mixnet| Box::pin(read(mixnet))).await?.value)
+}
+
+/// Whether the network is local and has no trust anchor. It hides nobody, and its clock may have been moved.
+pub fn is_development(network: &nym_network::NymNetworkDetails) -> bool {
+    Sources::of(network).is_ok_and(|sources| sources.is_development())
+}
+
+/// Makes a cache serve these lists, instead of those that it was given before.
+pub fn serve_lists<'a>(cache: &Cache, lists: impl IntoIterator<Item = &'a DescriptionList>) {
+    cache.set_lists(lists);
+}
+
+/// How a client follows the network through its gateway (`docs/protocol/topology.md` §7).
+pub trait ThroughGateway {
+    /// The last verified topology, however old, if a gateway could prove a newer one. Nothing is sent.
+    fn stored(&self) -> Option<Arc<Topology>>;
+
+    /// From now on, other servers are contacted only if this gateway fails and the last list is too old.
+    fn set_gateway(&mut self, gateway: Option<EntryGateway>);
+
+    /// The current topology, if the gateway proves it. No other server is contacted.
+    fn read_from_gateway(&mut self) -> futures::future::BoxFuture<'_, Option<Arc<Topology>>>;
+
+    /// Whether the list is all that a client may use, because it is approved or comes from the gateway.
+    fn is_exclusive(&self) -> bool;
+}
+
+impl ThroughGateway for Follower {
+    fn stored(&self) -> Option<Arc<Topology>> {
+        self.last_verified().filter(|_| self.takes_proofs()).map(Arc::new)
+    }
+
+    fn set_gateway(&mut self, gateway: Option<EntryGateway>) {
+        self.use_gateway(gateway);
+    }
+
+    fn read_from_gateway(&mut self) -> futures::future::BoxFuture<'_, Option<Arc<Topology>>> {
+        Box::pin(self.refresh_from_gateway())
+    }
+
+    fn is_exclusive(&self) -> bool {
+        self.is_pinned() || self.takes_proofs()
+    }
+}

@@ -1,0 +1,85 @@
+//! Choosing the gateways of an attempt, if possible without contacting anybody but the entry (`docs/protocol/topology.md` §7).
+
+use std::time::Duration;
+
+use nyxd_client::machine_time;
+
+use super::Client;
+use crate::gateways::{Choice, Directory, Gateway, Listed, Standing, Wish};
+use crate::options::Route;
+use crate::{Kind, Result, mixnet};
+
+/// For so long a stored list serves WireGuard, whose keys do not rotate, if the entry gives no newer one.
+const MAX_LIST_AGE: Duration = Duration::from_secs(48 * 3600);
+
+impl Client {
+    /// The entry and the exit.
+    pub(crate) async fn select(
+        &self,
+        directory: &mut Directory,
+        choice: &Choice,
+        route: &Route,
+        anew: bool,
+    ) -> Result<[Listed; 2]> {
+        let pair = match self.select_privately(directory, choice, route, anew).await {
+            Some(pair) => pair?,
+            None => self.choose(&directory.list(route.needs_features()).await?, choice, route, anew).await?,
+        };
+        directory.use_entry(&pair[0], route);
+        self.note(|machine, _| machine.chosen(pair[0].gateway.identity()));
+        Ok(pair)
+    }
+
+    /// `None` if the stored list will not do.
+    async fn select_privately(
+        &self,
+        directory: &mut Directory,
+        choice: &Choice,
+        route: &Route,
+        anew: bool,
+    ) -> Option<Result<[Listed; 2]>> {
+        let (stored, age) = directory.stored(route.needs_features())?;
+        // Nothing that an exit does may lead to a direct request, so an entry is chosen even if no exit is usable.
+        let pair = self.choose(&stored, choice, route, anew).await;
+        let entry = match &pair {
+            Ok([entry, _]) => entry.clone(),
+            Err(_) => route.entry(choice, &stored, &self.standing(route, anew).await.ok()?)?.clone(),
+        };
+        let Some(mut listed) = directory.list_through(&entry, route).await else {
+            // An entry that has failed is chosen for want of others, and may have moved.
+            let has_failed = self.machine.borrow().avoided().contains_key(&entry.gateway.identity());
+            let uses_mixnet = route.mixnet.is_some() || self.settings.borrow().legacy;
+            return (!uses_mixnet && age < MAX_LIST_AGE && !has_failed).then_some(pair);
+        };
+        let same_entry = Choice { entry: Wish::Id(entry.gateway.identity()), ..choice.clone() };
+        let pair = self.choose(&listed, &same_entry, route, anew).await;
+        if pair.as_ref().is_ok_and(|[entry, _]| choice.entry.is_met_by(&entry.gateway)) {
+            return Some(pair);
+        }
+        // It has seen this machine's address, so it must not become the exit.
+        listed.retain(|other| other.gateway.key != entry.gateway.key);
+        Some(self.choose(&listed, choice, route, anew).await.map_err(|error| pair.err().unwrap_or(error)))
+    }
+
+    /// Gateways that have been paid come first, unless they are chosen `anew`.
+    async fn choose(&self, listed: &[Listed], choice: &Choice, route: &Route, anew: bool) -> Result<[Listed; 2]> {
+        Ok(route.pair(choice, listed, &self.standing(route, anew).await?)?.map(Listed::clone))
+    }
+
+    async fn standing(&self, route: &Route, anew: bool) -> Result<impl Fn(Kind, &Gateway) -> Standing> {
+        let visits = if route.mixnet.is_some() { Some(mixnet::visits(&self.account).await?) } else { None };
+        Ok(move |kind, gateway: &Gateway| {
+            let (sessions, now) = (self.sessions.borrow(), machine_time());
+            if let Some((_, how)) = sessions.cheats(now).find(|(who, _)| **who == gateway.identity()) {
+                return Standing::Barred(how.clone());
+            }
+            let stored = match &visits {
+                Some(visits) if kind == Kind::Entry && visits.join(gateway.identity()).exists() => Standing::Known,
+                Some(_) => Standing::New,
+                None => sessions.standing(kind, gateway, self.exports, now),
+            };
+            let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
+            failed.into_iter().chain(anew.then_some(Standing::New)).fold(stored, Standing::max)
+        })
+    }
+}
