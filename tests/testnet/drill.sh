@@ -178,7 +178,7 @@ nothing_is_lost() {
 }
 
 drill() {
-    need prometheus prometheus && need node nodejs
+    need prometheus prometheus && need node nodejs && need tcpdump tcpdump
     stage "Prometheus" start_prometheus
     stage "a paying client" start_client
     stage "the deployer has no rights" deployer_is_powerless
@@ -191,6 +191,8 @@ drill() {
     stage "a node's upgrade fails" fail_node_upgrade
     stage "a bridge on port 443" bridge_on_443
     stage "a credential proxy beside a node" proxy_beside_node
+    stage "a second start of nym-client" second_client_start
+    stage "a second start of nym-vpnc" second_vpn_start
     stage "files for wallets" wallet_files
     stage "the chain is upgraded" upgrade_chain
     stage "nothing is lost" nothing_is_lost

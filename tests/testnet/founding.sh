@@ -136,7 +136,7 @@ start_services() {
         if [ "$host" = n6 ]; then
             # `*` does not cover the testnet's range.
             echo 'ExitPolicy accept 203.0.113.0/24:*' | on n6 tee /etc/nym/policy.txt >/dev/null
-            options+=" --mode exit-gateway --exit-policy /etc/nym/policy.txt"
+            options+=" --mode exit-gateway --wireguard-enabled --exit-policy /etc/nym/policy.txt"
         fi
         preamble="ulimit -n 1024" type_block "$host" "node server: start" OWNER="$(account_of "o${host#n}")" OPTIONS="$options" </dev/null
     done

@@ -3,12 +3,14 @@
 
 mod chain;
 mod epochs;
+mod filter;
 mod gas;
 #[cfg(target_os = "linux")]
 mod lines;
 mod listing;
 mod load;
 mod mixnet;
+mod nginx;
 mod node;
 mod nym_node;
 mod payouts;
@@ -73,6 +75,8 @@ enum Group {
     Signer,
     /// Our signer beside upstream's, whose programs are in the folder `NYM_UPSTREAM`. Run it in a network namespace.
     Upstream,
+    /// A gateway's first download of a week's spent tickets, behind nginx with its limits.
+    Filter,
     /// Turning an epoch.
     Epochs,
     /// Packets, nodes, and lists of nodes.
@@ -109,6 +113,7 @@ async fn main() -> Result<ExitCode> {
         Group::Chain => chain::measure(&options).await?,
         Group::Quorum => quorum::measure(&options).await?,
         Group::Signer => quorum::measure_signer(&options).await?,
+        Group::Filter => filter::measure().await?,
         Group::Upstream => upstream::measure().await?,
         Group::Epochs => epochs::measure(&options).await?,
         Group::Mixnet => {

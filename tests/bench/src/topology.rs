@@ -2,7 +2,6 @@
 
 mod cached;
 mod day;
-mod nginx;
 
 use anyhow::Result;
 

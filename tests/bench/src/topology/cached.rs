@@ -11,8 +11,8 @@ use reqwest::Url;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
-use super::nginx::Nginx;
 use crate::Options;
+use crate::nginx::Nginx;
 use crate::peer::Peer;
 use crate::row::{Goal, Row};
 

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
@@ -26,6 +26,7 @@ use nym_node_requests::{
     Announcement, Exits, HostInformation, HostKeys, NoiseKey, Roles, Signed, SignedDescription, SphinxPublicKey, Vpn,
     Websockets,
 };
+use nym_topology::internals::{DescriptionList, serve_lists};
 use nym_topology::{Cache, ChainSource, Confirmation, Follower, Settings, Sources};
 use nyxd_client::machine_time;
 use rand::rngs::StdRng;
@@ -40,12 +41,13 @@ use crate::Options;
 use crate::node::Node;
 use crate::row::{Goal, Row};
 
-/// The SDK looks every five minutes, and asks for descriptions each time.
+/// The SDK looks every five minutes.
 const LOOKS: u32 = 12;
-/// Packet keys last a day. All descriptions change in its last epoch, which announces the next keys, and in the one after it.
+/// Packet keys last a day. All descriptions change in its last epoch, which announces the next keys, and in the one after it. The
+/// approved descriptions follow an epoch later.
 const ROTATION: KeyRotationState = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
 /// The hours that are measured, and how many hours of a day each stands for.
-const HOURS: [(u32, f64); 3] = [(22, 22.0), (23, 1.0), (24, 1.0)];
+const HOURS: [(u32, f64); 4] = [(22, 21.0), (23, 1.0), (24, 1.0), (25, 1.0)];
 
 pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let status = Node::nyxlet(&options.programs.join("nyxlet"), &[]).await?.call("status", json!({})).await?;
@@ -61,7 +63,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
             Row::new(work, cost.chain_requests.into(), "/epoch", Goal::AtMost(5.0)),
             Row::figure("  its requests to a nym-api", cost.api_requests, "/day"),
             bytes("  its traffic in a day with a key rotation", cost.day, 10.0),
-            Row::figure("  of that, in the hour in which the keys change", cost.last_hour / 1e6, "MB"),
+            Row::figure("  of that, in the hour in which the keys change", cost.worst_hour / 1e6, "MB"),
             bytes("  its cold start", cost.start, 1.0),
         ]);
     }
@@ -79,7 +81,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
 struct Cost {
     start: f64,
     day: f64,
-    last_hour: f64,
+    worst_hour: f64,
     /// In the worst epoch.
     chain_requests: u32,
     api_requests: f64,
@@ -99,17 +101,18 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
     let (look, refresh, request_timeout) = (Duration::from_secs(300), Duration::ZERO, Duration::from_secs(120));
     let settings = Settings { look, refresh, request_timeout, ..Settings::default() };
     let mut client = Follower::new(Sources { nym_apis: vec![url], chain }, settings)?;
-    client.read().await?;
+    let (mut seen, mut moving) = (client.read().await?, BTreeMap::new());
     let mut cost = Cost { start: servers.take(&relay).0, ..Cost::default() };
 
     for (epoch, weight) in HOURS {
         network.begin_epoch(epoch);
+        let moved = Vec::from_iter(std::mem::take(&mut moving));
         for look in 0..LOOKS {
-            // One percent an hour, spread over the looks: each diff repeats roles and scores.
+            // One percent an hour, spread over the looks.
             let until = |look| count / 100 * look / LOOKS;
-            let moved = network.move_nodes(until(look + 1) - until(look));
+            moving.extend(network.move_nodes(until(look + 1) - until(look)));
             network.publish(&servers);
-            let seen = client.look().await?.context("a refresh was due")?;
+            seen = client.look().await?.unwrap_or(seen);
             let usable = seen.nodes.iter().filter(|node| node.packet_key.is_some()).count();
             let has_moved = |(node_id, ip): &(NodeId, IpAddr)| {
                 seen.nodes.iter().any(|node| node.node_id == *node_id && node.ip_addresses.contains(ip))
@@ -119,7 +122,7 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
             ensure!(is_current, "in epoch {epoch} the client has {}", seen.status);
         }
         let (bytes, chain_requests, api_requests) = servers.take(&relay);
-        (cost.day, cost.last_hour) = (cost.day + weight * bytes, bytes);
+        (cost.day, cost.worst_hour) = (cost.day + weight * bytes, cost.worst_hour.max(bytes));
         cost.chain_requests = cost.chain_requests.max(chain_requests);
         cost.api_requests += weight * f64::from(api_requests);
     }
@@ -133,6 +136,8 @@ struct Network {
     nodes: Vec<(NodeId, SigningKey, Signed<Announcement>)>,
     roles: Vec<RoleAssignment>,
     scores: Vec<u8>,
+    /// Of each epoch so far.
+    approved: Vec<DescriptionList>,
 }
 
 impl Network {
@@ -148,11 +153,12 @@ impl Network {
             nodes.push((node_id, identity.clone(), Signed::new(said, &identity)));
         }
         let interval = Interval::beginning(720, Duration::from_secs(3600), machine_time().try_into()?)?;
-        Ok(Self { random, interval, bonds, nodes, roles: Vec::new(), scores: Vec::new() })
+        Ok(Self { random, interval, bonds, nodes, roles: Vec::new(), scores: Vec::new(), approved: Vec::new() })
     }
 
     /// Draws all roles and scores anew.
     fn begin_epoch(&mut self, epoch: u32) {
+        self.approved.push(DescriptionList::new(self.bonds.clone(), self.announced(), &BTreeMap::new()));
         let Self { random, interval, bonds, nodes, .. } = self;
         while interval.current_epoch_absolute_id() < epoch {
             *interval = interval.advanced();
@@ -197,17 +203,23 @@ impl Network {
     fn publish(&self, servers: &Servers) {
         let Self { interval, bonds, roles, scores, .. } = self;
         let digest = hex::encode(digest(bonds, roles, scores));
-        let commitment = json!({"interval": interval, "key_rotation": ROTATION, "digest": digest});
+        let descriptions = self.approved.last().map(|list| hex::encode(list.hash()));
+        let commitment =
+            json!({"interval": interval, "key_rotation": ROTATION, "digest": digest, "descriptions": descriptions});
         *servers.commitment.lock().expect("no holder panics") = commitment.to_string().into_bytes();
+        let at = (interval.current_epoch_absolute_id(), 1);
+        serve_lists(&servers.cache, &self.approved);
+        servers.cache.publish(at, bonds.clone(), roles.clone(), scores.clone(), &self.announced(), &Default::default());
+    }
+
+    fn announced(&self) -> Vec<AnnouncedNode> {
         let announced = |(node_id, _, said): &(NodeId, _, Signed<Announcement>)| AnnouncedNode {
             node_id: *node_id,
             said: SignedDescription::Whole(said.clone()),
             answered_from: Some(said.data.host.ip_address[0]),
             performance: Performance::hundred(),
         };
-        let announced: Vec<_> = self.nodes.iter().map(announced).collect();
-        let at = (interval.current_epoch_absolute_id(), 1);
-        servers.cache.publish(at, bonds.clone(), roles.clone(), scores.clone(), &announced, &Default::default());
+        self.nodes.iter().map(announced).collect()
     }
 }
 

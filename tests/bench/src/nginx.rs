@@ -1,4 +1,4 @@
-//! nginx with a file of `deploy/nginx`, on loopback. It runs without TLS, and without limits because all clients have one address.
+//! nginx with a file of `deploy/nginx`, on loopback. It runs without TLS.
 
 use std::fs;
 use std::process::Stdio;
@@ -29,16 +29,20 @@ pub struct Traffic {
 }
 
 impl Nginx {
-    /// Starts it with a shipped file, whose upstream server becomes the one at `upstream`.
+    /// Without the file's limits, for many clients that all have one address.
     pub async fn start(shipped: &str, upstream: &Url) -> Result<Self> {
+        let lines: Vec<_> = shipped.lines().filter(|line| !line.trim().starts_with("limit_")).collect();
+        Self::with_limits(&lines.join("\n"), upstream).await
+    }
+
+    /// Starts it with a shipped file, whose upstream server becomes the one at `upstream`.
+    pub async fn with_limits(shipped: &str, upstream: &Url) -> Result<Self> {
         let (folder, port, unused_port) = (tempfile::tempdir()?, free_port()?, free_port()?);
         let home = folder.path().display();
         let rewrite = |line: &str| match line.trim() {
             "listen 443 ssl;" => format!("listen 127.0.0.1:{port};\n"),
             "listen 80;" => format!("listen 127.0.0.1:{unused_port};\n"),
-            line if ["listen ", "ssl_", "limit_", "access_log "].iter().any(|start| line.starts_with(start)) => {
-                String::new()
-            }
+            line if ["listen ", "ssl_", "access_log "].iter().any(|start| line.starts_with(start)) => String::new(),
             line if line.starts_with("server 127.0.0.1:") => format!("server {};\n", upstream.authority()),
             line => line.replace("/var/cache", &home.to_string()) + "\n",
         };
