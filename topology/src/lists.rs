@@ -96,7 +96,7 @@ pub(crate) async fn of_rotation(
 }
 
 /// The nodes for which two lists have different keys.
-pub(crate) fn differing(first: &[Node], second: &[Node]) -> Vec<u32> {
+fn differing(first: &[Node], second: &[Node]) -> Vec<u32> {
     let second: HashMap<_, _> = second.iter().map(|node| (node.node_id, node)).collect();
     let differs = |one: &&Node| {
         second.get(&one.node_id).is_some_and(|other| {

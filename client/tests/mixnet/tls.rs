@@ -10,9 +10,9 @@ use nym_sdk::mixnet::MixnetMessageSender;
 use nym_sdk::{ClientCoreError, Error};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::{HandshakeKind, ServerConfig};
 
 /// The folder with the proxy's key and certificate.
 const FOLDER: &str = "NYM_TEST_CERTIFICATES";
@@ -52,6 +52,13 @@ async fn with_certificate(folder: &Path) {
     client.send_plain_message(*client.nym_address(), "inside").await.unwrap();
     assert_eq!(client.next().await.unwrap().message, b"inside");
 
+    // The gateway's HTTP routes are behind the same proxy, which drops a connection that resumes a session.
+    let http = nyxd_client::http_builder().no_proxy().pool_max_idle_per_host(0).build().unwrap();
+    for _ in 0..2 {
+        let response = http.get(format!("https://localhost:{port}/api/v1/topology/proof")).send().await.unwrap();
+        assert_eq!(response.status(), 404, "this network has no chain");
+    }
+
     // Only `SSL_CERT_FILE` has the proxy's certificate.
     nym_sdk::mixnet::use_bundled_tls_roots();
     let error = connect_to("localhost").await.unwrap_err();
@@ -67,7 +74,9 @@ async fn proxy(folder: &Path, gateway: u16) -> u16 {
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
         loop {
-            if let Ok(mut outside) = acceptor.accept(listener.accept().await.unwrap().0).await {
+            if let Ok(mut outside) = acceptor.accept(listener.accept().await.unwrap().0).await
+                && outside.get_ref().1.handshake_kind() != Some(HandshakeKind::Resumed)
+            {
                 let mut inside = TcpStream::connect(("127.0.0.1", gateway)).await.unwrap();
                 tokio::spawn(async move { tokio::io::copy_bidirectional(&mut outside, &mut inside).await });
             }

@@ -245,3 +245,27 @@ pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, s
     }
     endpoint.says(|_, answer| Some(answer));
 }
+
+/// An endpoint repeats an old header, to see which later one the client has verified.
+pub async fn a_client_queries_only_the_height_that_the_endpoint_has_named(
+    network: &Localnet,
+    sources: Sources,
+    endpoint: &Between,
+) {
+    let (mut client, answers) = (follower(sources, None), Arc::new(Mutex::new(BTreeMap::new())));
+    let mut read = async |commit: Option<serde_json::Value>| {
+        let recorder = answers.clone();
+        endpoint.says(move |method, answer| {
+            recorder.lock().unwrap().entry(method.to_owned()).or_insert(answer.clone());
+            commit.clone().filter(|_| method == "commit").or(Some(answer))
+        });
+        client.read().await.unwrap();
+        let answers = std::mem::take(&mut *answers.lock().unwrap());
+        (answers["commit"].clone(), answers["abci_query"]["result"]["response"]["height"].clone())
+    };
+    let (old_commit, old_height) = read(None).await;
+    localnet::next_epoch(network).await.unwrap();
+    assert_ne!(read(None).await.1, old_height);
+    assert_eq!(read(Some(old_commit)).await.1, old_height);
+    endpoint.says(|_, answer| Some(answer));
+}

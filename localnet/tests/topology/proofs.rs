@@ -36,6 +36,12 @@ async fn a_sole_endpoint_or_a_server_that_forges_is_detected_on_nyxd() {
     assert_eq!(client.read().await.unwrap().nodes.len(), 5);
     assert!(client.verification().starts_with("proved"), "{}", client.verification());
 
+    super::approved::a_client_queries_only_the_height_that_the_endpoint_has_named(
+        &network,
+        with(anchor, &endpoint.url),
+        &endpoint,
+    )
+    .await;
     super::approved::a_gateway_proves_the_list_and_cannot_forge_it(&network, with(anchor, &endpoint.url), &endpoint)
         .await;
 

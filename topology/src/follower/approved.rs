@@ -33,7 +33,7 @@ impl HeldList {
         let Some(approved) = self.of(head) else { return };
         let rotation = rotation_of(head.epoch).progress.current_key_rotation_id;
         let nodes = conflicts::among(&[&approved.contents.list, &served.list], &served.committed.bonds, rotation);
-        conflicts::report(&nodes, "only the approved ones are used");
+        conflicts::report(&nodes, "clients use only the approved ones");
     }
 }
 
@@ -45,12 +45,14 @@ impl Follower {
 
     /// Gives up the approved descriptions if the chain is unreachable and their packet keys have expired by the clock.
     pub(super) fn unpin_if_expired(&mut self) {
-        let Some(known) = self.known.as_mut().filter(|_| !self.is_fresh) else { return };
+        let is_stale = self.is_pinned() && !self.is_fresh;
+        let Some(known) = self.known.as_mut().filter(|_| is_stale) else { return };
         let (interval, rotation) = (known.registry.epoch.interval, rotation_of(known.registry.epoch));
         let left = rotation.progress.current_rotation_ending_epoch.saturating_sub(rotation.current_absolute_epoch_id);
         let end =
             interval.epoch_end_unix().saturating_add_unsigned(interval.epoch_length().saturating_mul(left).as_secs());
-        if machine_time() > end && known.descriptions.take().is_some() {
+        if machine_time() > end {
+            known.descriptions = None;
             tracing::warn!(
                 "the approved node descriptions have expired: using the newest signed ones until the chain answers"
             );

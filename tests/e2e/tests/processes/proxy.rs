@@ -7,7 +7,7 @@ use std::time::Duration;
 use localnet::{Account, Localnet, User, beside, free_port};
 use nym_ecash::TicketType::V1MixnetEntry;
 use nym_ticketbooks::store::Purchase;
-use nym_ticketbooks::{CredentialProxy, ProxyError};
+use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, ProxyError};
 use nyxd_client::AccountKey;
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
@@ -114,7 +114,10 @@ async fn no_deposit_or_credit_is_lost_or_used_twice_when_the_proxy_is_killed_and
     let credit = proxy.account(&account);
     credit.redeem_voucher(&proxy.voucher(1000).await).await.unwrap();
     network.signer(4).kill().await;
-    user.buyer.order(&credit, V1MixnetEntry).await.unwrap();
+    // Every request of this buyer to a signer times out.
+    let Buyer { store, ecash, dkg, .. } = &user.buyer;
+    let without_signers = Buyer::new(store.clone(), ecash.clone(), dkg.clone(), HttpApis::new(Duration::ZERO).unwrap());
+    without_signers.order(&credit, V1MixnetEntry).await.unwrap();
 
     // Each kill comes later than the last, until one comes too late. So they pass through all steps of a purchase.
     let (mut delay, mut interruptions) = (Duration::from_millis(5), 0);
