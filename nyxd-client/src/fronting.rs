@@ -14,7 +14,6 @@ use reqwest::dns::{Name, Resolve, Resolving};
 use reqwest::header::{HOST, HeaderValue};
 use reqwest::{ClientBuilder, Request, RequestBuilder, Response};
 use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
 use url::Url;
 
 /// A censor may drop packets instead of refusing the connection.
@@ -25,7 +24,6 @@ const NO_FRONT: &str = "no-front.invalid";
 const REFUSALS: [u16; 5] = [403, 421, 502, 503, 504];
 
 static SETTINGS: RwLock<Option<Arc<Settings>>> = RwLock::new(None);
-static LAST_REQUEST: RwLock<Option<Instant>> = RwLock::new(None);
 
 /// When fronts are used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,7 +75,8 @@ pub fn configure(policy: Policy, fronts: BTreeMap<String, Vec<String>>, resolver
 /// # Errors
 /// That of the last route.
 pub async fn send(request: RequestBuilder) -> reqwest::Result<Response> {
-    *LAST_REQUEST.write().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+    #[cfg(feature = "internals")]
+    crate::internals::direct_requests::note();
     let Some(settings) = settings() else { return http::send(request).await };
     let (client, request) = request.build_split();
     let mut request = request?;
@@ -115,12 +114,6 @@ pub async fn lookup(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     let Some(settings) = settings() else { return Ok(tokio::net::lookup_host((host, port)).await?.collect()) };
     let found = settings.resolver.resolve(host.parse().map_err(io::Error::other)?).await;
     Ok(found.map_err(io::Error::other)?.map(|found| (found.ip(), port).into()).collect())
-}
-
-/// When [`send`] was last called.
-#[cfg(feature = "internals")]
-pub(crate) fn last_request() -> Option<Instant> {
-    *LAST_REQUEST.read().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Whether the URL's host must not be contacted directly now.

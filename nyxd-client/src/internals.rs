@@ -1,11 +1,13 @@
 //! For this project's programs alone. These items may change in any release.
 
 mod chain_proposals;
+pub(crate) mod direct_requests;
 mod upstream_ledger;
 
 pub use chain_proposals::ChainProposal;
 use cosmrs::proto::traits::Message;
 use cosmwasm_std::Decimal;
+pub use direct_requests::{record_requests_in, timing_warning};
 use nym_network::TrustAnchor;
 use tendermint::validator::{Info, Set};
 pub use upstream_ledger::UpstreamLedger;
@@ -89,14 +91,4 @@ pub async fn last_state(light: &LightClient, node: &QueryClient) -> Result<(Prov
 /// [`ProofError::Stale`].
 pub fn ensure_recent(block: crate::Block) -> Result<(), ProofError> {
     light::ensure_recent(block.time.cast_signed())
-}
-
-/// What to tell the user of a payment that is made now, if this process has just sent a request to the chain, a nym-api or a
-/// credential proxy.
-pub fn timing_warning() -> Option<&'static str> {
-    const LINKABLE: std::time::Duration = std::time::Duration::from_secs(60);
-    crate::fronting::last_request().filter(|sent| sent.elapsed() < LINKABLE).map(|_| {
-        "this payment closely follows a direct request to the network's servers, so a signer could link it to your IP address \
-         (see docs/anonymity.md)"
-    })
 }

@@ -63,6 +63,7 @@ second_vpn_start() {
     on o2 nym-vpnc gateway list >/dev/null
     epoch=$(outdate "$list")
     start_capture o2
+    on o2 nym-vpnc gateway set --entry-id "$(identity_of n5)" >/dev/null
     on o2 nym-vpnc connect --wait >&2
     holds '[.sessions[].tickets] == [1, 1]' cat "$(home o2)/.nym/vpnc/sessions.json" >/dev/null || fail "the VPN has not paid both hops"
     has_passed "$list" "$epoch" || fail "the VPN has not read the current list"

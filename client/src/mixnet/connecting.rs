@@ -11,6 +11,8 @@ use futures::future::BoxFuture;
 use nym_credential_storage::Purse;
 use nym_ecash::SecretKeyUser;
 use nym_network::{Network, NetworkError, NymNetworkDetails};
+use nym_topology::internals::is_development;
+use nyxd_client::internals::record_requests_in;
 use rand::SeedableRng;
 use rand::rngs::OsRng;
 use rand_chacha::ChaCha20Rng;
@@ -257,8 +259,12 @@ impl Plan {
         if let Some(provider) = self.settings.provider.clone() {
             return Ok(Directory::of_program(provider, settings));
         }
-        let mut directory = Directory::new(&self.network, settings, self.store.topology_file(), agent)?;
-        if self.settings.transceiver.is_none() && self.store.topology_file().is_some() {
+        let file = self.store.topology_file();
+        if let Some(folder) = file.as_ref().and_then(|file| file.parent()).filter(|_| !is_development(&self.network)) {
+            record_requests_in(folder);
+        }
+        let mut directory = Directory::new(&self.network, settings, file.clone(), agent)?;
+        if self.settings.transceiver.is_none() && file.is_some() {
             let own = self.gateway.or(self.store.registrations().await?.active);
             directory.set_gateway(own.and_then(|own| directory.stored_gateway(own)?.http(&self.access)));
         }

@@ -69,6 +69,9 @@ pub(crate) fn has_route(address: IpAddr) -> bool {
 pub(crate) fn configure(home: &Home, network: &Network, options: &Options) -> Result<()> {
     let resolver = Resolver { encrypted: encrypted_dns(network, options)?, file: home.path(ADDRESSES) };
     fronting::configure(options.fronting, fronts(network)?, Arc::new(resolver));
+    if !nym_topology::internals::is_development(&network.details) {
+        nyxd_client::internals::record_requests_in(&home.path(""));
+    }
     Ok(())
 }
 

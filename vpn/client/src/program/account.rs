@@ -211,7 +211,7 @@ async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(
     }
     if account.timing_warning().is_some() {
         context.note(
-            "if you connect within the next minutes, a signer could link your first tickets to this purchase"
+            "if you connect at once, a signer could link your first tickets to this purchase: wait at least a minute"
                 .to_owned(),
         );
     }

@@ -86,8 +86,12 @@ impl Command {
                 let before = (context.settings.gateways.clone(), options.route());
                 set.narrow(&mut options);
                 let (choice, route) = (set.over(before.0.clone()), options.route());
-                // Before a tunnel is given up for what cannot be had.
-                route.pair(&choice, &read(&context, route.needs_features()).await?, &|_, _| Standing::New)?;
+                // Before a tunnel is given up for what cannot be had. A payment may follow, so the stored list comes first.
+                let mut directory = Directory::new(&context.home, &context.network()?.details)?;
+                let check = |listed: &[Listed]| route.pair(&choice, listed, &|_, _| Standing::New).map(drop);
+                if directory.stored(route.needs_features()).is_none_or(|(stored, _)| check(&stored).is_err()) {
+                    check(&directory.list(route.needs_features()).await?)?;
+                }
                 context.settings = context.home.settings()?;
                 context.settings.gateways = choice.clone();
                 if route != before.1 {
