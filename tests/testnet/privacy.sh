@@ -18,8 +18,8 @@ outdate() {
 
 start_capture() {
     # shellcheck disable=SC2016
-    on_switch setsid --fork sh -c 'echo $$ >"$0.pid" && exec tcpdump -i "$1" -nlqt --immediate-mode "ip and src host $2"' \
-        "$lab/$1/capture" "$1" "$(address_of "$1")" </dev/null >"$lab/$1/capture" 2>&1
+    on_switch setsid --fork sh -c 'echo $$ >"$0" && exec tcpdump -i "$1" -nlqt --immediate-mode "ip and src host $2"' \
+        "$lab/$1/capture.pid" "$1" "$(address_of "$1")" </dev/null >"$lab/$1/capture" 2>&1
     eventually 30 "the capture" grep -q listening "$lab/$1/capture"
 }
 
