@@ -43,7 +43,11 @@ impl Client {
         let pair = self.choose(&stored, choice, route, anew).await;
         let entry = match &pair {
             Ok([entry, _]) => entry.clone(),
-            Err(_) => route.entry(choice, &stored, &self.standing(route, anew).await.ok()?)?.clone(),
+            Err(_) => match route.entry(choice, &stored, &self.standing(route, anew).await.ok()?) {
+                Some(entry) => entry.clone(),
+                // An exit can get its entry barred by flooding it. Only an entry that the list lacks needs a new list.
+                None => return route.entry(choice, &stored, &|_, _| Standing::New).map(|_| pair),
+            },
         };
         let Some(mut listed) = directory.list_through(&entry, route).await else {
             // An entry that has failed is chosen for want of others, and may have moved.
