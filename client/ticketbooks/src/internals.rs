@@ -1,7 +1,7 @@
 //! For this project's programs alone. These items may change in any release.
 //!
-//! Before a payment, a client queries its gateway about the ticket, and reads the signers' lists only if the gateway knows it as
-//! spent or cannot tell (`docs/protocol/spent-tickets.md` §8).
+//! Before a payment, a client queries its gateway about the ticket, and reads the signers' lists only if the store is a copy, or
+//! the gateway knows the ticket as spent or cannot tell (`docs/protocol/spent-tickets.md` §8).
 
 use nym_ecash::{EcashDay, IssuedTicketBook, SerialNumber, TicketType};
 use nyxd_client::Ledger;
@@ -21,35 +21,57 @@ pub async fn screen(
     today: EcashDay,
     is_spent: impl AsyncFnOnce(SerialNumber) -> Option<bool>,
 ) -> Result<bool> {
+    let is_current = check_if_copied(buyer, today).await?;
     let Some((serial, epoch_id)) = next_ticket(&buyer.store, ticket_type, provider, today).await? else {
         return Ok(true);
     };
-    let verdict = is_spent(serial).await;
-    match verdict {
-        Some(false) => return Ok(true),
-        Some(true) => buyer.store.reset_spent_check().await,
-        None => {}
-    }
-    let check = buyer.skip_spent_tickets(today).await?;
-    if verdict.is_some() && !check.is_complete {
-        return Err(unconfirmed(epoch_id));
-    }
-    Ok(check.is_complete)
+    let check = async || Ok(buyer.skip_spent_tickets(today).await?.is_complete);
+    Ok(confirm(&buyer.store, is_spent(serial).await, epoch_id, check).await?.unwrap_or(is_current))
 }
 
-/// Reads the lists again for a ticketbook that is kept elsewhere, and whose next ticket a gateway has called spent.
+/// The same for a ticketbook that is kept elsewhere. Returns whether the signers' lists decide, and not the gateway.
 ///
 /// # Errors
 /// As [`screen`].
-pub async fn check_again(buyer: &Buyer<impl Ledger, impl Apis>, book: &IssuedTicketBook, end: u64) -> Result<()> {
-    buyer.store.reset_spent_check().await;
-    let checks = buyer.check(&[(book, end)], None).await?;
-    if checks.iter().all(Checked::is_complete) { Ok(()) } else { Err(unconfirmed(book.epoch_id)) }
+pub async fn screen_book(
+    buyer: &Buyer<impl Ledger, impl Apis>,
+    (book, end): (&IssuedTicketBook, u64),
+    is_spent: impl AsyncFnOnce(SerialNumber) -> Option<bool>,
+) -> Result<bool> {
+    let verdict = is_spent(book.wallet().serial_number(book.spent_tickets)?).await;
+    let check = async || Ok(buyer.check(&[(book, end)], None).await?.iter().all(Checked::is_complete));
+    Ok(confirm(&buyer.store, verdict, book.epoch_id, check).await?.is_some())
 }
 
-fn unconfirmed(epoch_id: u64) -> TicketbookError {
-    let tried = vec![("the gateway".to_owned(), "it reports the next ticket as spent, so try again later".to_owned())];
-    TicketbookError::Unavailable { what: "spent tickets", epoch_id, tried }
+/// Skips spent tickets if the store was copied or restored, or has an imported ticketbook. No gateway is trusted with that.
+/// Returns false if the signers were needed and did not answer.
+///
+/// # Errors
+/// When the store fails.
+pub async fn check_if_copied(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<bool> {
+    let is_original = buyer.store.are_stamped(&buyer.store.spendable(today).await?).await?;
+    Ok(is_original || buyer.skip_spent_tickets(today).await?.is_complete)
+}
+
+/// Runs the signers' `check` unless the gateway has called the ticket unspent, and returns whether it was complete.
+async fn confirm(
+    store: &Store,
+    verdict: Option<bool>,
+    epoch_id: u64,
+    check: impl AsyncFnOnce() -> Result<bool>,
+) -> Result<Option<bool>> {
+    match verdict {
+        Some(false) => return Ok(None),
+        Some(true) => store.reset_spent_check().await,
+        None => {}
+    }
+    let is_complete = check().await?;
+    if verdict.is_some() && !is_complete {
+        let tried =
+            vec![("the gateway".to_owned(), "it reports the next ticket as spent, so try again later".to_owned())];
+        return Err(TicketbookError::Unavailable { what: "spent tickets", epoch_id, tried });
+    }
+    Ok(Some(is_complete))
 }
 
 /// With its key generation.

@@ -12,17 +12,16 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use lists::{Failure, Watched};
 use nym_api_requests::KeyGeneration;
+use nym_api_requests::filter::WITNESSES;
 use nym_ecash::{EcashDay, IssuedTicketBook, TICKETBOOK_SIZE};
 use nyxd_client::Ledger;
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::store::{BookKey, book_key};
+use crate::store::{BookKey, HeldTicketbook, book_key};
 use crate::{Apis, Buyer, Result, Store};
 
-/// Signers that must list a ticket before it is skipped, unless the threshold is lower.
-const WITNESSES: usize = 2;
 /// Signers that are read together: one of them may hide tickets.
 const SIGNERS_AT_ONCE: usize = WITNESSES + 1;
 /// For the chain to name the signers, and for them to say what lists they have.
@@ -68,8 +67,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// # Errors
     /// When the store fails. A quorum that does not answer is logged and makes the check incomplete.
     pub async fn skip_spent_tickets(&self, today: EcashDay) -> Result<SpentCheck> {
-        let mut held = self.store.ticketbooks().await?;
-        held.retain(|held| held.left() > 0 && !held.expiration.is_expired(today));
+        let held = self.store.spendable(today).await?;
         let books: Vec<_> = held.iter().map(|held| (&held.book, held.total)).collect();
         let mut outcome = SpentCheck { skipped: 0, is_complete: true };
         for (held, checked) in held.iter().zip(self.check(&books, Some(today)).await?) {
@@ -77,6 +75,9 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             if checked.next > held.used && self.store.skip_to(held.id, checked.next).await? {
                 outcome.skipped += checked.next - held.used;
             }
+        }
+        if outcome.is_complete && !self.store.are_stamped(&held).await? {
+            self.store.add_stamps(&books).await?;
         }
         if outcome.skipped > 0 {
             tracing::warn!(
@@ -193,6 +194,15 @@ impl Store {
     /// For a ticketbook that was just paid for, of which no copy can exist.
     pub(crate) async fn mark_unspent(&self, book: &IssuedTicketBook) {
         self.checks.lock().await.insert(book_key(book, TICKETBOOK_SIZE), Checked::default());
+        if let Err(error) = self.add_stamps(&[(book, TICKETBOOK_SIZE)]).await {
+            tracing::debug!(%error, "the new ticketbook will be checked with the signers");
+        }
+    }
+
+    pub(crate) async fn spendable(&self, today: EcashDay) -> Result<Vec<HeldTicketbook>> {
+        let mut held = self.ticketbooks().await?;
+        held.retain(|held| held.left() > 0 && !held.expiration.is_expired(today));
+        Ok(held)
     }
 }
 

@@ -11,10 +11,11 @@ mod globals;
 mod orders;
 mod published;
 mod purchases;
+mod stamp;
 mod unanswered;
 
 use std::collections::HashMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -133,6 +134,11 @@ CREATE TABLE IF NOT EXISTS bookmark (
     next_ticket INTEGER NOT NULL,
     PRIMARY KEY (book, signer, day)
 ) STRICT, WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS stamp (
+    ticketbook INTEGER PRIMARY KEY REFERENCES ticketbook(id) ON DELETE CASCADE,
+    total INTEGER NOT NULL,
+    stamp TEXT
+) STRICT;
 ";
 
 /// From version 1, whose deposits had no last block: they count as ones whose last block is long past. What is not there
@@ -154,6 +160,8 @@ pub struct Store {
     /// What was used last of each epoch. Decoding it costs more than a payment, and what is verified never changes.
     pub(crate) decoded: Arc<Mutex<HashMap<u64, Arc<PublicData>>>>,
     pub(crate) checks: Arc<tokio::sync::Mutex<Checks>>,
+    /// None for a store in memory.
+    stamp_file: Option<PathBuf>,
 }
 
 impl Store {
@@ -191,7 +199,9 @@ impl Store {
             .connect_with(options)
             .await
             .map_err(TicketbookError::database("open"))?;
-        let store = Self { pool, _anchor: None, decoded: Arc::default(), checks: Arc::default() };
+        let stamp_file =
+            Some(companion(path, "-stamp").map_err(|reason| TicketbookError::File { path: path.into(), reason })?);
+        let store = Self { pool, stamp_file, _anchor: None, decoded: Arc::default(), checks: Arc::default() };
         store.prepare_tables(may_take_over).await?;
         Ok(store)
     }
@@ -212,8 +222,13 @@ impl Store {
             .connect_with(options)
             .await
             .map_err(failed())?;
-        let store =
-            Self { pool, _anchor: Some(Arc::new(Mutex::new(anchor))), decoded: Arc::default(), checks: Arc::default() };
+        let store = Self {
+            pool,
+            stamp_file: None,
+            _anchor: Some(Arc::new(Mutex::new(anchor))),
+            decoded: Arc::default(),
+            checks: Arc::default(),
+        };
         store.prepare_tables(false).await?;
         Ok(store)
     }
@@ -271,16 +286,19 @@ impl Store {
 /// closes. Failures are left to that connection, which reads the version again under its lock.
 async fn stored_version(path: &Path) -> Option<i64> {
     // Unless the file is opened as immutable, even a reader creates the write-ahead log.
-    let has_log = path.canonicalize().ok().is_some_and(|file| {
-        let mut log = file.into_os_string();
-        log.push("-wal");
-        Path::new(&log).exists()
-    });
+    let has_log = companion(path, "-wal").is_ok_and(|log| log.exists());
     let options = SqliteConnectOptions::new().filename(path).read_only(true).immutable(!has_log).busy_timeout(BUSY);
     let mut connection = options.connect().await.ok()?;
     let version = sqlx::query_scalar("PRAGMA user_version").fetch_one(&mut connection).await;
     connection.close().await.ok()?;
     version.ok()
+}
+
+/// The file beside the store whose name ends with `suffix`.
+fn companion(path: &Path, suffix: &str) -> std::io::Result<PathBuf> {
+    let mut name = path.canonicalize()?.into_os_string();
+    name.push(suffix);
+    Ok(name.into())
 }
 
 fn check_version(found: i64) -> Result<()> {

@@ -23,6 +23,9 @@ use crate::encoding;
 
 /// Version of everything in this module.
 pub const VERSION: u8 = 1;
+/// Signers that must list a ticket before a client skips it, unless the threshold is lower.
+#[cfg(feature = "internals")]
+pub const WITNESSES: usize = 2;
 /// Bytes of an entry.
 pub const ENTRY_LENGTH: usize = 5;
 /// A header of segments. An API that does not send it leaves tickets out of an aggregate of over 2²⁰ entries.

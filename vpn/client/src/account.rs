@@ -10,7 +10,7 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, T
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::internals::screen;
+use nym_ticketbooks::internals::{check_if_copied, screen};
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
 use nym_topology::internals::is_development;
@@ -254,9 +254,15 @@ impl Account {
     }
 
     /// Skips the tickets that another copy of the folder has spent. False if the quorum could not tell which those are.
-    pub(crate) async fn skip_spent(&self) -> Result<bool> {
+    /// If a gateway can be queried, only a copy of the store needs that.
+    pub(crate) async fn skip_spent(&self, has_screener: bool) -> Result<bool> {
         let Some(checker) = self.checker() else { return Ok(true) };
-        Ok(checker.skip_spent_tickets(self.today().await?).await?.is_complete)
+        let today = self.today().await?;
+        Ok(if has_screener {
+            check_if_copied(checker, today).await?
+        } else {
+            checker.skip_spent_tickets(today).await?.is_complete
+        })
     }
 
     /// The same before a payment to this gateway, unless `is_spent` denies it for the ticket.

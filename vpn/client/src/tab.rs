@@ -47,9 +47,10 @@ impl<'a> Tab<'a> {
 
     /// Makes sure of a first ticket, so that no gateway waits for a purchase, and the other one is not paid in vain.
     pub(crate) async fn provide(&self) -> Result<()> {
-        if self.gateway.vpn.demands_tickets && self.client.screener.borrow().is_none() {
+        if self.gateway.vpn.demands_tickets {
+            let has_screener = self.client.screener.borrow().is_some();
             // Also if no ticket is due: signers that are asked just before a top-up could link it to this address.
-            self.client.account.skip_spent().await?;
+            self.client.account.skip_spent(has_screener).await?;
         }
         let is_due = self.gateway.vpn.demands_tickets && self.session.tickets == 0;
         if is_due && self.client.account.left(ticket_type(self.kind)).await? == 0 {

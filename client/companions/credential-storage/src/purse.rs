@@ -12,7 +12,7 @@ use nym_credentials::{
     IssuedTicketBook,
 };
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
-use nym_ticketbooks::internals::{check_again, screen};
+use nym_ticketbooks::internals::{screen, screen_book};
 use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError, is_bought_by};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
@@ -192,15 +192,10 @@ impl Purse {
             for _ in 0..MOST_SKIPPED {
                 let Some(next) = self.storage.withdraw(ticket_type).await? else { return Ok(None) };
                 if let Some(is_spent) = query.take() {
-                    let book = &next.ticketbook.0;
-                    match is_spent(book.wallet().serial_number(book.spent_tickets)?).await {
-                        Some(false) => return Ok(Some(next)),
-                        Some(true) => {
-                            if let Err(error) = check_again(buyer, book, next.total_tickets.into()).await {
-                                return self.storage.give_back(&next).await.and(Err(error.into()));
-                            }
-                        }
-                        None => {}
+                    match screen_book(buyer, (&next.ticketbook.0, next.total_tickets.into()), is_spent).await {
+                        Ok(false) => return Ok(Some(next)),
+                        Ok(true) => {}
+                        Err(error) => return self.storage.give_back(&next).await.and(Err(error.into())),
                     }
                 }
                 if !buyer.is_next_ticket_spent(&next.ticketbook.0, next.total_tickets.into()).await? {

@@ -124,7 +124,7 @@ impl Store {
         if wanted > 0 {
             return Err(TicketbookError::NoTickets { ticket_type, wanted: tickets, left: tickets - wanted });
         }
-        change.commit().await.map_err(failed())?;
+        self.commit_count(change).await.map_err(failed())?;
         Ok(reserved)
     }
 
@@ -146,7 +146,7 @@ impl Store {
             return Err(none(0));
         }
         set_used(&mut change, &held, index + 1).await?;
-        change.commit().await.map_err(failed())?;
+        self.commit_count(change).await.map_err(failed())?;
         Ok(Reservation { first: index, tickets: 1, held })
     }
 
@@ -164,13 +164,16 @@ impl Store {
     /// # Errors
     /// When the database fails.
     pub async fn recount(&self, id: i64, from: u64, to: u64) -> Result<bool> {
+        let failed = || TicketbookError::database("count tickets");
+        let mut change = self.pool.begin().await.map_err(failed())?;
         let done = sqlx::query("UPDATE ticketbook SET used = ? WHERE id = ? AND used = ?")
             .bind(integer(to))
             .bind(id)
             .bind(integer(from))
-            .execute(&self.pool)
+            .execute(&mut *change)
             .await
-            .map_err(TicketbookError::database("count tickets"))?;
+            .map_err(failed())?;
+        self.commit_count(change).await.map_err(failed())?;
         Ok(done.rows_affected() == 1)
     }
 
@@ -179,12 +182,15 @@ impl Store {
     /// # Errors
     /// [`TicketbookError::TakenOver`] when it is not there or some of its tickets were spent in the meantime.
     pub async fn hand_over(&self, held: &HeldTicketbook) -> Result<()> {
+        let failed = || TicketbookError::database("mark a ticketbook as exported");
+        let mut change = self.pool.begin().await.map_err(failed())?;
         let done = sqlx::query("UPDATE ticketbook SET used = total WHERE id = ? AND used = ?")
             .bind(held.id)
             .bind(integer(held.used))
-            .execute(&self.pool)
+            .execute(&mut *change)
             .await
-            .map_err(TicketbookError::database("mark a ticketbook as exported"))?;
+            .map_err(failed())?;
+        self.commit_count(change).await.map_err(failed())?;
         if done.rows_affected() == 1 { Ok(()) } else { Err(TicketbookError::TakenOver) }
     }
 

@@ -38,7 +38,7 @@ impl Store {
             let counted = count.bind(held.id).bind(integer(held.used)).execute(&mut *change).await.map_err(failed())?;
             if counted.rows_affected() == 1 {
                 let bytes = keep(&mut *change, ticket_type, &built).await?;
-                change.commit().await.map_err(failed())?;
+                self.commit_count(change).await.map_err(failed())?;
                 return Ok(bytes);
             }
         }

@@ -80,6 +80,44 @@ async fn stores_that_a_signer_has_treated_differently_send_the_same_requests() {
 }
 
 #[tokio::test]
+async fn a_gateway_that_lies_cannot_make_a_restored_store_spend_a_ticket_twice() {
+    let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
+    let file = folder.path().join("live/tickets.db");
+    let shell = |line| {
+        assert!(std::process::Command::new("sh").args(["-ec", line]).current_dir(&folder).status().unwrap().success())
+    };
+    shell("mkdir live");
+    let store = Store::open(&file).await.unwrap();
+    let book = quorum.buyer(store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    store.close().await;
+    list(&quorum, &ALL, [1]).await;
+    let mut next = 0..;
+    let mut start_contacts_signers = async || {
+        let store = Store::open(&file).await.unwrap();
+        let (buyer, lie) = (quorum.buyer(store.clone()), async |_| Some(false));
+        nym_ticketbooks::internals::screen(&buyer, (TYPE, &PROVIDER), quorum.day().await, lie).await.unwrap();
+        let paid = store.payment(TYPE, &PROVIDER, quorum.now().await).await.unwrap();
+        store.answered(TYPE, &PROVIDER).await.unwrap();
+        store.close().await;
+        let paid = fingerprint(&CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers()[0]);
+        assert_eq!(paid, ticket(&book, next.next().unwrap()));
+        list(&quorum, &ALL, [paid]).await;
+        !std::mem::take(&mut quorum.state.lock().spent.positions).is_empty()
+    };
+    for restore in [
+        "cp backup/tickets.db live",
+        "cp -a backup/. live",
+        "rm -r live; cp -a backup live",
+        "rm -r live; mv backup live",
+    ] {
+        shell("rm -rf backup; cp -a live backup");
+        assert!(!start_contacts_signers().await, "before {restore}");
+        shell(restore);
+        assert!(start_contacts_signers().await, "after {restore}");
+    }
+}
+
+#[tokio::test]
 async fn signers_are_contacted_only_if_the_gateway_suspects_a_ticket_and_it_cannot_burn_one() {
     let (quorum, book) = bought(issuers_of_today().await).await;
     for is_own in [false, true] {
@@ -99,7 +137,7 @@ async fn signers_are_contacted_only_if_the_gateway_suspects_a_ticket_and_it_cann
         };
         quorum.state.lock().spent.logs.clear();
         list(&quorum, &ALL, 0..10).await;
-        assert_eq!(pay(0, false).await, Some((0, false)));
+        assert_eq!(pay(0, false).await, Some((0, !is_own)), "an imported ticketbook may have been used");
         assert_eq!(pay(1, true).await, Some((1, true)));
         list(&quorum, &ALL, [ticket(&book, 2), ticket(&book, 3)]).await;
         ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use nym_admission::{Peer, RateLimit};
+use nym_api_requests::filter::WITNESSES;
 use nym_api_requests::payouts::TicketVerdict;
 use nym_ecash::SerialNumber;
 use tokio::time::timeout;
@@ -14,8 +15,6 @@ use super::Payments;
 
 /// The client waits for five seconds.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
-/// Signers that must have a ticket on record, unless the threshold is lower.
-const WITNESSES: usize = 2;
 
 /// One a second, which leaves this gateway's allowance at the signers to its payouts.
 pub(super) fn lookup_limit() -> RateLimit {

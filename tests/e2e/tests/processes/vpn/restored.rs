@@ -35,7 +35,6 @@ async fn a_vpn_folder(network: &Localnet, person: &Person) {
     person.connects().await;
     person.types("disconnect").await;
     listed(network, 2).await;
-    gateways_know(network, &person.home.path(TICKETS)).await;
 
     for name in ["sessions.json", TICKETS, "tickets.db-wal", "tickets.db-shm"] {
         let _absent = fs::remove_file(person.home.path(name));
@@ -56,7 +55,6 @@ async fn a_ticketbook_file(network: &Localnet) {
         succeeds(offline.env_clear().current_dir(network.path("")));
     }
     for (store, spent) in [("first.db", 1), ("sdk.db", 2)] {
-        gateways_know(network, &network.path("first.db")).await;
         let details = Network::read_env_file(&network.env_file()).unwrap().details;
         let builder = MixnetClientBuilder::new_ephemeral().network_details(details.into());
         let client = builder.with_ticket_store(network.path(store)).build().unwrap();
@@ -64,6 +62,8 @@ async fn a_ticketbook_file(network: &Localnet) {
         assert_eq!(left(network, store), 50 - spent);
         listed(network, 4 + spent).await;
     }
+
+    gateways_know(network, &network.path("first.db")).await;
 
     // Earlier releases wrote files without the public data.
     let store = Store::open(&network.path("cli.db")).await.unwrap();
