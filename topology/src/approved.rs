@@ -149,3 +149,23 @@ impl DescriptionList {
         Self::new(committed.bonds.clone(), list.announced.clone(), &list.unsigned) == *self
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use std::io::Write as _;
+
+    use super::*;
+
+    #[test]
+    fn only_one_spelling_of_a_list_is_canonical() {
+        let is_canonical = |host: &str| {
+            let mut file = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+            writeln!(file, r#"{{"roles":[],"scores":"","hints":""}}"#).unwrap();
+            writeln!(file, r#"1 {{"bond":{{"host":{host},"custom_http_port":null,"identity_key":""}}}}"#).unwrap();
+            DescriptionList::from_bytes(&file.finish().unwrap()).unwrap().is_canonical()
+        };
+        assert_eq!([r#""a""#, r#" "a""#, r#""\u0061""#].map(is_canonical), [true, false, false]);
+    }
+}

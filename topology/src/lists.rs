@@ -142,3 +142,28 @@ async fn add_vpn(nodes: &mut [Node], api: &NymApiClient) {
         (node.vpn, node.exits) = services.unwrap_or_default();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_lists_differ_only_in_the_keys_of_nodes_that_both_have() {
+        let node = |(node_id, key): (u32, u8)| Node {
+            node_id,
+            identity: [0; 32],
+            role: NodeRole::Inactive,
+            supported_roles: nym_api_requests::directory::SupportedRoles::default(),
+            ip_addresses: Vec::new(),
+            mix_port: 1789,
+            packet_key: Some([key; 32]),
+            next_packet_key: None,
+            noise_key: None,
+            entry: None,
+            exits: nym_node_requests::Exits::default(),
+            vpn: None,
+            performance: nym_contracts_common::Percent::hundred(),
+        };
+        assert_eq!(differing(&[(1, 1), (2, 2), (3, 3)].map(node), &[(2, 9), (1, 1), (4, 4)].map(node)), [2]);
+    }
+}

@@ -247,11 +247,6 @@ fn unconfirmed(
         .then_some(unconfirmed)
 }
 
-/// Whether so many nodes are missing that another server has to confirm it.
-pub(crate) fn is_doubtful(registry: &Registry, nodes: &[Node]) -> bool {
-    is_thin(&expected(registry), nodes, DOUBTFUL)
-}
-
 /// The nodes that the chain says are working: those of each active role, and the rest with a good score.
 fn expected(registry: &Registry) -> Vec<BTreeSet<NodeId>> {
     let bonded = |node_id: &NodeId| registry.bonds.contains_key(node_id);

@@ -215,13 +215,22 @@ async fn keys_rotate_with_the_quorum_and_without_it() {
 pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, sources: Sources, endpoint: &Between) {
     let folder = tempfile::tempdir().unwrap();
     let start = || follower(sources.clone(), Some(&folder.path().join("topology.json")));
-    let first = start().read().await.unwrap();
-    localnet::next_epoch(network).await.unwrap();
+    let (first, mut client) = (start().read().await.unwrap(), start());
     endpoint.is_away();
 
-    let (mut client, node) = (start(), &first.nodes[0]);
+    let node = &first.nodes[0];
     let address = std::net::SocketAddr::new(node.ip_addresses[0], node.entry.as_ref().unwrap().ws_port);
     client.set_gateway(EntryGateway::plain(node.identity, &[address]));
+    let stored = network.queries().raw_query(network.mixnet.address(), COMMITMENT_KEY).await.unwrap();
+    let (route, stored) = (format!("http://{address}/api/v1/topology/proof"), cosmwasm_std::to_base64(stored));
+    let has_proof = async || reqwest::get(&route).await.unwrap().text().await.unwrap().contains(&stored);
+    eventually("the gateway to prove this epoch", has_proof).await;
+    assert!(commitment(network).await.descriptions.is_none());
+    assert!(client.read_from_gateway().await.is_none(), "one source must not choose the keys");
+
+    localnet::appoint_rewarders(network, true).await.unwrap();
+    localnet::next_epoch(network).await.unwrap();
+    localnet::appoint_rewarders(network, false).await.unwrap();
     let is_newer = |told: Arc<Topology>| told.status.epoch > first.status.epoch && keys(&told).len() == 5;
     eventually("the gateway to prove the next epoch", async || client.read_from_gateway().await.is_some_and(is_newer))
         .await;
@@ -243,6 +252,8 @@ pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, s
         tokio::spawn(axum::serve(listener, Router::new().fallback(pass_on)).into_future());
         assert_eq!(client.read_from_gateway().await.is_some(), forged.is_none(), "{forged:?}");
     }
+    localnet::next_epoch(network).await.unwrap();
+    nodes_follow(network).await;
     endpoint.says(|_, answer| Some(answer));
 }
 

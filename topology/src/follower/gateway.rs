@@ -6,14 +6,13 @@ use std::time::Duration;
 use nyxd_client::{ProofError, machine_time};
 use tokio::time::{Instant, timeout};
 
-use super::{Follower, rotation_of};
+use super::Follower;
 use crate::body::{Latest, ProvedVersion};
 use crate::chain::{Chain, Head, Registry};
 use crate::descriptions::Descriptions;
 use crate::entry_gateway::EntryGateway;
 use crate::known::Known;
 use crate::mirror::{Base, Mirror, MirrorError};
-use crate::mirrors::is_doubtful;
 use crate::topology::now;
 use crate::{Confirmation, Topology};
 
@@ -90,7 +89,7 @@ impl Follower {
         }
         if !std::mem::replace(&mut gateway.has_warned, true) {
             tracing::warn!(
-                "the gateway does not serve a current node list: fetching it from the chain and the nym-apis, which see this IP address"
+                "the gateway does not serve a current, approved node list: fetching it from the chain and the nym-apis, which see this IP address"
             );
         }
         None
@@ -112,8 +111,8 @@ impl Follower {
     }
 
     async fn download_from_gateway(&mut self, chain: &Chain) -> Result<(), GatewayError> {
-        let mirror =
-            self.gateway.as_mut().and_then(|gateway| gateway.mirrors.first_mut()).ok_or(MirrorError::Missing)?;
+        let gateway = self.gateway.as_mut().ok_or(MirrorError::Missing)?;
+        let mirror = gateway.mirrors.first_mut().ok_or(MirrorError::Missing)?;
         let ProvedVersion { version, proof } = mirror.proof().await?;
         let (head, block) = chain.verify(&proof).await?;
         if block.time.saturating_add(MAX_DELAY) < now() {
@@ -123,26 +122,23 @@ impl Follower {
         if let Some(objection) = known.and_then(|known| known.objection(&head.epoch, machine_time(), false)) {
             return Err(GatewayError::Refused(objection));
         }
-        if let Some(hash) = &head.descriptions {
-            let list = match self.list.of(&head) {
-                Some(held) => held.clone(),
-                None => mirror.list(hash, self.list.before(&head)).await?,
-            };
-            self.list.set(&head, list);
-        }
-        let approved = self.list.of(&head);
-        let served = mirror.body(&version, Base::Shared(approved)).await?;
+        let Some(hash) = &head.descriptions else {
+            // One source could give this client its own keys, so several are compared, and waiting would not help.
+            gateway.has_served = false;
+            return Err(GatewayError::Refused("no node descriptions are approved for this epoch"));
+        };
+        let approved = match self.list.of(&head) {
+            Some(held) => held.clone(),
+            None => mirror.list(hash, self.list.before(&head)).await?,
+        };
+        self.list.set(&head, approved.clone());
+        let served = mirror.body(&version, Base::Shared(Some(&approved))).await?;
         if Some(served.digest) != head.digest {
             return Err(GatewayError::Refused("its list does not have the chain's digest"));
         }
         self.list.compare(&head, &served);
         let registry = Registry::new(head.epoch, served.committed.clone());
-        let descriptions =
-            Descriptions::of(&approved.map_or(&served, |list| &list.contents).list, &registry, &self.asker);
-        let rotation = rotation_of(head.epoch).progress.current_key_rotation_id;
-        if approved.is_none() && is_doubtful(&registry, &descriptions.nodes(&registry, rotation)) {
-            return Err(GatewayError::Refused("its list lacks over a tenth of some role"));
-        }
+        let descriptions = Descriptions::of(&approved.contents.list, &registry, &self.asker);
         let (confirmation, height) = (Confirmation::TwoEndpoints, block.height.saturating_sub(1));
         (self.descriptions, self.has_digest) = (descriptions, true);
         self.accept(Known { registry, confirmation, read_at: now(), height, descriptions: head.descriptions });
