@@ -15,6 +15,8 @@ use nym_api_requests::quorum::key_of_base58;
 use nym_api_requests::{Consumed, ErrorCode};
 use nym_ecash::{BlindedSignature, EcashDay, issue};
 use nyxd_client::ecash::contract::msg::IssuanceStandingResponse;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
 
 use crate::chain::QuorumChain;
 use crate::config::EcashDebug;
@@ -36,6 +38,8 @@ pub(crate) struct Issuance {
     pub(crate) metrics: Metrics,
     pub(crate) commitments: Commitments,
     pub(crate) settings: EcashDebug,
+    /// When the last query for the keys began, and their epoch unless a ceremony ran.
+    pub(crate) settled: Mutex<Option<(Instant, Option<u64>)>>,
 }
 
 impl Issuance {
@@ -51,7 +55,7 @@ impl Issuance {
         wanted_epoch: Option<u64>,
     ) -> ApiResult<BlindedSignature> {
         self.context.require_signer()?;
-        let today = self.context.today().await?;
+        let (arrival, today) = (Instant::now(), self.context.today().await?);
         check_expiration(body.expiration_date, today)?;
         let identity = RequestIdentity::of(&body.inner_sign_request, body.expiration_date, body.ticketbook_type)
             .ok_or_else(|| {
@@ -82,7 +86,7 @@ impl Issuance {
             _ => {}
         }
         if !keeps_request && wanted_epoch.is_none() {
-            self.require_settled_keys(epoch_id).await?;
+            self.require_settled_keys(epoch_id, arrival).await?;
         }
 
         let (user, ticket_type) = (body.ecash_pubkey.to_bytes(), body.ticketbook_type);
@@ -170,10 +174,15 @@ impl Issuance {
 
     /// Clients of earlier releases ask for signatures with the keys of the chain's current epoch, and make another request
     /// after every failure. Signing with other keys would bind the deposit to a request that such a client has lost.
-    async fn require_settled_keys(&self, epoch_id: u64) -> ApiResult<()> {
-        let generations = self.chain.contracts.dkg.key_generations().await?;
-        let in_service = generations.in_service.map(|generation| generation.epoch_id);
-        if generations.ceremony.is_none() && in_service == Some(epoch_id) {
+    async fn require_settled_keys(&self, epoch_id: u64, arrival: Instant) -> ApiResult<()> {
+        let mut settled = self.settled.lock().await;
+        // One query serves all requests that arrived before it began.
+        if settled.is_none_or(|(began, _)| began <= arrival) {
+            let (began, generations) = (Instant::now(), self.chain.contracts.dkg.key_generations().await?);
+            let in_service = generations.in_service.filter(|_| generations.ceremony.is_none());
+            *settled = Some((began, in_service.map(|generation| generation.epoch_id)));
+        }
+        if settled.is_some_and(|(_, in_service)| in_service == Some(epoch_id)) {
             return Ok(());
         }
         Err(ApiError::refused(

@@ -106,6 +106,7 @@ impl Roles {
             workers: workers.clone(),
             metrics: metrics.clone(),
             commitments: Commitments::restore(storage).await?,
+            settled: tokio::sync::Mutex::default(),
             settings: settings.clone(),
         });
         let payees = Arc::new(Payees { context: context.clone(), chain: chain.clone(), storage: storage.clone() });

@@ -209,15 +209,14 @@ impl Ledger for UpstreamLedger {
             return Ok(answer);
         }
         if contract == self.ecash.address()
-            && let Ok(EcashQuery::GetIssuanceStanding { deposit_id, public_key }) = serde_json::from_slice(&question)
+            && let Ok(EcashQuery::GetIssuanceStanding { deposit_id, .. }) = serde_json::from_slice(&question)
             && self.is_upstream(contract).await?
         {
-            let (deposit, blacklisting) =
-                futures::try_join!(self.ecash.deposit_of(deposit_id), self.ecash.blacklisted_account(&public_key))?;
             let standing = IssuanceStandingResponse {
-                deposit,
+                deposit: self.ecash.deposit_of(deposit_id).await?,
                 forfeited: None,
-                blacklisting,
+                // Upstream's contract refuses every message that would add to its blacklist.
+                blacklisting: None,
                 missing: None,
                 never_withheld: true,
             };
