@@ -76,7 +76,7 @@ impl Rewarder {
         loop {
             // First, so that the descriptions are approved before the roles are.
             voter.step(self).await;
-            let step = driver.step().await;
+            let step = if voter.is_early { Ok(Step::Waiting) } else { driver.step().await };
             failures = if step.is_ok() { 0 } else { failures.saturating_add(1) };
             match step {
                 Ok(Step::Sent(sent)) => self.metrics.gas.inc_by(sent.gas_used),

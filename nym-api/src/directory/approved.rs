@@ -6,17 +6,21 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
-use nym_keyfiles::{FileError, write_private};
+use nym_keyfiles::{FileError, failed, write_private};
 use nym_topology::internals::{DescriptionList, Review, serve_lists};
+use nym_topology::packet_key;
 use nyxd_client::mixnet::contract::directory::{Commitment, Hash};
-use nyxd_client::mixnet::contract::types::EpochId;
+use nyxd_client::mixnet::contract::types::{EpochId, NodeId};
 use parking_lot::Mutex;
 
-use super::{Directory, Registry, Snapshot};
+use super::{Description, Directory, Registry, Snapshot};
 
-/// Each list with the last epoch for which it was proposed or approved.
 #[derive(Debug, Default)]
-pub(super) struct HeldLists(Mutex<BTreeMap<Hash, (EpochId, DescriptionList)>>);
+pub(super) struct HeldLists {
+    /// Each list with the last epoch for which it was proposed or approved.
+    held: Mutex<BTreeMap<Hash, (EpochId, DescriptionList)>>,
+    writer: tokio::sync::Mutex<()>,
+}
 
 impl Directory {
     /// The other nym-apis: the signers in service, and those that the network names.
@@ -40,20 +44,29 @@ impl Directory {
     }
 
     /// Serves a list for `epoch` and writes it to disk. Lists that are over two epochs older are removed.
-    pub(crate) fn keep_list(&self, epoch: EpochId, list: &DescriptionList) -> Result<(), FileError> {
-        let mut held = self.lists.0.lock();
+    pub(crate) async fn keep_list(&self, epoch: EpochId, list: &DescriptionList) -> Result<(), FileError> {
+        let _writer = self.lists.writer.lock().await;
+        let (needed, file, list) = (self.hold_list(epoch, list), self.list_file(&list.hash()), list.clone());
+        let folder = self.list_folder();
+        let writing = tokio::task::spawn_blocking(move || {
+            let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+            for file in files.filter(|file| needed.as_ref().is_some_and(|needed| !needed.contains(file))) {
+                std::fs::remove_file(&file).map_err(failed("remove", &file))?;
+            }
+            write_private(&file, &list.to_bytes())
+        });
+        writing.await.map_err(std::io::Error::other).map_err(failed("write", &self.list_folder()))?
+    }
+
+    /// Returns the files that are still needed. Soon after a restart that is unknown.
+    fn hold_list(&self, epoch: EpochId, list: &DescriptionList) -> Option<Vec<PathBuf>> {
+        let mut held = self.lists.held.lock();
         let (last, _) = held.entry(list.hash()).or_insert_with(|| (epoch, list.clone()));
         *last = epoch.max(*last);
         held.retain(|_, (last, _)| last.abs_diff(epoch) <= 2);
         serve_lists(&self.topology, held.values().map(|(_, list)| list));
-        // After a restart the disk has lists that were not needed yet.
-        if held.values().any(|(last, _)| last.saturating_add(2) == epoch) {
-            let files = std::fs::read_dir(self.list_folder()).into_iter().flatten().flatten().map(|entry| entry.path());
-            for file in files.filter(|file| held.keys().all(|hash| self.list_file(hash) != *file)) {
-                std::fs::remove_file(&file).map_err(nym_keyfiles::failed("remove", &file))?;
-            }
-        }
-        write_private(&self.list_file(&list.hash()), &list.to_bytes())
+        let is_complete = held.values().any(|(last, _)| last.saturating_add(2) == epoch);
+        is_complete.then(|| held.keys().map(|hash| self.list_file(hash)).collect())
     }
 
     /// What clients use in the epoch of this registry.
@@ -82,7 +95,7 @@ impl Directory {
             if let Some((epoch, hash)) = wanted.filter(|_| wanted != kept)
                 && let Some(list) = self.find_list(&hash).await
             {
-                if let Err(error) = self.keep_list(epoch, &list) {
+                if let Err(error) = self.keep_list(epoch, &list).await {
                     tracing::warn!(%error, "cannot store the approved node descriptions");
                 }
                 kept = wanted;
@@ -94,7 +107,7 @@ impl Directory {
             {
                 let (registry, approved) = (snapshot.registry(), snapshot.facts.approved.as_ref());
                 let rotation = registry.key_rotation.rotation_id(registry.interval.current_epoch_absolute_id());
-                let nodes = approved.map(|list| list.conflicts(&snapshot.own_list(), rotation)).unwrap_or_default();
+                let nodes = approved.map(|list| list.conflicts(snapshot.own_list(), rotation)).unwrap_or_default();
                 if !nodes.is_empty() && nodes != conflicts {
                     tracing::warn!(?nodes, "these nodes have signed other keys than those approved for this epoch");
                 }
@@ -106,7 +119,7 @@ impl Directory {
     }
 
     fn held_list(&self, hash: &Hash) -> Option<DescriptionList> {
-        self.lists.0.lock().get(hash).map(|(_, list)| list.clone())
+        self.lists.held.lock().get(hash).map(|(_, list)| list.clone())
     }
 
     fn list_folder(&self) -> PathBuf {
@@ -120,14 +133,20 @@ impl Directory {
 
 impl Snapshot {
     /// What this API would propose.
-    pub(crate) fn own_list(&self) -> DescriptionList {
-        let bonds = self.registry().bonds().map(|bond| (bond.node_id, bond.node.clone())).collect();
-        DescriptionList::new(bonds, self.facts.announced(), &self.facts.unsigned())
+    pub(crate) fn own_list(&self) -> &DescriptionList {
+        self.own_list.get_or_init(|| {
+            let bonds = self.registry().bonds().map(|bond| (bond.node_id, bond.node.clone())).collect();
+            DescriptionList::new(bonds, self.facts.announced(), &self.facts.unsigned())
+        })
     }
 
-    /// What clients use in this epoch.
-    pub(crate) fn approved_list(&self) -> Option<&DescriptionList> {
-        self.facts.approved.as_ref()
+    /// Whether clients use another packet key for this node than it has now.
+    pub(crate) fn has_approved_other_key(&self, node_id: NodeId, now: &Description, rotation: u32) -> bool {
+        let approved = self.facts.approved.as_ref().and_then(|list| list.description(node_id));
+        let approved =
+            approved.filter(|said| **said != now.said).and_then(|said| said.verified(&now.host.keys.ed25519_identity));
+        let key = approved.and_then(|approved| packet_key(&approved.host.keys, rotation));
+        key.is_some() && key != packet_key(&now.host.keys, rotation)
     }
 }
 

@@ -59,6 +59,7 @@ pub(crate) struct Snapshot {
     addresses: BTreeMap<IpAddr, NodeId>,
     /// Where nodes have answered.
     pub(super) taken: BTreeSet<IpAddr>,
+    pub(super) own_list: std::sync::OnceLock<DescriptionList>,
 }
 
 impl Facts {
@@ -120,6 +121,7 @@ impl Snapshot {
             addresses.map(|address| (address.to_canonical(), node.basic.node_id))
         });
         Self {
+            own_list: std::sync::OnceLock::new(),
             interval: Document::new(&registry.interval),
             rewarding_params: Document::new(&registry.rewarding_params),
             // Clients read it as a map, which bincode does not have.
@@ -392,6 +394,26 @@ mod tests {
         let tested = [1, 2, 3].map(|node_id| snapshot.address_of(snapshot.description(node_id).unwrap()));
         assert_eq!(tested, [Some(victim), None, Some(own)]);
         assert!(snapshot.offers().into_keys().eq([1, 3, 4]));
+    }
+
+    #[test]
+    fn a_packet_key_that_differs_from_the_approved_one_is_noticed() {
+        let identity = ed25519_dalek::SigningKey::from_bytes(&[1; 32]);
+        let with_key = |key| {
+            let mut node = description(identity.verifying_key().to_bytes(), [key; 32], Roles::default());
+            node.said = nym_node_requests::SignedDescription::Host(nym_node_requests::Signed::new(
+                node.host.clone(),
+                &identity,
+            ));
+            node
+        };
+        let bond = serde_json::from_str(r#"{"host":"","identity_key":""}"#).unwrap();
+        let node =
+            AnnouncedNode { node_id: 1, said: with_key(7).said, answered_from: None, performance: Percent::hundred() };
+        let approved = Some(DescriptionList::new([(1, bond)].into(), vec![node], &BTreeMap::new()));
+        let snapshot = Snapshot::new(Facts { approved, ..facts() }, 0);
+        let differs = |(node_id, key)| snapshot.has_approved_other_key(node_id, &with_key(key), 2);
+        assert_eq!([(1, 7), (1, 8), (2, 8)].map(differs), [false, true, false]);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use nyxd_client::mixnet::contract::directory::{
     DESCRIPTION_PROPOSALS_KEY, DescriptionProposal, Hash, NEXT_DESCRIPTIONS_KEY,
 };
 use nyxd_client::mixnet::contract::msg::ApprovalMsg;
-use nyxd_client::mixnet::contract::types::EpochId;
+use nyxd_client::mixnet::contract::types::{EpochId, EpochState};
 
 use super::Rewarder;
 use crate::directory::Snapshot;
@@ -25,9 +25,11 @@ const MAX_VOTES_AT_ONCE: u32 = 4;
 pub(super) struct Voter {
     epoch: EpochId,
     failures: u32,
+    /// The last step found the epoch in progress and far from its end.
+    pub(super) is_early: bool,
     downloads: BTreeMap<Hash, (u32, Option<DescriptionList>)>,
-    /// Its own list, the snapshot that it is made of, and how the others compare with it.
-    view: Option<(Arc<Snapshot>, DescriptionList, BTreeMap<Hash, Review>)>,
+    /// A snapshot, and how the others' lists compare with its own.
+    view: Option<(Arc<Snapshot>, BTreeMap<Hash, Review>)>,
 }
 
 /// A list on the chain that this rewarder has reviewed.
@@ -54,6 +56,7 @@ impl Voter {
     /// Returns whether it has sent one.
     async fn vote(&mut self, rewarder: &Rewarder) -> Result<bool, EpochError> {
         let (mixnet, directory) = (&rewarder.mixnet, &rewarder.roles.directory);
+        self.is_early = false;
         let Ok(snapshot) = directory.snapshot() else { return Ok(false) };
         let facts = mixnet.epoch_transition().await?;
         if self.epoch != facts.epoch {
@@ -64,6 +67,7 @@ impl Voter {
         // Early enough for a third of the members to miss their turns.
         let span = facts.turns[(facts.turns.len() / 3 + 2).min(facts.turns.len() - 1)].from - facts.turns[0].from;
         let lead = span.min(snapshot.registry().interval.epoch_length().as_secs() / 4);
+        self.is_early = facts.now + lead < facts.epoch_end && facts.state == EpochState::InProgress;
         if facts.now + lead < facts.epoch_end
             || self.failures >= MAX_ATTEMPTS
             || snapshot.offers().is_empty()
@@ -77,8 +81,8 @@ impl Voter {
         let hashes: Vec<Hash> = proposals.iter().map(|proposal| proposal.hash.to_array().unwrap_or_default()).collect();
 
         self.view.take_if(|(known, ..)| !Arc::ptr_eq(known, &snapshot));
-        let (_, own, reviews) =
-            self.view.get_or_insert_with(|| (snapshot.clone(), snapshot.own_list(), BTreeMap::new()));
+        let own = snapshot.own_list();
+        let (_, reviews) = self.view.get_or_insert_with(|| (snapshot.clone(), BTreeMap::new()));
         self.downloads.retain(|hash, _| hashes.contains(hash));
         self.downloads.insert(own.hash(), (0, Some(own.clone())));
         hashes.iter().for_each(|hash| _ = self.downloads.entry(*hash).or_default());
@@ -107,7 +111,7 @@ impl Voter {
         let Some((_, Some(list))) = chosen.and_then(|hash| self.downloads.get(&hash)) else { return Ok(false) };
 
         let sending = async {
-            directory.keep_list(next, list)?;
+            directory.keep_list(next, list).await?;
             let message = ApprovalMsg::ApproveDescriptions { epoch: facts.epoch, hash: list.hash().into() };
             Ok::<_, EpochError>(mixnet.send_approval(&message, &format!("epoch {}", facts.epoch)).await?)
         };

@@ -46,13 +46,7 @@ impl Target {
             return Err(Fault::Description);
         }
         // Our clients use the approved key for the whole epoch, so a node that has another by now carries nothing for them.
-        let approved = listed
-            .approved_list()
-            .and_then(|list| list.description(node_id))
-            .filter(|approved| **approved != said.said);
-        if let Some(approved) = approved.and_then(|approved| approved.verified(&keys.ed25519_identity))
-            && packet_key(&approved.host.keys, rotation).is_some_and(|key| Some(key) != packet_key(keys, rotation))
-        {
+        if listed.has_approved_other_key(node_id, said, rotation) {
             return Err(Fault::PacketKey);
         }
         Ok(Self {

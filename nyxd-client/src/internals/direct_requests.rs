@@ -1,5 +1,6 @@
 //! When a client last sent a request to the chain, a nym-api or a credential proxy (`docs/anonymity.md`).
 
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
@@ -36,9 +37,11 @@ pub(crate) fn note() {
 
 impl LastRequest {
     fn note(&mut self, now: i64) {
+        // Without a sync, because this runs on the runtime's thread and the time matters only for a minute.
+        let open = |file| nym_keyfiles::owner_only().write(true).create(true).truncate(true).open(file);
         if self.time.replace(now) != Some(now)
-            && let Some(file) = self.file.as_ref().filter(|file| file.parent().is_some_and(Path::exists))
-            && let Err(error) = nym_keyfiles::write_private(file, now.to_string().as_bytes())
+            && let Some(file) = &self.file
+            && let Err(error) = open(file).and_then(|mut file| write!(file, "{now}"))
         {
             tracing::debug!(%error, "cannot save the time of a request");
         }
