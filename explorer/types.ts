@@ -11,6 +11,7 @@ declare global {
 
   interface Clients {
     mixnet: schema.Mixnet.QueryClient;
+    vesting: schema.Vesting.QueryClient;
     dkg: schema.Dkg.QueryClient;
     ecash: schema.Ecash.QueryClient;
     multisig: schema.Multisig.QueryClient;
@@ -32,9 +33,11 @@ declare global {
 
   /** What may stand in an element. All but nodes become text. */
   type Content = Node | string | number | false | null | undefined | Content[];
-  type Page = { title: string; lead?: Content; parts: Content[] };
-  /** A `wide` column is left out on a phone, and a `spare` one on all but the widest screens. */
-  type Column<Row> = { head: string; cell: (row: Row) => Content; by?: (row: Row) => number | string; figure?: boolean; wide?: boolean; spare?: boolean };
+  type Tone = "good" | "warn" | "bad" | "info" | "quiet";
+  /** `name` follows the title in the heading. */
+  type Page = { title: string; name?: Content; lead?: Content; parts: Content[] };
+  /** A `wide` column is left out on a phone, and a `spare` one on all but the widest screens. The `lead` column is the heading of a card. */
+  type Column<Row> = { head: string; cell: (row: Row) => Content; by?: (row: Row) => number | string; figure?: boolean; wide?: boolean; spare?: boolean; lead?: boolean };
   /** What a reader has done to a table; it outlasts the table's rows. */
   type TableState = { head?: string; descending?: boolean; shown?: number };
 
@@ -48,6 +51,17 @@ declare global {
     history: Record<string, number>;
     monitors: { monitor: string; mean: number | null; observations: { epoch: number; value: number | null; measurement: Measurement }[] }[];
   };
+
+  // The answers of `/v1/history` (common/history/src/types.rs), as far as they are used. Times are in seconds.
+  type Coverage = { denom: string; first_time: number; height: number; time: number; checked_height: number | null; differences: number; gaps: { from_time: number; to_time: number }[] };
+  type Holdings = Record<"balance" | "vesting" | "staked" | "rewards", string>;
+  type Movement = Record<"kind" | "description" | "amount" | "fee" | "reward", string> & Record<"counterparty" | "transaction" | "memo", string | null>
+    & { time: number; node_id: number | null; change: Holdings };
+  type Statement = { since: string; until: string; opening: Holdings; closing: Holdings; rows: Movement[]; coverage: Coverage };
+  type DayFigures = Record<"date" | "pledged" | "delegated" | "operator_reward" | "delegator_reward", string> & { partial?: boolean; delegations: number };
+  type NodeDay = DayFigures & { growth: number | null; roles: Record<string, number> };
+  type NetworkDay = DayFigures & Record<"nodes" | "ticketbooks" | "tickets", number>;
+  type Day<Row> = { date: string; row?: Row };
 
   /** What is signed, as amino JSON (docs/protocol/faces.md §7.1). */
   type SignDoc = { account_number: string; chain_id: string; fee: { amount: Coin[]; gas: string }; memo: string; msgs: unknown[]; sequence: string; timeout_height: string };

@@ -4,3 +4,5 @@ import "./browser/staking.mjs";
 import "./browser/details.mjs";
 import "./browser/hostile.mjs";
 import "./browser/served.mjs";
+// This one comes last, because it moves the clock by days.
+import "./browser/history.mjs";

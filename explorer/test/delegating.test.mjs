@@ -16,6 +16,7 @@ const { Mixnet, addresses, contracts, endpoints, envFile, fitsWindow, go, isAcce
 
 const NODES = 1000;
 const NAME = '=1+1;@A1 "<img src=x>"\u202e';
+const ABOUT = { website: "javascript:alert(1)", security_contact: "<a href=x>me</a>", details: "می\u200cخواهم" };
 const detailsOf = async (node_id) => (await mixnet.query.getNymNodeDetails({ node_id })).details;
 const as = async (role) => new Mixnet.SigningClient(await sender(role), contracts.mixnet).execute;
 
@@ -30,7 +31,7 @@ async function listen(handler) {
 async function nameNode7() {
   const { host, custom_http_port: port } = (await detailsOf(7)).bond_information.node;
   const custom_http_port = await listen(async ({ url }, answer) => {
-    if (url === "/api/v1/description") return answer.end(JSON.stringify({ moniker: NAME }));
+    if (url === "/api/v1/description") return answer.end(JSON.stringify({ moniker: NAME, ...ABOUT }));
     const real = await fetch(`http://${host}:${port}${url}`).catch(() => Response.error());
     answer.writeHead(real.status || 502).end(await real.text());
   });
@@ -112,6 +113,13 @@ test("1,000 nodes are listed, sorted, filtered and exported without a request fo
   await leaves((row) => row.node_id === "7");
   assert.deepEqual(asked.slice(loading), []);
   await isAccessible(page);
+});
+
+test("the search finds a node by its name, and its page has the operator's words as text", async (t) => {
+  const page = await visit(t, `#/search/${encodeURIComponent("@a1")}`, { settings });
+  await shows(page.locator("h1"), `Node 7 “${NAME.replace("\u202e", "\ufffd")}”`);
+  await shows(part(page, "Profile and yield"), ...Object.values(ABOUT));
+  assert.equal(await page.locator('main :is(img, a:not([href^="#/"]))').count(), 0);
 });
 
 test("a phone shows stake, margin, yield, role and score, and a laptop its whole table, without scrolling sideways", async (t) => {

@@ -11,6 +11,7 @@ import { base64, fromHex, hex, sha256 } from "../web/read/bytes.js";
 import { csv, inNym } from "../web/read/csv.js";
 import { inWords, meaning } from "../web/read/proposals.js";
 import { Message, encode } from "../web/read/protobuf.js";
+import { taxCsv, totals } from "../web/read/statement.js";
 import { playKey } from "../web/wallet/play-key.js";
 
 const { pubkeyToAddress, serializeSignDoc } = createRequire(new URL("../../schema/typescript/", import.meta.url))("@cosmjs/amino");
@@ -63,6 +64,63 @@ test("no text in a CSV file becomes a formula, a further cell or a further row",
     ["a;=1,-2", `"a;'=1,'-2"`], ['a";"=1', `"a"";'""=1"`], ["a\r\n=1", '"a\ufffd\ufffd=1"'], ["mix-1", '"mix-1"'],
     [{ decimal: "=1" }, ""], [NaN, ""], [undefined, ""], [0, "0"], [inNym(2n ** 64n), "18446744073709.551616"],
   ]) assert.equal(csv([[1, cell]]), `\ufeff1,${written}\r\n`);
+});
+
+test("a CSV file keeps the joiners of Persian and emoji, and they hide no formula", () => {
+  for (const name of ["می\u200cخواهم", "👩\u200d💻"]) assert.equal(csv([[name]]), `\ufeff"${name}"\r\n`);
+  assert.equal(csv([["\u200d=1\u200b"]]), `\ufeff"'\u200d=1\ufffd"\r\n`);
+});
+
+const held = (some) => ({ balance: "0", vesting: "0", staked: "0", rewards: "0", ...some });
+const movement = (kind, change, more) => ({ time: 0, kind, description: kind, amount: "0", fee: "0", reward: "0", change: held(change), ...more });
+const taxLines = (rows, basis) => taxCsv({ rows, coverage: { denom: "unym" } }, basis).split("\n").slice(1, -1).map((line) => line.replace("1970-01-01 00:00:00,", ""));
+
+test("a statement counts each reward once, and reconciles holding by holding", () => {
+  const rows = [
+    movement("delegated", { balance: "-105", staked: "100" }, { fee: "5", transaction: "AB" }),
+    movement("earned_as_delegator", { rewards: "30" }, { amount: "30" }),
+    movement("claimed", { balance: "18", rewards: "-20" }, { fee: "2", reward: "20" }),
+    movement("ticket_income", { balance: "9007199254740993" }, { amount: "9007199254740993" }),
+  ];
+  const [cost, income] = ["0.000005,NYM,,,,,cost,delegated,AB", ",,9007199254.740993,NYM,,,income,ticket_income,"];
+  assert.deepEqual(taxLines(rows, "paid"), [cost, ",,0.000020,NYM,0.000002,NYM,reward,claimed,", income]);
+  assert.deepEqual(taxLines(rows, "accrued"), [cost, ",,0.000030,NYM,,,reward,earned_as_delegator,", "0.000002,NYM,,,,,cost,claimed,", income]);
+  const [opening, closing] = [held({ balance: "87" }), held({ balance: "9007199254740993", staked: "100", rewards: "10" })];
+  const { earned, paid, fees, reconciles } = totals({ opening, closing, rows });
+  assert.deepEqual([earned, paid, fees, reconciles], [30n, 20n, 7n, true]);
+  assert.ok(!totals({ opening, closing: { ...closing, staked: "101", rewards: "9" }, rows }).reconciles);
+});
+
+test("a statement's CSV takes the same kinds for transfers as the server, and a memo stays text", () => {
+  const source = readFileSync(join(web, "../../common/history/src/kind.rs"), "utf8");
+  const [kinds, transfers] = [[...source.matchAll(/^ {4}(\w+) "(\w+)" "/gm)], source.match(/fn is_transfer[^}]+/)[0].match(/(?<=Self::)\w+/g)];
+  assert.ok(kinds.length > transfers.length);
+  for (const [, variant, kind] of [...kinds, ["", "Other", "of_a_later_release"]]) {
+    assert.equal(taxLines([movement(kind, { balance: "1" })], "accrued").length > 0, transfers.includes(variant) || variant.startsWith("Earned"), kind);
+  }
+  assert.deepEqual(taxLines([movement("sent", { balance: "-1" }, { description: "=1", counterparty: "n1", memo: 'a; "+b",\n\u202e👩\u200d💻' })], "paid"),
+    [`0.000001,NYM,,,,,,"'=1 | n1 | a;' ""+b"",\\n\\u{202e}👩\u200d💻",`]);
+});
+
+test("history is read page by page within bounds, and a missing day is not a zero", async () => {
+  globalThis.location = new URL("file:///");
+  const [{ days, realisedYield, statement }, { settings }] = await Promise.all(["history", "settings"].map((name) => import(`../web/read/${name}.js`)));
+  settings.history = location;
+  const server = (answer) => ({ note() {}, api: async (path) => answer(path.split("?")[1]) });
+  const read = (answer) => statement(server(answer), "n1", { since: "1970-01-01", until: "" });
+  const pages = { "": { opening: 1, closing: 2, rows: [1], next: "a&" }, "&cursor=a%26": { rows: [], next: "b" }, "&cursor=b": { opening: 3, closing: 4, rows: [2] } };
+  const { opening, closing, rows } = await read((query) => pages[query.split("since=1970-01-01")[1]]);
+  assert.deepEqual([opening, closing, rows], [1, 4, [1, 2]]);
+  let next = 0;
+  await assert.rejects(read(() => ({ rows: [], next: String(++next) })), /too long/);
+  await assert.rejects(read(() => ({ rows: Array(50_001) })), /too long/);
+  await assert.rejects(read(() => ({ rows: [], next: "a" })), /repeats a page/);
+
+  const known = [{ date: "1970-01-03", growth: 0.5 }, { date: "1970-01-05", growth: 0 }, { date: "1970-01-06", growth: null }, { date: "1970-01-07", growth: 9, partial: true }];
+  const covered = { first_time: 0, time: 6 * 86_400, gaps: [{ from_time: 86_400, to_time: 86_401 }] };
+  const all = (await days(server(() => ({ rows: known })), "nodes/1", covered, 30)).map(({ row }) => row);
+  assert.deepEqual(all, [undefined, known[0], undefined, ...known.slice(1)]);
+  assert.deepEqual(realisedYield(all), { yearly: 0.25 * 365, days: 2 });
 });
 
 test("a proposal's text has every field, and no text passes for one", () => {

@@ -63,7 +63,7 @@ async function show() {
   }
   if (hash !== location.hash) return;
   document.title = `${page.title} · Nym explorer`;
-  fill(main, h("div", h("h1", page.title), h("div.row.quiet", page.lead)), page.parts);
+  fill(main, h("div", h("h1", page.title, page.name), h("div.row.quiet", page.lead)), page.parts);
   for (const link of document.querySelectorAll("nav a")) {
     link.ariaCurrent = link.getAttribute("href") === `#/${PAGES.get(name)}` ? "page" : null;
   }

@@ -32,7 +32,7 @@ test("nyxlet serves it compressed, and once", async (t) => {
   });
   const page = await visit(t, "", { site: endpoints.explorer, before });
   await shows(part(page, "Chain"), chainId);
-  const [paint, figure] = await page.evaluate(() => [performance.getEntriesByName("first-contentful-paint")[0]?.startTime, firstFigure].map(Math.round));
+  const [paint, figure] = await page.evaluate(() => [performance.getEntriesByName("first-contentful-paint")[0]?.startTime, window.firstFigure].map(Math.round));
   t.diagnostic(`with an empty cache: first content after ${paint} ms, the chain's first figure after ${figure} ms`);
 });
 

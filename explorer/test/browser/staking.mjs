@@ -133,7 +133,7 @@ test("CosmJS behind Keplr's interface signs with a fee of its own, and a lost an
     return wallet.signAmino(signer, { ...document, memo: "<mine>", fee: { gas: "900000", amount: [{ amount: "45678", denom: "unym" }] } });
   });
   await page.evaluate((key) => {
-    window.keplr = { experimentalSuggestChain: async () => {}, enable: async () => {}, getKey: async () => key, signAmino };
+    window.keplr = { experimentalSuggestChain: async () => {}, enable: async () => {}, getKey: async () => key, signAmino: window.signAmino };
   }, { bech32Address: address, pubKey: [...pubkey] });
   await tamper(page, "broadcast_tx_sync", async (ask) => void (await ask()));
   await press(page, "Delegate");

@@ -71,10 +71,10 @@ export async function until(what, ask) {
 }
 
 /** Moves the clock, and the signers do the rest. */
-export async function nextEpoch() {
+export async function nextEpoch(seconds = 3600) {
   const epoch = async () => (await mixnet.query.getCurrentIntervalDetails()).interval.total_elapsed_epochs;
   const before = await epoch();
-  await fetch(endpoints.rpc, { method: "POST", body: JSON.stringify({ id: 1, method: "nyxlet_warp", params: [3600] }) });
+  await fetch(endpoints.rpc, { method: "POST", body: JSON.stringify({ id: 1, method: "nyxlet_warp", params: [seconds] }) });
   await until("the next epoch", async () => (await epoch()) > before);
 }
 

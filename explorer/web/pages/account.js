@@ -7,12 +7,15 @@ import { costRise, costTerms } from "../read/rewards.js";
 import { events } from "../read/transactions.js";
 import { copyable } from "../view/copy.js";
 import { button, h, set } from "../view/elements.js";
-import { coins, nym } from "../view/format.js";
-import { ADDRESS, addressLink, blockLink, expect, link, nodeLink, txLink } from "../view/links.js";
+import { coins, count, date, duration, nym } from "../view/format.js";
+import { ADDRESS, addressLink, expect, link, nodeLink, txLink } from "../view/links.js";
 import { transactionPanel } from "../view/messages.js";
 import { pagedPanel, panel } from "../view/panel.js";
 import { badge, facts, figures, riseWarning, waitingTable } from "../view/parts.js";
-import { table } from "../view/table.js";
+import { statementPanel } from "../view/statement.js";
+import { cards } from "../view/table.js";
+import { blockTime } from "../view/time.js";
+import { transferTable } from "../view/transfers.js";
 import { cancelMove, claim, claimAll, claimAsOperator, isOwn, redelegate, undelegate } from "../wallet/dialogs.js";
 
 /** Each takes a query of its own. */
@@ -28,9 +31,10 @@ export default function (address) {
     parts: [
       panel("Holdings", (ask) => holdings(ask, address)),
       panel("Delegations", (ask) => delegations(ask, address, order)),
+      statementPanel(address),
       pagedPanel("Claimed from delegations", 1, (ask, page) => claimed(ask, address, page)),
-      transactionPanel("Sent", { "message.sender": address }),
-      transactionPanel("Received", { "transfer.recipient": address }),
+      transactionPanel("Sent", { "message.sender": address }, (txs) => transferTable(address, txs)),
+      transactionPanel("Received", { "transfer.recipient": address }, (txs) => transferTable(address, txs)),
     ],
   };
 }
@@ -38,12 +42,13 @@ export default function (address) {
 /** @param {Reading} ask @param {string} address */
 async function holdings(ask, address) {
   const mixnet = ask.query("mixnet");
-  const [balances, owned, names, made, unpaid] = await Promise.all([
+  const [balances, owned, names, made, unpaid, grant] = await Promise.all([
     ask.balances(address),
     mixnet.getOwnedNymNode({ address }).catch(absent),
     ask.query("names").byOwner({ owner: address }).catch(absent),
     ask.wasm("ContractsByCreator", { 1: address }).catch(absent),
     mixnet.getUnpaid({ address }).catch(absent),
+    vesting(ask, address),
   ]);
   const node = owned?.details?.bond_information;
   const earned = node && (await mixnet.getPendingOperatorReward({ address })).amount_earned;
@@ -56,6 +61,28 @@ async function holdings(ask, address) {
       ["Unpaid amounts", unpaid && unpaid.amounts.length > 0 && coins(unpaid.amounts)],
       ["Names", row(names?.names.map(({ name: { name } }) => link("names", name, name)))],
       ["Contracts created", row(made?.repeated(1).map((contract) => addressLink(text(contract))))],
+    ]),
+    grant,
+  ];
+}
+
+/** @param {Reading} ask @param {string} address */
+async function vesting(ask, address) {
+  const [contract, owner] = [ask.query("vesting"), { vesting_account_address: address }];
+  const account = await contract.getAccount({ address }).catch(absent);
+  // A staking address finds the account that it stakes for.
+  if (account?.owner_address !== address) return undefined;
+  const [vested, staked, withdrawn, spendable] = await Promise.all([
+    contract.getVestedCoins(owner), contract.getStakedCoins(owner), contract.getWithdrawnCoins(owner), contract.spendableCoins(owner),
+  ]);
+  const { coin, periods, staking_address } = account;
+  const [start, length] = [Number(account.start_time) / 1e6, (periods[0]?.period_seconds ?? 0) * 1000];
+  return [
+    h("h3", "Vesting account"),
+    figures(["Grant", coins([coin])], ["Vested", coins([vested])], ["Staked", coins([staked])], ["Withdrawn", coins([withdrawn])], ["Can be withdrawn", coins([spendable])]),
+    facts([
+      ["Schedule", `${count(periods.length)} × ${duration(length)}, from ${date(start)} to ${date(start + periods.length * length)}`],
+      ["Staking address", staking_address && addressLink(staking_address, true)],
     ]),
   ];
 }
@@ -101,7 +128,7 @@ async function delegations(ask, address, order) {
   return [
     rows.length > 0 && figures(["Delegated", nym(sum(rows.map((row) => row.amount)))], ["Unclaimed rewards", nym(sum(rows.map((row) => row.earned)))]),
     isOwn(address) && claimable.length > 0 && h("div.row", button("Claim all", () => claimAll(claimable))),
-    table(rows, "No active delegations. To delegate, open a node's page.", [
+    cards(rows, "No active delegations. To delegate, open a node's page.", [
       {
         head: "Node",
         cell: ({ node_id, name, bonded, proxy, rise }) => [
@@ -109,10 +136,11 @@ async function delegations(ask, address, order) {
           name && set(h("span.name.quiet", name), { title: name }), riseWarning(rise),
         ],
         by: (row) => row.node_id,
+        lead: true,
       },
       { head: "Amount", cell: ({ amount }) => nym(amount), by: ({ amount }) => Number(amount), figure: true },
-      { head: "Earned", cell: ({ earned }) => nym(earned), by: ({ earned }) => Number(earned), figure: true },
-      { head: "Since block", cell: ({ height }) => blockLink(height), figure: true, wide: true },
+      { head: "Unclaimed", cell: ({ earned }) => nym(earned), by: ({ earned }) => Number(earned), figure: true },
+      { head: "Since (UTC)", cell: ({ height }) => blockTime(height), figure: true },
       ...(isOwn(address) ? [actions] : []),
     ], order),
     waitingTable(requests, isOwn(address) && canMove ? [cancel] : []),
@@ -122,11 +150,11 @@ async function delegations(ask, address, order) {
 /** @param {Reading} ask @param {string} delegator @param {number} page */
 async function claimed(ask, delegator, page) {
   const { found, next } = await events(ask, "mixnet", "v2_withdraw_delegator_reward", { delegator }, page);
-  const content = table(found, "None in the transaction index.", [
+  const content = cards(found, "None in the transaction index.", [
+    { head: "Time (UTC)", cell: ({ tx }) => blockTime(tx.height) },
     { head: "Node", cell: ({ event }) => nodeLink(event.delegation_target) },
     { head: "Amount", cell: ({ event }) => nym(event.amount.replace("unym", "")), figure: true },
     { head: "Transaction", cell: ({ tx }) => txLink(tx.hash), figure: true },
-    { head: "Block", cell: ({ tx }) => blockLink(tx.height), figure: true },
   ]);
-  return { content, next };
+  return { content: [content, h("p.quiet", "Claims are only a part of the rewards. Others are paid with an undelegation or added to the stake.")], next };
 }

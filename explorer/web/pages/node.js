@@ -1,17 +1,20 @@
 // `#/node/ID`: what an operator checks, and what somebody looks at before delegating.
 import { roles, stakeOf, sum, waiting } from "../read/mixnet.js";
-import { profiles } from "../read/profiles.js";
+import { operatorText, profiles } from "../read/profiles.js";
 import { REFERENCE_AMOUNT, costChange, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
 import { events, eventsIn } from "../read/transactions.js";
+import { chart } from "../view/chart.js";
 import { copyable } from "../view/copy.js";
-import { button, h } from "../view/elements.js";
+import { button, clip, fill, h } from "../view/elements.js";
 import { favouriteButton } from "../view/favourites.js";
 import { coins, count, countryName, nym, percent, words } from "../view/format.js";
-import { addressLink, blockLink, expect, txLink } from "../view/links.js";
+import { nodeHistory } from "../view/history.js";
+import { addressLink, expect, txLink } from "../view/links.js";
 import { pagedPanel, panel } from "../view/panel.js";
-import { badge, chart, facts, figures, roleBadge, saturation, waitingTable } from "../view/parts.js";
+import { badge, facts, figures, roleBadge, saturation, waitingTable } from "../view/parts.js";
 import { explainedScore } from "../view/score.js";
-import { table } from "../view/table.js";
+import { cards } from "../view/table.js";
+import { blockTime } from "../view/time.js";
 import { delegate } from "../wallet/dialogs.js";
 
 /** @param {string} argument @returns {Page} */
@@ -19,15 +22,18 @@ export default function (argument) {
   const id = Number(expect(argument, /^\d{1,9}$/, "node ID"));
   /** @type {TableState} */
   const order = { head: "Amount", descending: true };
+  const name = h("bdi");
   return {
     title: `Node ${id}`,
+    name,
     parts: [
       panel("Bond", (ask) => bond(ask, id), { every: 10 }),
-      panel("Profile and yield", (ask) => profile(ask, id), { every: 60 }),
+      panel("Profile and yield", (ask) => profile(ask, id, name), { every: 60 }),
+      nodeHistory(id, async (ask) => (await prospects(ask, id))?.expected),
       panel("Score", async (ask) => (await notBonded(ask, id)) ?? explainedScore(ask, id), { half: true, every: 15 }),
-      pagedPanel("Rewards", 1, (ask, page) => rewards(ask, id, page), { half: true, every: 30 }),
       panel("Self-description", async (ask) => (await notBonded(ask, id)) ?? description(ask, id), { half: true, every: 300 }),
-      panel("Delegations", (ask) => delegations(ask, id, order), { half: true, every: 10 }),
+      pagedPanel("Rewards", 1, (ask, page) => rewards(ask, id, page), { every: 30 }),
+      panel("Delegations", (ask) => delegations(ask, id, order), { every: 10 }),
     ],
   };
 }
@@ -45,7 +51,7 @@ async function bond(ask, node_id) {
   if (!details) {
     const { details: left } = await mixnet.getUnbondedNymNode({ node_id });
     if (!left) return h("p", "No node has this ID.");
-    return facts([["Unbonded in block", blockLink(left.unbonding_height)], ["Identity", copyable(left.identity_key)], ["Owner", addressLink(left.owner, true)]]);
+    return facts([["Unbonded (UTC)", blockTime(left.unbonding_height)], ["Identity", copyable(left.identity_key)], ["Owner", addressLink(left.owner, true)]]);
   }
   const { bond_information: { node, owner, bonding_height, is_unbonding }, rewarding_details: stake, pending_changes } = details;
   const event_id = pending_changes.cost_params_change;
@@ -61,26 +67,41 @@ async function bond(ask, node_id) {
       ["Cost", coins([stake.cost_params.interval_operating_cost]), "per interval, paid first"],
     ),
     coming && h("p.warn", `From the next interval on: a margin of ${percent(coming.profit_margin_percent)} and a cost of `, coins([coming.interval_operating_cost])),
-    facts([["Host", node.host], ["Identity", copyable(node.identity_key)], ["Owner", addressLink(owner, true)], ["Bonded in block", blockLink(bonding_height)]]),
+    facts([["Host", node.host], ["Identity", copyable(node.identity_key)], ["Owner", addressLink(owner, true)], ["Bonded (UTC)", blockTime(bonding_height)]]),
     !is_unbonding && h("div.row", button("Delegate", () => delegate(node_id, share), "button.primary"), favouriteButton(node_id)),
   ];
 }
 
-/** @param {Reading} ask @param {number} node_id */
-async function profile(ask, node_id) {
+/** A bonded node's profile and its yields per year. One that is unbonding has no yields. @param {Reading} ask @param {number} node_id */
+async function prospects(ask, node_id) {
   const { details } = await ask.query("mixnet").getNymNodeDetails({ node_id });
-  if (!details) return h("p.quiet", "None: no node with this ID is bonded.");
+  if (!details) return undefined;
   const [terms, known] = await Promise.all([rewardTerms(ask), profiles(ask)]);
   const { name, country = "", performance = 100 } = known.get(node_id) ?? {};
   const stake = { ...stakeNow(terms, details), ...costRise(terms, details) };
   const yearly = (/** @type {number} */ work) =>
-    details.bond_information.is_unbonding ? "–" : percent(yearlyYield(terms, stake, { work, performance: performance / 100 }, REFERENCE_AMOUNT));
-  return figures(
-    ["Name", name || "–", "as its operator gives it"],
-    ["Country", countryName(country) || "–", "as its operator gives it"],
-    ["Yield per year", yearly(workOf(terms, terms.assigned.get(node_id))), `on ${count(REFERENCE_AMOUNT / 1e6)} NYM, in this role`],
-    ["If active", yearly(terms.activeWork), "as a gateway or in a layer"],
-  );
+    details.bond_information.is_unbonding ? undefined : yearlyYield(terms, stake, { work, performance: performance / 100 }, REFERENCE_AMOUNT);
+  return { name, country, expected: yearly(workOf(terms, terms.assigned.get(node_id))), ifActive: yearly(terms.activeWork) };
+}
+
+/** @param {Reading} ask @param {number} id @param {HTMLElement} heading the place of the name in the page's title */
+async function profile(ask, id, heading) {
+  const [node, { website, contact, details }] = await Promise.all([prospects(ask, id), operatorText(ask, id)]);
+  if (!node) return h("p.quiet", "None: no node with this ID is bonded.");
+  fill(heading, node.name && ` “${node.name}”`);
+  const [expected, ifActive] = [node.expected, node.ifActive].map((share) => (share === undefined ? "–" : percent(share)));
+  return [
+    figures(
+      ["Name", node.name || "–", "as its operator gives it"],
+      ["Country", countryName(node.country) || "–", "as its operator gives it"],
+      ["Yield per year", expected, `on ${count(REFERENCE_AMOUNT / 1e6)} NYM, in this role`],
+      ["If active", ifActive, "as a gateway or in a layer"],
+    ),
+    (website || contact || details) && [
+      facts([["Website", clip(website, 256)], ["Security contact", clip(contact, 256)], ["Details", clip(details, 1024)]]),
+      h("p.quiet", "These are the operator's own words. Nobody has checked them."),
+    ],
+  ];
 }
 
 /** As far back as the node's index goes. @param {Reading} ask @param {number} node_id @param {number} page */
@@ -96,7 +117,8 @@ async function rewards(ask, node_id, page) {
   const content = [
     chart("Reward by epoch", rows.toReversed().map(({ epoch, whole }) => ({ at: `Epoch ${epoch}`, value: Number(whole), tone: "info" })),
       most, (value) => nym(BigInt(Math.round(value)), 3).textContent),
-    table(rows, "None in the transaction index. A node earns in epochs in which it has a role.", [
+    cards(rows, "None in the transaction index. A node earns in epochs in which it has a role.", [
+      { head: "Time (UTC)", cell: ({ tx }) => blockTime(tx.height) },
       { head: "Epoch", cell: ({ epoch }) => epoch },
       { head: "Performance", cell: ({ given, why }) => (why ? badge(words(why), "bad") : given && Number(given.performance).toFixed(2)) },
       { head: "Operator", cell: ({ operator }) => nym(operator, 3), figure: true },
@@ -132,10 +154,10 @@ async function description(ask, id) {
 async function delegations(ask, node_id, order) {
   const [made, requests] = await Promise.all([ask.list("mixnet").getNodeDelegations({ node_id }), waiting(ask)]);
   return [
-    table(made, "No delegations.", [
+    cards(made, "No delegations.", [
       { head: "Account", cell: ({ owner }) => addressLink(owner) },
       { head: "Amount", cell: ({ amount }) => coins([amount]), by: ({ amount }) => Number(amount.amount), figure: true },
-      { head: "Since block", cell: ({ height }) => blockLink(height), by: ({ height }) => height, figure: true },
+      { head: "Since (UTC)", cell: ({ height }) => blockTime(height), by: ({ height }) => height, figure: true },
     ], order),
     waitingTable(requests.filter((request) => request.node_id === node_id || request.to_node_id === node_id)),
   ];

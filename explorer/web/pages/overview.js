@@ -1,4 +1,4 @@
-// `#/`: what the network does now.
+// `#/`: what the network does now, and how it has developed.
 import { chainNow, head, headers } from "../read/blocks.js";
 import { absent, reason } from "../read/http.js";
 import { ROLES, funding, roles, stakeOf, sum, units } from "../read/mixnet.js";
@@ -7,6 +7,7 @@ import { blockWithTransactions } from "../read/transactions.js";
 import { h, set } from "../view/elements.js";
 import { ago, count, duration, nym } from "../view/format.js";
 import { fundingWarning } from "../view/funding.js";
+import { networkHistory } from "../view/history.js";
 import { blockLink, link } from "../view/links.js";
 import { transactionTable } from "../view/messages.js";
 import { panel } from "../view/panel.js";
@@ -29,6 +30,7 @@ export default () => ({
     panel("Quorum", quorum, { half: true, every: 30 }),
     panel("Supply", supply, { half: true, every: 30 }),
     panel("Solvency", solvency, { half: true, every: 30 }),
+    networkHistory(),
     panel("Latest transactions", transactions),
   ],
 });

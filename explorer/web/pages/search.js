@@ -2,6 +2,7 @@
 import { head } from "../read/blocks.js";
 import { base64, fromHex } from "../read/bytes.js";
 import { absent } from "../read/http.js";
+import { profiles } from "../read/profiles.js";
 import { byHash } from "../read/transactions.js";
 import { clip, h } from "../view/elements.js";
 import { ADDRESS, HASH, NUMBER, link, pageOf, path } from "../view/links.js";
@@ -18,7 +19,7 @@ async function results(ask, text) {
   const { hash } = location;
   const found = await meanings(ask, text);
   if (found.length === 1 && hash === location.hash) location.replace(path(found[0][0], found[0][1]));
-  const advice = "No results on this RPC node. Try a hash, a height, an address, a name, or a node's ID, identity or host.";
+  const advice = "No results on this RPC node. Try a hash, a height, an address, a name, or a node's ID, name, identity or host.";
   return table(found, advice, [{ head: "Match", cell: (meaning) => link(...meaning) }]);
 }
 
@@ -34,13 +35,15 @@ async function meanings(ask, text) {
     return found?.block ? [["block", found.block.header.height, "Block"]] : [];
   }
   const number = NUMBER.test(digits) ? Number(digits) : 0;
-  const [tip, bonds = [], name] = await Promise.all([
+  const [tip, bonds = [], name, named] = await Promise.all([
     head(ask), ask.list("mixnet").getNymNodeBondsPaged().catch(absent), ask.query("names").byName({ name: lower }).catch(absent),
+    number ? undefined : profiles(ask, "The names of nodes were not searched."),
   ]);
   /** @type {Meaning[]} */
   const found = bonds
-    .filter(({ node_id, node }) => (number ? node_id === number : node.identity_key.startsWith(text) || node.host.toLowerCase().includes(lower)))
-    .map(({ node_id, node }) => ["node", node_id, `Node ${node_id} at ${clip(node.host, 60)}`]);
+    .map(({ node_id, node }) => ({ ...node, node_id, moniker: named?.get(node_id)?.name ?? "" }))
+    .filter(({ node_id, identity_key, host, moniker }) => (number ? node_id === number : identity_key.startsWith(text) || `${host}\n${moniker}`.toLowerCase().includes(lower)))
+    .map(({ node_id, host, moniker }) => ["node", node_id, `Node ${node_id} at ${clip(host, 60)}${moniker && `, “${moniker}”`}`]);
   if (number && number <= tip.height) found.unshift(["block", number, `Block ${number}`]);
   if (name) found.unshift(["names", lower, `The name ${lower}`]);
   return found;

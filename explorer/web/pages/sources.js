@@ -11,7 +11,7 @@ import { facts } from "../view/parts.js";
 /** @returns {Page} */
 export default () => ({
   title: "Sources",
-  lead: "The explorer has no database. Your browser queries one RPC node, and a nym-api for scores and spent tickets.",
+  lead: "The explorer has no database. Your browser queries one RPC node, and a nym-api for scores, spent tickets and history.",
   parts: [settings.problem && h("p.problem", settings.problem), settings.rpc && panel("In use", inUse, { half: true, every: 60 }), choice()],
 });
 
@@ -24,6 +24,7 @@ async function inUse(ask) {
       ["Chain ID", tip.chainId],
       ["Available blocks", [blockLink(tip.earliest), " to ", blockLink(tip.height)]],
       ["nym-api", signer],
+      ["History server", settings.history?.href],
       ["Contracts", h("div.row", Object.values(known).map((address) => address && addressLink(address)))],
       ["Contract addresses", settings.contracts.mixnet ? "configured by explorer.json or the nym-api" : "the oldest on the chain with the expected cw2 names"],
     ]),
@@ -33,16 +34,18 @@ async function inUse(ask) {
 }
 
 function choice() {
-  const field = (/** @type {"rpc" | "api"} */ key) => input({ type: "url", pattern: "https?://.+", value: stored.get(key), placeholder: settings[key]?.href ?? "https://" });
-  const [rpc, signer] = [field("rpc"), field("api")];
+  const field = (/** @type {"rpc" | "api" | "history"} */ key) => input({ type: "url", pattern: "https?://.+", value: stored.get(key), placeholder: settings[key]?.href ?? "https://" });
+  const [rpc, signer, history] = [field("rpc"), field("api"), field("history")];
   const use = () => {
     stored.set("rpc", rpc.value);
     stored.set("api", signer.value);
+    stored.set("history", history.value);
     location.reload();
   };
   return h("section.half", h("h2", settings.rpc ? "Change endpoints" : "Choose a node"), form(use,
     h("label.field", "RPC endpoint", rpc),
     h("label.field", "nym-api URL (optional)", signer),
+    h("label.field", "History server (optional; by default the nym-api)", history),
     h("p.quiet", "Use only endpoints that you trust: they control what you see. This browser stores your choice; empty fields use the site's defaults."),
     h("div", h("button.primary", "Save"))));
 }

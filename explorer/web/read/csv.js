@@ -13,7 +13,8 @@ function field(cell) {
   if (typeof cell === "number") return Number.isFinite(cell) ? String(cell) : "";
   if (typeof cell === "object" && /^\d+\.\d+$/.test(cell?.decimal)) return cell.decimal;
   if (typeof cell !== "string" || !cell) return "";
-  const visible = cell.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, "\ufffd");
+  // Persian, Indic scripts and emoji need the joiners.
+  const visible = cell.replace(/(?!\p{Join_Control})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, "\ufffd");
   // Also after a separator: a spreadsheet that splits at semicolons does not see the quotes.
-  return `"${visible.replace(/(^|[;,])(?=[\s"]*[=+\-@＝＋－＠])/g, "$1'").replaceAll('"', '""')}"`;
+  return `"${visible.replace(/(^|[;,])(?=[\s"\p{Join_Control}]*[=+\-@＝＋－＠])/gu, "$1'").replaceAll('"', '""')}"`;
 }

@@ -54,8 +54,9 @@ async function exchange(url, body) {
       throw new Error(`${url.host} answers with more than ${LONGEST_ANSWER >> 20} MB.`);
     }
   }
-  if (!response.ok) throw new (response.status === 404 && !body ? Refusal : Error)(`${url.host} answers with status ${response.status}.`);
-  return JSON.parse(text);
+  if (response.ok) return JSON.parse(text);
+  const said = text && response.headers.get("content-type")?.startsWith("text/plain") ? `: ${text.slice(0, 300).trim().replace(/\.$/, "")}` : "";
+  throw new (response.status === 404 && !body ? Refusal : Error)(`${url.host} answers with status ${response.status}${said}.`);
 }
 
 /** An address of the web that paths can be put behind. @param {string} text @param {string} [base] */

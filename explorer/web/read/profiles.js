@@ -1,5 +1,5 @@
 // Names, countries and scores of all nodes, from one answer of a nym-api. None of it is needed to list the nodes.
-import { reason } from "./http.js";
+import { absent, reason } from "./http.js";
 
 const PATIENCE_MS = 5000;
 const LONGEST_NAME = 64;
@@ -17,6 +17,13 @@ export async function profiles(ask, caveat = "No names, countries or score histo
     ask.caveats.add(`${caveat} ${reason(error)}`);
     return new Map();
   }
+}
+
+/** What a node's operator says about it. Older nym-apis do not tell. @param {Reading} ask @param {number} id */
+export async function operatorText(ask, id) {
+  const said = await inTime(ask.api(`v1/nym-nodes/profiles/${id}`)).catch(absent).catch((error) => void ask.caveats.add(`No website or contact. ${reason(error)}`));
+  const [website, contact, details] = [said?.website, said?.security_contact, said?.details].map((text) => (typeof text === "string" ? text : ""));
+  return { website, contact, details };
 }
 
 /** What the chain says waits no longer for a signer. @template T @param {Promise<T>} answer @returns {Promise<T>} */

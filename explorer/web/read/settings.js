@@ -24,7 +24,7 @@ export const CONTRACTS = {
 
 /**
  * `payee` is the mixnet contract as the site names it, by itself or through its own nym-api. No choice of the reader's changes it.
- * @type {{ rpc?: URL, api?: URL, contracts: Record<string, string | undefined>, payee?: string, problem?: string }}
+ * @type {{ rpc?: URL, api?: URL, history?: URL, contracts: Record<string, string | undefined>, payee?: string, problem?: string }}
  */
 export const settings = { contracts: {} };
 
@@ -34,7 +34,7 @@ async function load() {
   const choose = (/** @type {string} */ key, /** @type {string} */ usual) => endpoint(stored.get(key) || usual, location.href);
   settings.rpc = choose("rpc", "");
   const served = await fetchJson(new URL("explorer.json", location.href));
-  Object.assign(settings, { rpc: choose("rpc", served.rpc), api: choose("api", served.api), contracts: { ...served.contracts } });
+  Object.assign(settings, { rpc: choose("rpc", served.rpc), api: choose("api", served.api), history: choose("history", served.history), contracts: { ...served.contracts } });
   settings.payee = settings.contracts.mixnet;
   if (!settings.api || (settings.rpc && settings.contracts.mixnet)) return;
   const { network } = await fetchJson(new URL("v1/network/details", settings.api));

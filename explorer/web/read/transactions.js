@@ -62,11 +62,25 @@ export async function events(ask, contract, name, attributes, page = 1) {
  * @param {Transaction} tx @param {string} name @param {{ _contract_address: string }} wanted
  */
 export function eventsIn(tx, name, wanted) {
-  return (tx.outcome?.events ?? [])
-    .filter(({ type }) => type === `wasm-${name}`)
-    .map(({ attributes }) => Object.fromEntries(attributes.map(({ key, value }) => [key, value])))
-    .filter((event) => Object.entries(wanted).every(([key, value]) => event[key] === String(value)));
+  return eventsOf(tx, `wasm-${name}`).filter((event) => Object.entries(wanted).every(([key, value]) => event[key] === String(value)));
 }
+
+/** What a transaction did to an account's balance: the signed amounts without the fee, and the fee if the account paid it. @param {Transaction} tx @param {string} account */
+export function balanceChange(tx, account) {
+  /** @param {string} type @param {string} party @returns {Coin[]} */
+  const coins = (type, party, key = "amount") => eventsOf(tx, type).filter((event) => event[party] === account)
+    .flatMap((event) => [...(event[key] ?? "").matchAll(/(\d{1,80})([^,]+)/g)].map(([, amount, denom]) => ({ amount, denom })));
+  const fee = coins("tx", "fee_payer", "fee");
+  /** @type {Map<string, bigint>} */
+  const net = new Map();
+  for (const { amount, denom } of [...coins("coin_received", "receiver"), ...fee]) net.set(denom, (net.get(denom) ?? 0n) + BigInt(amount));
+  for (const { amount, denom } of coins("coin_spent", "spender")) net.set(denom, (net.get(denom) ?? 0n) - BigInt(amount));
+  return { fee, amounts: [...net].filter(([, amount]) => amount) };
+}
+
+/** @param {Transaction} tx @param {string} wanted a type of events */
+export const eventsOf = (tx, wanted) =>
+  (tx.outcome?.events ?? []).filter(({ type }) => type === wanted).map(({ attributes }) => Object.fromEntries(attributes.map(({ key, value }) => [key, value])));
 
 /** @param {any} found */
 const indexed = (found) => transaction(fromBase64(found.tx), Number(found.height), found.tx_result);

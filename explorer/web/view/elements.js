@@ -1,7 +1,7 @@
 // The one way in which anything gets onto the page. Whatever is not an element already becomes text.
 const LONGEST_TEXT = 20_000;
-/** What is invisible, or turns the text around it. */
-const DECEPTIVE = /(?![\n\t])[\p{Cc}\p{Cf}]/gu;
+/** What is invisible, or turns the text around it. A joiner may follow a character beyond ASCII, as in Persian and emoji. */
+const DECEPTIVE = /(?![\n\t]|(?<=[^\p{ASCII}\p{Cf}])\p{Join_Control})[\p{Cc}\p{Cf}]/gu;
 
 /** An element, as in `h("p.quiet", "words")`. @param {string} selector never data @param {Content[]} content */
 export function h(selector, ...content) {
@@ -11,7 +11,10 @@ export function h(selector, ...content) {
   return fill(made, content);
 }
 
-/** @param {HTMLElement} parent @param {Content[]} content */
+/** An element of a drawing. @param {string} tag never data @param {Record<string, string | number>} attributes @param {Content[]} content */
+export const svg = (tag, attributes, ...content) => fill(set(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes), content);
+
+/** @template {Element} E @param {E} parent @param {Content[]} content */
 export function fill(parent, ...content) {
   parent.replaceChildren();
   const add = (/** @type {Content} */ part) => {
@@ -23,9 +26,12 @@ export function fill(parent, ...content) {
   return parent;
 }
 
-/** Apart from `h`, so that no object in an answer can be taken for attributes. @param {HTMLElement} target @param {Record<string, string>} attributes */
+/**
+ * Apart from `h`, so that no object in an answer can be taken for attributes.
+ * @template {Element} E @param {E} target @param {Record<string, string | number>} attributes
+ */
 export function set(target, attributes) {
-  for (const [name, value] of Object.entries(attributes)) target.setAttribute(name, value);
+  for (const [name, value] of Object.entries(attributes)) target.setAttribute(name, String(value));
   return target;
 }
 

@@ -21,11 +21,15 @@ export const words = (name) => clip(name, 60).replace(/[_-]/g, " ").replace(/^./
 
 /** Exact, or cut off after so many places; pointing at it shows all. @param {string | bigint} amount in base units @param {number} [places] */
 export function nym(amount, places, unit = "NYM") {
-  const digits = String(units(amount)).padStart(7, "0");
-  const full = `${count(digits.slice(0, -6))}.${digits.slice(-6)}`;
+  const whole = units(amount);
+  const digits = String(whole).replace("-", "").padStart(7, "0");
+  const full = `${whole < 0n ? "−" : ""}${count(digits.slice(0, -6))}.${digits.slice(-6)}`;
   const shown = places === undefined ? full.replace(/0+$/, "") : full.slice(0, full.length - 6 + places);
   return set(h("span", shown.replace(/\.$/, ""), " ", h("span.unit", unit)), { title: `${full} ${unit}` });
 }
+
+/** @param {string | bigint} amount in base units */
+export const signedNym = (amount) => (units(amount) > 0n ? h("span.good", "+", nym(amount)) : nym(amount));
 
 /** Other denominations stand in quotes: anybody may call one "NYM". @param {Coin[]} list @returns {Content} */
 export function coins(list) {
@@ -51,7 +55,10 @@ export function duration(ms) {
 }
 
 /** @param {number} time milliseconds since 1970 */
-export const date = (time) => `${new Date(time).toISOString().slice(0, 19).replace("T", " ")} UTC`;
+export const date = (time) => `${utc(time)} UTC`;
+
+/** For a column whose head names the zone. @param {number} time milliseconds since 1970 */
+export const utc = (time) => new Date(time).toISOString().slice(0, 19).replace("T", " ");
 
 /** An age that keeps counting. @param {number} time @param {"chain" | "own"} clock whose time it is */
 export const ago = (time, clock = "chain") => set(h(`time.${clock}`, age(time, clock)), { datetime: new Date(time).toISOString(), title: date(time) });

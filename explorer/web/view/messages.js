@@ -4,10 +4,11 @@ import { meaning } from "../read/proposals.js";
 import { search } from "../read/transactions.js";
 import { clip, h } from "./elements.js";
 import { coins, count, words } from "./format.js";
-import { addressLink, blockLink, nameOf, txLink } from "./links.js";
+import { addressLink, nameOf, txLink } from "./links.js";
 import { pagedPanel } from "./panel.js";
 import { badge, facts, json, readable } from "./parts.js";
-import { table } from "./table.js";
+import { cards, table } from "./table.js";
+import { blockTime } from "./time.js";
 
 /** @typedef {(message: Message, field: number) => Content} Shown */
 /** @typedef {Transaction["messages"][number]} Any */
@@ -68,6 +69,12 @@ export function action({ type, value }) {
 }
 
 /** @param {Transaction} tx */
+export const actions = ({ messages: [first, ...more] }) => (first ? [action(first), more.length > 0 && h("span.quiet", ` and ${more.length} more`)] : "unreadable");
+
+/** Anybody can choose this text, so it is labelled and set apart. @param {string | null} text */
+export const memo = (text) => text && h("span.memo.quiet", "Memo: ", h("bdi", clip(text, 256)));
+
+/** @param {Transaction} tx */
 export const outcomeBadge = ({ outcome }) => (!outcome ? badge("Unavailable", "quiet") : outcome.code ? badge("Failed", "bad") : badge("Success", "good"));
 
 /** @param {Transaction[]} txs */
@@ -77,20 +84,20 @@ export function transactionTable(txs, empty = "No transactions found on this RPC
     first && Object.values(FIELDS[first.type] ?? {})[field - 1] === address && (field === 1 || [EXECUTE, SEND].includes(first.type))
       ? addressLink(first.value.text(field))
       : undefined;
-  return table(txs, empty, [
+  return cards(txs, empty, [
     { head: "Transaction", cell: ({ hash }) => txLink(hash) },
-    { head: "Action", cell: ({ messages: [first, ...more] }) => (first ? [action(first), more.length > 0 && h("span.quiet", ` and ${more.length} more`)] : "unreadable") },
+    { head: "Action", cell: (tx) => h("p", actions(tx), memo(tx.memo)), lead: true },
     { head: "From", cell: party(1) },
     { head: "To", cell: party(2) },
     { head: "Result", cell: outcomeBadge },
-    { head: "Block", cell: ({ height }) => blockLink(height), figure: true },
+    { head: "Time (UTC)", cell: ({ height }) => blockTime(height), figure: true },
   ]);
 }
 
-/** @param {string} title @param {Record<string, string>} wanted attributes of events */
-export const transactionPanel = (title, wanted) => pagedPanel(title, 1, async (ask, page) => {
+/** @param {string} title @param {Record<string, string>} wanted attributes of events @param {(txs: Transaction[]) => Content} show */
+export const transactionPanel = (title, wanted, show = transactionTable) => pagedPanel(title, 1, async (ask, page) => {
   const { txs, next } = await search(ask, wanted, page);
-  return { content: transactionTable(txs), next };
+  return { content: show(txs), next };
 });
 
 /** One bad message hides no other. @param {() => Content} show */

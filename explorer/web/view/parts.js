@@ -3,12 +3,11 @@ import { hex, text } from "../read/bytes.js";
 import { ROLES } from "../read/mixnet.js";
 import { clip, h, set } from "./elements.js";
 import { coins, count, nym, percent, words } from "./format.js";
-import { ADDRESS, addressLink, blockLink, link, nodeLink, pageOf } from "./links.js";
-import { table } from "./table.js";
+import { ADDRESS, addressLink, link, nodeLink, pageOf } from "./links.js";
+import { cards } from "./table.js";
+import { blockTime } from "./time.js";
 
 const LONGEST_JSON = 20_000;
-
-/** @typedef {"good" | "warn" | "bad" | "info" | "quiet"} Tone */
 
 /** Large numbers: name, value, and a remark. @param {Content[][]} list */
 export const figures = (...list) =>
@@ -41,20 +40,6 @@ export const score = (value) => (value == null ? h("span.quiet", "not measured")
 
 /** @param {number} share */
 export const saturation = (share) => [sized(share > 1 ? "span.meter.bad" : "span.meter.info", share), percent(share)];
-
-/**
- * Bars from 0 to `top`, with both axes labelled.
- * @param {string} caption @param {{ at: string, value: number, tone: Tone }[]} bars @param {number} top @param {(value: number) => string} written
- */
-export function chart(caption, bars, top, written) {
-  const shown = bars.slice(-60).map((bar) => ({ ...bar, label: `${bar.at}: ${written(bar.value)}` }));
-  if (shown.length < 2) return undefined;
-  const drawn = h("div.chart", shown.map(({ label, value, tone }) => set(sized(`span.${tone}`, value / top), { title: label })));
-  const axes = h("div.axes",
-    h("div.y-axis", [top, top / 2, 0].map((value) => h("span", written(value)))), drawn,
-    h("div.x-axis", h("span", clip(shown[0].at, 20)), h("span", clip(shown[shown.length - 1].at, 20))));
-  return h("figure", set(axes, { role: "img", "aria-label": shown.map((bar) => bar.label).join("; ") }), h("figcaption", caption));
-}
 
 /** One thin bar for each day, to stand in a table. @param {{ day: string, score?: number }[]} days */
 export function scoreHistory(days) {
@@ -98,12 +83,12 @@ export const riseWarning = (rise) => rise && h("p.warn", "With the next interval
 /** @param {Queued[]} requests @param {Column<Queued>[]} more */
 export const waitingTable = (requests, more = []) => requests.length > 0 && [
   h("h3", "Waiting for the end of the epoch"),
-  table(requests, "", [
+  cards(requests, "", [
     { head: "Request", cell: ({ kind, proxy }) => [badge(words(kind), "warn"), proxy && [" ", badge("Vesting", "quiet")]] },
     { head: "Node", cell: ({ node_id, to_node_id }) => node_id && [nodeLink(node_id), to_node_id != null && [" to ", nodeLink(to_node_id)]] },
     { head: "By", cell: ({ owner }) => (owner ? addressLink(owner) : "its operator") },
-    { head: "Amount", cell: ({ kind, amount }) => (amount ? coins([amount]) : kind === "redelegate" ? "everything" : null), figure: true },
-    { head: "Block", cell: ({ height }) => blockLink(height), figure: true },
+    { head: "Amount", cell: ({ kind, amount }) => (amount ? coins([amount]) : ["redelegate", "undelegate", "unbond_nym_node"].includes(kind) ? "everything" : null), figure: true },
+    { head: "Time (UTC)", cell: ({ height }) => blockTime(height), figure: true },
     ...more,
   ]),
 ];

@@ -1,7 +1,8 @@
 // A node's score with every measurement behind it (docs/scores.md).
+import { chart } from "./chart.js";
 import { h } from "./elements.js";
 import { short } from "./links.js";
-import { chart, figures, folded, hundredths, score, toneOf } from "./parts.js";
+import { figures, folded, hundredths, score, toneOf } from "./parts.js";
 import { table } from "./table.js";
 
 const FAULTS = new Map(Object.entries({

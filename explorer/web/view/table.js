@@ -20,7 +20,7 @@ export function table(rows, empty, columns, state = {}) {
   /** @returns {HTMLElement} */
   function draw() {
     const { shown = ROWS_AT_ONCE } = state;
-    const lines = sorted(rows, columns, state).slice(0, shown).map((row) => h("tr", columns.map((column) => h(`td${classes(column)}`, column.cell(row) ?? "–"))));
+    const lines = sorted(rows, columns, state).slice(0, shown).map((row) => h("tr", columns.map((column) => cell(column, row))));
     const frame = h("div.scrolls", h("table", h("thead", h("tr", columns.map(heading))), h("tbody", lines)));
     const more = () => button(`Show more of ${count(rows.length)}`, () => change({ shown: shown + ROWS_AT_ONCE }));
     return h("div.stack", set(frame, { tabindex: "0", role: "group", "aria-label": "Table" }), rows.length > shown && more());
@@ -30,11 +30,14 @@ export function table(rows, empty, columns, state = {}) {
   function heading(column) {
     const { head, by } = column;
     const chosen = state.head === head;
-    const cell = h(`th${classes(column)}`, by ? button(head, () => change({ head, descending: !chosen || !state.descending })) : head);
-    if (chosen) cell.ariaSort = state.descending ? "descending" : "ascending";
-    return set(cell, { scope: "col" });
+    const made = h(`th${classes(column)}`, by ? button(head, () => change({ head, descending: !chosen || !state.descending })) : head);
+    if (chosen) made.ariaSort = state.descending ? "descending" : "ascending";
+    return set(made, { scope: "col" });
   }
 }
+
+/** A table whose rows become labelled blocks on a phone, so that no column is out of sight. @type {typeof table} */
+export const cards = (...all) => h("div.cards", table(...all));
 
 /** In the order that the reader has chosen. @template Row @param {Row[]} rows @param {Column<Row>[]} columns @param {TableState} state */
 export function sorted(rows, columns, { head, descending }) {
@@ -42,6 +45,12 @@ export function sorted(rows, columns, { head, descending }) {
   if (!by) return rows;
   const keyed = rows.map((row) => ({ row, key: by(row) }));
   return keyed.sort((a, b) => (Number(a.key > b.key) - Number(a.key < b.key)) * (descending ? -1 : 1)).map(({ row }) => row);
+}
+
+/** @template Row @param {Column<Row>} column @param {Row} row */
+function cell(column, row) {
+  const content = column.cell(row);
+  return set(h(`td${classes(column)}${column.lead ? ".lead" : ""}${content == null ? ".none" : ""}`, content ?? "–"), { "data-head": column.head });
 }
 
 /** @param {{ figure?: boolean, wide?: boolean, spare?: boolean }} column */

@@ -1,0 +1,155 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+
+import {
+  DirectSecp256k1HdWallet, Mixnet, Sender, Vesting, addresses, chain, contracts, endpoints, envFile, fitsWindow, go, isAccessible, mixnet, nextEpoch, part, press,
+  sender, shows, tamper, unym, until, visit, written,
+} from "./world.mjs";
+
+const DAY = 86_400;
+const MEMO = '<img src=x>;=1,"👩\u200d💻"\u202e\n';
+const TIME = /\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/;
+const PHONE = { width: 390, height: 844 };
+const settings = { rpc: endpoints.rpc, api: endpoints.nym_api, contracts };
+const history = async (route) => (await fetch(new URL(`v1/history/${route}`, endpoints.nym_api))).json();
+const dayOf = (seconds) => new Date(seconds * 1000).toISOString().slice(0, 10);
+const figure = (page, caption) => part(page, "History").locator(`figure:has(strong:text-is("${caption}"))`);
+
+/** Changes the real server's answers. */
+const edit = (page, route, change) => page.route(`**/v1/history/${route}*`, async (request) => {
+  const response = await request.fetch();
+  const json = await response.json();
+  await request.fulfill({ response, json: { ...json, ...change(json) } });
+});
+
+let made;
+/** A new account that is paid in three ways over several days: by a claim, with a top-up and with an undelegation. */
+const delegator = () => (made ??= (async () => {
+  const own = await Sender.connect(endpoints.rpc, await DirectSecp256k1HdWallet.generate(12, { prefix: "n" }));
+  const [{ address }, { execute }] = [own, new Mixnet.SigningClient(own, contracts.mixnet)];
+  const { height } = await (await sender("user-1")).chain.sendTokens(addresses["user-1"], address, unym(9000e6), "auto", MEMO);
+  for (const node_id of [1, 2]) await execute.delegate({ node_id }, { funds: unym(2000e6) });
+  await nextEpoch();
+  await nextEpoch(DAY);
+  const pending = async () => Number((await mixnet.query.getPendingDelegatorReward({ address, node_id: 1 })).amount_earned.amount);
+  await execute.withdrawDelegatorReward({ node_id: 1 });
+  await execute.delegate({ node_id: 1 }, { funds: unym(500e6) });
+  await execute.undelegate({ node_id: 2 });
+  for (let day = 0; day < 3; day++) await nextEpoch(DAY);
+  const feeOf = ({ events }) => parseInt(events.flatMap((event) => event.attributes).find(({ key }) => key === "fee").value);
+  const fees = (await chain.searchTx(`message.sender='${address}'`)).map(feeOf).reduce((a, b) => a + b);
+  const [balance, unclaimed] = [Number((await chain.getBalance(address, "unym")).amount), await pending()];
+  const staked = Number((await mixnet.query.getDelegatorDelegations({ delegator: address })).delegations[0].amount.amount);
+  const funded = (await chain.getBlock(height)).header.time.slice(0, 19).replace("T", " ");
+  return { address, balance, staked, unclaimed, fees, funded, paid: balance + staked + fees - 9000e6, height: await chain.getHeight() };
+})());
+
+async function recorded() {
+  const account = await delegator();
+  await until("the history to follow", async () => (await history("status")).height >= account.height);
+  return { ...account, now: (await history("status")).time };
+}
+
+async function showsEveryColumn(page) {
+  for (const viewport of [{ width: 1366, height: 768 }, PHONE]) {
+    await page.setViewportSize(viewport);
+    await fitsWindow(page);
+    assert.deepEqual(await page.locator(".scrolls").evaluateAll((all) => all.filter((frame) => frame.scrollWidth > frame.clientWidth).map((frame) => frame.textContent)), []);
+    await isAccessible(page);
+  }
+}
+
+test("history: a vesting account shows its grant, its schedule and what can be withdrawn", async (t) => {
+  const spendable = await new Vesting.QueryClient(chain, contracts.vesting).query.spendableCoins({ vesting_account_address: addresses.custodian });
+  const page = await visit(t, `#/account/${addresses.custodian}`);
+  await shows(part(page, "Holdings"), "Grant500 NYM", `Can be withdrawn${written(spendable.amount)}`, /Schedule8 × 90 days, from .+ UTC to .+ UTC/);
+});
+
+test("history: without a server every row has its time and amount, and the pages say what they lack", async (t) => {
+  const { address, funded } = await delegator();
+  // The static server has no such routes.
+  const page = await visit(t, `#/account/${address}`, { settings: { ...settings, history: "./" }, timezoneId: "Asia/Tokyo" });
+  await shows(part(page, "Received"), funded, `+9,000 NYM–${addresses["user-1"].slice(0, 7)}`, `Memo: ${MEMO.slice(0, -2)}\ufffd`, /Undelegated from node 2.*\+2,0\d\d\.\d+ NYM–mixnet/);
+  await shows(part(page, "Sent"), /Delegated to node 1−500 NYM0\.\d+ NYMmixnet/, "Claimed rewards from node 1+");
+  for (const [hash, title] of [[`account/${address}`, "Statement"], ["node/1", "History"], ["", "History"]]) {
+    await go(page, `#/${hash}`);
+    await shows(part(page, title), "No history server is available.");
+    await until(`a time in every row of #/${hash}`, async () => (await page.locator("tbody tr").allTextContents()).every((row) => TIME.test(row)));
+    assert.equal(await page.locator(".problem:visible, main img").count(), 0);
+    await showsEveryColumn(page);
+  }
+  const before = (page) => tamper(page, "blockchain", () => ({ block_metas: [] }));
+  await shows(part(await visit(t, `#/account/${address}`, { settings, before }), "Received"), /Block [\d,]+, time unknown/);
+});
+
+test("history: a statement has all earnings, closes with the chain's state, and exports nym-cli's file", async (t) => {
+  const { address, balance, staked, unclaimed, fees, funded, paid, now } = await recorded();
+  const page = await visit(t, `#/account/${address}`, { settings, timezoneId: "America/Los_Angeles" });
+  const statement = part(page, "Statement");
+  assert.ok(paid > 0 && unclaimed > 0);
+  await shows(statement, `Earned${written(paid + unclaimed)}`, `Paid out${written(paid)}`, `Fees${written(fees)}`, "and the rows add up",
+    `Closing, ${dayOf(now)}${[balance, staked, unclaimed, balance + staked + unclaimed].map(written).join("")}`,
+    `${funded}Received`, "Memo: <img src=x>", "Delegated to node 1−500 NYM", "Undelegated from node 2", "Earned by delegating to node 1");
+  assert.equal(await page.locator("main img").count(), 0);
+  await showsEveryColumn(page);
+
+  async function choose(since, until, ...outcome) {
+    await statement.getByLabel("From", { exact: true }).fill(since);
+    await statement.getByLabel("To", { exact: true }).fill(until);
+    await press(statement, "Show");
+    await shows(statement, ...outcome);
+  }
+  async function exportsTheSame(...range) {
+    for (const [basis, when] of [["paid", "paid"], ["accrued", "earned"]]) {
+      const file = join(dirname(envFile), `${basis}-${range.length}.csv`);
+      await promisify(execFile)(join(import.meta.dirname, "../../../target/release/nym-cli"), ["-c", envFile, "mixnet", "statement", address, "--csv", file, "--rewards", basis, ...range]);
+      const [saved] = await Promise.all([page.waitForEvent("download"), press(statement, `Export CSV, rewards when ${when}`)]);
+      assert.match(readFileSync(file, "utf8"), /,reward,/);
+      assert.equal(readFileSync(await saved.path(), "utf8"), readFileSync(file, "utf8"));
+    }
+  }
+  // Today's earnings carry the time of the last block, which differs between two readings.
+  const [since, yesterday] = [dayOf(now - 2 * DAY), dayOf(now - DAY)];
+  await choose("", yesterday, `Closing, ${yesterday}`);
+  await exportsTheSame("--until", yesterday);
+  await choose(since, yesterday, `Opening, ${since}`, "and the rows add up");
+  await exportsTheSame("--since", since, "--until", yesterday);
+  await choose(yesterday, since, "The first day is after the last day.");
+  await choose("2001-01-01", "2001-12-31", /status 404: \w+/);
+  await edit(page, "accounts/*/statement", ({ rows }) => ({ rows: rows.slice(1) }));
+  await choose("", "", "do not add up");
+  assert.equal(await statement.getByText("Export CSV").count(), 0);
+});
+
+test("history: charts show a node's and the network's days, and a gap as a gap", async (t) => {
+  const { now } = await recorded();
+  const page = await visit(t, "#/node/1", { settings });
+  const whole = (await history("nodes/1/days")).rows.filter((row) => !row.partial && row.growth);
+  const { date, delegations } = whole.at(-1);
+  const yearly = Number((whole.reduce((sum, row) => sum + row.growth, 0) / whole.length * 36_500).toFixed(1));
+  const estimate = await part(page, "Profile and yield").locator('dt:text-is("Yield per year") + dd').textContent();
+  await shows(part(page, "History"), `Realised yield per year${yearly} %`, `Estimate: ${estimate}`);
+  await shows(figure(page, "Delegations"), `${date}: ${delegations}`);
+  await shows(figure(page, "Epochs by role"), new RegExp(`${date}: (Entry|Mix|Exit|Standby) 1`));
+  await showsEveryColumn(page);
+  await go(page, "#/");
+  await shows(figure(page, "Bonded nodes"), `${date}: 7`, `${dayOf(now)} (part of the day): 7`);
+  await shows(figure(page, "Ticketbooks sold"), `${date}: 0`);
+  assert.equal(await page.locator(".gap").count(), 0);
+  await showsEveryColumn(page);
+
+  await edit(page, "status", () => ({ gaps: [{ from_time: now - 2 * DAY, to_time: now }] }));
+  await edit(page, "network/days", ({ rows }) => ({ rows: rows.filter((row) => row.date !== date) }));
+  await press(page, "365 days");
+  await shows(figure(page, "Ticketbooks sold").locator("svg .gap"), `${date}: gap, no data`);
+  await page.getByText("These figures as a table").click();
+  const { delegates } = await mixnet.query.getTotals();
+  await shows(part(page, "History"), `has a gap from ${dayOf(now - 2 * DAY)}`, `${date}no data`, `Delegators ${Math.floor(delegates / 1e6).toLocaleString("en")}`);
+  await edit(page, "status", () => ({ checked_height: null }));
+  await press(page, "30 days");
+  await shows(part(page, "History"), "still reading old blocks");
+});

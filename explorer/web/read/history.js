@@ -1,0 +1,77 @@
+// The past, from a nym-api with the history role (docs/history.md). Its last block is "now", whatever the browser's clock says.
+import { absent } from "./http.js";
+import { Missing, api } from "./reading.js";
+import { settings } from "./settings.js";
+
+const MOST_PAGES = 200;
+const MOST_ROWS = 50_000;
+const DAY_SECONDS = 86_400;
+
+/** The UTC day, as in `2026-12-31`. @param {number} seconds since 1970 */
+export const dayOf = (seconds, daysBack = 0) => new Date((seconds - daysBack * DAY_SECONDS) * 1000).toISOString().slice(0, 10);
+
+/** The first of the last so many days, within the coverage. @param {Coverage} covered @param {number} days */
+export const firstDay = ({ first_time, time }, days) => dayOf(Math.max(first_time, time - (days - 1) * DAY_SECONDS));
+
+/** @param {Coverage} covered @param {string} since @param {string} until */
+export const gapsIn = ({ gaps }, since, until) => gaps.filter((gap) => dayOf(gap.to_time) >= since && dayOf(gap.from_time) <= until);
+
+/** @param {Reading} ask @param {string} lack what the reader misses without a history server @returns {Promise<Coverage>} */
+export async function coverage(ask, lack) {
+  /** @type {Coverage | undefined} */
+  const covered = await get(ask, "status").catch(absent);
+  if (!covered) throw new Missing(`No history server is available. ${lack} You can set one under Sources.`);
+  if (covered.checked_height == null) throw new Error(`The history server is still reading old blocks, and has reached block ${covered.height}.`);
+  if (covered.differences) ask.caveats.add(`The history server's figures have differed from the chain's. Values that it corrected: ${covered.differences}.`);
+  return covered;
+}
+
+/**
+ * All pages of a statement as one. An empty date leaves that end of the range open.
+ * @param {Reading} ask @param {string} address @param {{ since: string, until: string }} range @returns {Promise<Statement>}
+ */
+export async function statement(ask, address, range) {
+  const all = await pages(ask, `accounts/${address}/statement`, range);
+  return { ...all.at(-1), since: all[0].since, opening: all[0].opening, rows: all.flatMap((page) => page.rows) };
+}
+
+/**
+ * Each of the last so many days, from the first figures or the first gap on. A day of which nothing is known has no `row`.
+ * @template {{ date: string }} Row
+ * @param {Reading} ask @param {string} subject `network` or `nodes/ID` @param {Coverage} covered @param {number} length @returns {Promise<Day<Row>[]>}
+ */
+export async function days(ask, subject, covered, length) {
+  /** @type {Row[]} */
+  const rows = (await pages(ask, `${subject}/days`, { since: firstDay(covered, length) }).catch(absent))?.flatMap((page) => page.rows) ?? [];
+  const byDate = new Map(rows.map((row) => [row.date, row]));
+  const all = Array.from({ length }, (_, at) => dayOf(covered.time, length - 1 - at)).map((date) => ({ date, row: byDate.get(date) }));
+  return all.some(({ row }) => row) ? all.slice(all.findIndex(({ date, row }) => row || gapsIn(covered, date, date).length)) : [];
+}
+
+/** Per year and without compounding, like the estimate. Only whole days count. @param {(NodeDay | undefined)[]} rows */
+export function realisedYield(rows) {
+  const growths = rows.flatMap((row) => (row?.growth == null || row.partial ? [] : row.growth));
+  return growths.length ? { yearly: (growths.reduce((a, b) => a + b) / growths.length) * 365, days: growths.length } : undefined;
+}
+
+/** A part of a range is never returned, because its sums would be wrong. @param {Reading} ask @param {string} route @param {Record<string, string>} range */
+async function pages(ask, route, range) {
+  const all = [];
+  for (let cursor = "", rows = 0; all.length < MOST_PAGES; ) {
+    const page = await get(ask, `${route}?${new URLSearchParams(Object.entries({ ...range, cursor }).filter(([, value]) => value))}`);
+    if ((rows += page.rows.length) > MOST_ROWS) break;
+    all.push(page);
+    if (page.next == null) return all;
+    if (page.next === cursor) throw new Error("The history server repeats a page: choose another under Sources.");
+    cursor = page.next;
+  }
+  throw new Missing("This range is too long for the explorer. Choose a shorter one, or use nym-cli mixnet statement.");
+}
+
+/** @param {Reading} ask @param {string} route */
+async function get(ask, route) {
+  const server = settings.history ?? (await api());
+  // A refusal has a source too.
+  ask.note("nym-api", server);
+  return ask.api(`v1/history/${route}`, server);
+}
