@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
+use nym_api::config::HistorySettings;
 use nym_api::{Config, Handle, Secret, Service, identity, instance};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::scores::{MonitorId, Report, ReportBody};
@@ -67,6 +68,9 @@ pub fn prepare(
         let mut config = config(account, address, &url, &home, setup);
         config.base.network_env_file = std::path::absolute(env_file).map_err(|error| failed(account, &error))?;
         config.store(&home.join(CONFIG)).map_err(|error| failed(account, &error))?;
+        let mut history = HistorySettings::load(&config).map_err(|error| failed(account, &error))?;
+        history.enabled = true;
+        history.store(&config).map_err(|error| failed(account, &error))?;
         // Nodes have new ports after a restart, and one that a user bonded may be gone: from the cache it would still get a role.
         let nodes = config.base.storage_paths.persistent_cache_directory.join("directory.json");
         if nodes.exists() {

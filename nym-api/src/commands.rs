@@ -17,7 +17,7 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 use failure::Missing;
 pub(crate) use failure::exit_of;
-use nym_api::config::{Config, ConfigError, MonitorPurchases, Secret, default_folder};
+use nym_api::config::{Config, ConfigError, HistorySettings, MonitorPurchases, Secret, default_folder};
 use nym_api::dkg::doctor::{CheckResult, Checkup, check_contract_versions, check_up};
 use nym_api::dkg::{Reader, Store, status};
 use nym_api::{QuorumKind, Service, identity, instance, node, openapi_json};
@@ -255,6 +255,7 @@ impl Init {
         // With relative paths it would be another signer in every working directory.
         let mut config = Config::in_folder(&self.instance.id, &std::path::absolute(self.instance.folder())?);
         config.base.metrics_address = Some(METRICS_ADDRESS);
+        let history = self.settings.history(&config)?;
         self.settings.apply(&mut config);
         config.ecash_signer.enabled = self.enable_zk_nym;
         if let Some(file) = &self.mnemonic_file {
@@ -271,6 +272,9 @@ impl Init {
         let identity = identity::load_or_create(&config.base.storage_paths)?;
         let limit = self.monitor_daily_limit.map_or(MonitorPurchases::USUAL_DAILY_LIMIT, settings::Amount::units);
         MonitorPurchases::with_daily_limit(limit).store(&config)?;
+        if history != HistorySettings::default() {
+            history.store(&config)?;
+        }
         config.store(&path)?;
         nym_program::internals::give_to_folder_owner(&self.instance.folder(), started)?;
         let (path, identity) = (path.to_string_lossy(), upkeep::words(&identity));
@@ -282,6 +286,7 @@ impl Init {
 impl Run {
     async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
         let mut config = self.instance.load().await?;
+        let history = self.settings.history(&config)?;
         self.settings.apply(&mut config);
         if let Some(enabled) = self.enable_zk_nym {
             config.ecash_signer.enabled = enabled;
@@ -290,7 +295,7 @@ impl Run {
         check_words(&config)?;
         let network = network(env_file, &config)?;
         let config = node::settle(config, &network, node::START_PATIENCE).await;
-        let handle = Service::start(config, &network).await?;
+        let handle = Service::start_with_history(config, history, &network).await?;
         let stop = stop_signal()?;
         tracing::info!(address = %handle.address(), identity = handle.identity(), "started");
         tokio::select! {
@@ -316,6 +321,7 @@ async fn check(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> 
     config.check()?;
     check_words(&config)?;
     MonitorPurchases::load(&config)?;
+    HistorySettings::load(&config)?;
     output.print("the configuration is complete", &json!({ "ok": true }));
     Ok(ExitCode::SUCCESS)
 }

@@ -5,6 +5,7 @@
 
 mod directory;
 mod ecash;
+mod history;
 mod monitor;
 mod purchases;
 mod rewarding;
@@ -17,6 +18,8 @@ use std::time::Duration;
 
 pub use directory::{DescribeCache, DescribeCacheDebug};
 pub use ecash::{EcashDebug, EcashPaths, EcashSigner};
+#[doc(hidden)]
+pub use history::HistorySettings;
 pub use monitor::{MonitorDebug, NetworkMonitor};
 pub use nym_admission::AddressRange;
 use nym_input::Reach;

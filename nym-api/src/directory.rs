@@ -8,6 +8,7 @@ mod approved;
 mod asking;
 mod document;
 mod lists;
+pub(crate) mod node_status;
 mod ports;
 mod records;
 mod registry;

@@ -6,10 +6,12 @@ mod directory;
 mod ecash;
 mod epochs;
 mod handler;
+mod history;
 mod legacy;
 mod limits;
 mod lists;
 mod memory;
+mod node_status;
 mod openapi;
 mod output;
 mod pages;
@@ -116,6 +118,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(directory::announced))
         .routes(route!(directory::gateway_features))
         .routes(route!(profiles::profiles))
+        .routes(route!(profiles::profile))
         .routes(route!(directory::noise))
         .routes(route!(directory::stake_saturation))
         .routes(route!(directory::rewarded_set))
@@ -138,6 +141,8 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(route!(directory::by_addresses)))
         .routes(route!(topology::whole))
         .routes(route!(topology::diff))
+        .merge(history::routes())
+        .merge(node_status::routes())
         .merge(legacy::routes())
         .merge(lists::routes())
         .merge(status::routes())

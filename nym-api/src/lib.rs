@@ -16,6 +16,7 @@
 //! | [`memory`] | which deposits and tickets are used, also those of earlier signers |
 //! | `directory` | which nodes there are, and what clients need to know of them |
 //! | `status` | what explorers and probes ask: health, the chain, the other signers, supply, accounts |
+//! | `history` | running the history role, whose logic is in `nym-history` |
 //! | `http` | routes, limits, and how refusals are said |
 //! | `monitor`, `scores` | measuring nodes; the signed reports of all members, and the scores that follow |
 //! | [`dkg`] | this signer's part in key generations |
@@ -53,6 +54,7 @@ pub mod dkg;
 pub mod epochs;
 mod error;
 mod format;
+mod history;
 mod http;
 pub mod identity;
 mod in_order;

@@ -63,6 +63,7 @@ pub struct Metrics {
     pub node_disagreements: IntCounter,
     /// Deposits for which this signer and another have signed different requests.
     pub(crate) conflicting_deposits: IntCounter,
+    pub(crate) history: crate::history::Gauges,
     pub(crate) solvency: crate::solvency::Gauges,
     pub(crate) availability: crate::availability::Gauges,
     /// Ticketbooks that the monitor has bought, and attempts that gave none.
@@ -291,6 +292,7 @@ impl Metrics {
                 "conflicting_deposits_total",
                 "deposits for which another signer has signed another request",
             ),
+            history: crate::history::Gauges::new(&registry),
             solvency: crate::solvency::Gauges::new(&registry),
             availability: crate::availability::Gauges::new(&registry),
             monitor_purchases: counter("monitor_purchases_total", "ticketbooks that the monitor has bought"),

@@ -18,7 +18,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use crate::chain::QuorumChain;
-use crate::config::{Config, ConfigError, MonitorPurchases};
+use crate::config::{Config, ConfigError, HistorySettings, MonitorPurchases};
 use crate::context::Context;
 #[doc(hidden)]
 #[allow(deprecated, reason = "its old path")]
@@ -38,7 +38,7 @@ use crate::status::Status;
 use crate::storage::{Storage, StorageError, upstream};
 use crate::validator_rewarder::{RewarderError, ValidatorRewarder};
 use crate::vitals::Vitals;
-use crate::{Clock, QuorumKind, availability, format, node, tasks};
+use crate::{Clock, QuorumKind, availability, format, history, node, tasks};
 
 /// Rounds of looking at the chain after which the signers' addresses are read again.
 const ADDRESSES_EVERY: u32 = 6;
@@ -112,7 +112,20 @@ impl Service {
     ///
     /// # Errors
     /// [`ServiceError`]; nothing is left running.
-    pub fn start(mut config: Config, network: &Network) -> BoxFuture<'_, Result<Handle, ServiceError>> {
+    pub fn start(config: Config, network: &Network) -> BoxFuture<'_, Result<Handle, ServiceError>> {
+        Box::pin(async move {
+            let history = HistorySettings::load(&config)?;
+            Self::start_with_history(config, history, network).await
+        })
+    }
+
+    /// The same with other settings than the stored ones, for the program's arguments.
+    #[doc(hidden)]
+    pub fn start_with_history(
+        mut config: Config,
+        history: HistorySettings,
+        network: &Network,
+    ) -> BoxFuture<'_, Result<Handle, ServiceError>> {
         // Boxed: so it is compiled here, and not once more in every program and test that calls it.
         async move {
             config.check()?;
@@ -128,7 +141,7 @@ impl Service {
             };
             let chain_id = answer.as_ref().ok().cloned().flatten();
             require_own_contracts(&config, network, &contracts).await?;
-            let mut handle = Self::open(config.clone(), contracts, clock, metrics, Some(network)).await?;
+            let mut handle = Self::open(config.clone(), contracts, clock, metrics, history, Some(network)).await?;
             if let Err(error) = answer {
                 let has_keys = handle.generations().in_service().is_some();
                 if !has_keys && matches!(error, ClientError::OtherChain { .. }) {
@@ -185,7 +198,7 @@ impl Service {
         clock: Clock,
     ) -> Result<Handle, ServiceError> {
         config.check()?;
-        Self::open(config, contracts, clock, Metrics::new(), None).await
+        Self::open(config, contracts, clock, Metrics::new(), HistorySettings::default(), None).await
     }
 
     fn open(
@@ -193,11 +206,13 @@ impl Service {
         contracts: QuorumContracts<Arc<dyn Ledger>>,
         clock: Clock,
         metrics: Metrics,
+        history: HistorySettings,
         network: Option<&Network>,
     ) -> BoxFuture<'_, Result<Handle, ServiceError>> {
         Box::pin(async move {
             format::check_formats(&config).await?;
             let purchases = MonitorPurchases::load(&config)?;
+            let history_store = history::store(&config, &history, network)?;
             let (ledger, ecash) = (contracts.dkg.ledger().clone(), contracts.ecash.clone());
             let chain = QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate);
             let generations =
@@ -232,7 +247,7 @@ impl Service {
                 allow_illegal_ips,
                 config.directory_file(),
             )?;
-            let roles = Roles::open(&context, &chain, &storage, &metrics, &config, directory).await?;
+            let roles = Roles::open(&context, &chain, &storage, &metrics, &config, directory, history_store).await?;
             let base = &config.base;
             let access =
                 Access { proxies: base.reverse_proxies.clone(), metrics: metrics.clone(), shutdown: shutdown.clone() };
@@ -252,6 +267,16 @@ impl Service {
             if let Some(network) = network {
                 let (look, monitor) = (settings.quorum_polling_rate, &config.network_monitor);
                 tasks.push(tasks::spawn(roles.scores.clone().run(look, monitor.debug.exchange_rate, shutdown.clone())));
+                if let Some(store) = roles.history.clone() {
+                    let follower =
+                        nym_history::Follower::new(node::connect(&config, network)?, store, history.start_height);
+                    tasks.push(tasks::spawn(history::follow(
+                        follower,
+                        metrics.history.clone(),
+                        look,
+                        shutdown.clone(),
+                    )));
+                }
                 if monitor.enabled {
                     let monitor = Monitor::new(&roles, &metrics, &config, purchases, network);
                     tasks.push(tasks::spawn(monitor.run(look, shutdown.clone())));
@@ -339,6 +364,9 @@ impl Handle {
             }
         }
         self.storage.close().await;
+        if let Some(history) = &self.roles.history {
+            let _unreachable = tokio::time::timeout(Duration::from_secs(2), history.close()).await;
+        }
     }
 }
 

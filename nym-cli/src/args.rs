@@ -162,6 +162,8 @@ enum Mixnet {
     /// Bond and manage nodes
     #[command(subcommand)]
     Operators(operators::Command),
+    /// Show what an account has moved and earned, from a nym-api that keeps the history
+    Statement(crate::mixnet::statement::Arguments),
     /// Administer the mixnet contract (contract admin only)
     #[command(subcommand)]
     Admin(admin::Command),
@@ -260,6 +262,7 @@ fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
             Command::Name(command) => command.run(&session).await,
             Command::Service(command) => command.run(&session).await,
             Command::Mixnet(Mixnet::Query(command)) => command.run(&session).await,
+            Command::Mixnet(Mixnet::Statement(arguments)) => arguments.run(&session).await,
             Command::Mixnet(Mixnet::AdvanceEpoch) => admin::advance_epoch(&session).await,
             Command::Mixnet(Mixnet::CompleteExits { address, all }) => {
                 admin::complete_exits(&session, address, all).await

@@ -153,7 +153,7 @@ mod tests {
             node_id,
             identity: [0; 32],
             role: NodeRole::Inactive,
-            supported_roles: nym_api_requests::directory::SupportedRoles::default(),
+            supported_roles: nym_api_requests::directory::SupportedRoles::new(nym_node_requests::Roles::default()),
             ip_addresses: Vec::new(),
             mix_port: 1789,
             packet_key: Some([key; 32]),

@@ -374,6 +374,12 @@ impl NymApiClient {
         self.status("v1/ecash/signer-status").await
     }
 
+    /// A route whose types are in another of this project's crates.
+    #[cfg(feature = "internals")]
+    pub async fn get_json<T: DeserializeOwned>(&self, path: &str, query: &[(&'static str, String)]) -> Result<T> {
+        self.get(path, query).await
+    }
+
     pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str, query: &[(&'static str, String)]) -> Result<T> {
         self.json(self.request(Method::GET, path)?.query(query)).await
     }

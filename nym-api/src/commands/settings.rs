@@ -6,7 +6,7 @@ use std::str::FromStr;
 use clap::Args;
 use cosmwasm_std::Decimal;
 use nym_api::Config;
-use nym_api::config::{Secret, http_url};
+use nym_api::config::{ConfigError, HistorySettings, Secret, http_url};
 use nym_input::{AmountError, Notation, base_units, split_amount};
 use nym_network::ChainDetails;
 use url::Url;
@@ -29,6 +29,12 @@ pub(super) struct Settings {
     /// Advance epochs in rotation with the other rewarders, and verify their results
     #[arg(short = 'r', long, env = "NYMAPI_ENABLE_REWARDING_ARG", num_args = 0..=1, default_missing_value = "true")]
     enable_rewarding: Option<bool>,
+    /// Record the history of accounts and nodes, and serve statements
+    #[arg(long, env = "NYMAPI_ENABLE_HISTORY_ARG", num_args = 0..=1, default_missing_value = "true")]
+    enable_history: Option<bool>,
+    /// PostgreSQL URL for the history. With a password, prefer the environment variable [default: an SQLite file]
+    #[arg(long, env = "NYMAPI_HISTORY_DATABASE_URL", hide_env_values = true, value_name = "URL")]
+    history_database_url: Option<Secret>,
     /// Public URL of this signer, such as https://signer.example/
     #[arg(long, env = "NYMAPI_ANNOUNCE_ADDRESS_ARG", value_name = "URL", value_parser = http_url)]
     announce_address: Option<Url>,
@@ -62,6 +68,18 @@ pub(super) struct Settings {
 }
 
 impl Settings {
+    /// The stored settings of the history, overridden by these.
+    pub(super) fn history(&self, config: &Config) -> Result<HistorySettings, ConfigError> {
+        let mut history = HistorySettings::load(config)?;
+        history.enabled = self.enable_history.unwrap_or(history.enabled);
+        history.database_url =
+            self.history_database_url.clone().or(history.database_url).filter(|url| !url.expose().is_empty());
+        if !history.enabled && history.database_url.is_some() {
+            tracing::warn!("the history's database is not used without --enable-history");
+        }
+        history.check().map(|()| history)
+    }
+
     pub(super) fn apply(self, config: &mut Config) {
         for (name, is_given) in [
             ("--monitor-credentials-mode", self.monitor_credentials_mode.is_some()),

@@ -17,6 +17,8 @@ use url::Url;
 const LONGEST_POLICY: usize = 256 << 10;
 /// Characters of a moniker that are kept.
 const LONGEST_NAME: usize = 64;
+/// The same for each of the operator's other texts.
+const MAX_PROFILE_TEXT: usize = 512;
 /// A node that is slow to tell its name is listed without one.
 const NAME_PATIENCE: Duration = Duration::from_secs(2);
 
@@ -44,9 +46,18 @@ pub(crate) struct Description {
     /// What its operator calls it.
     #[serde(default)]
     pub(crate) name: Option<String>,
+    /// All that its operator says about it, shortened.
+    #[serde(default)]
+    pub(crate) profile: NodeDescription,
 }
 
 impl Description {
+    /// The declared one, as two letters of ISO 3166.
+    pub(crate) fn country(&self) -> Option<String> {
+        let is_code = |code: &&String| code.len() == 2 && code.bytes().all(|letter| letter.is_ascii_alphabetic());
+        self.details.location.as_ref().filter(is_code).map(|code| code.to_ascii_uppercase())
+    }
+
     /// An address belongs to those who answer there, and has been `taken` by them. What others say of it does not count.
     pub(super) fn own_addresses(&self, taken: &BTreeSet<IpAddr>) -> impl Iterator<Item = IpAddr> {
         let is_own = move |ip: IpAddr| self.answered_from == Some(ip) || !taken.contains(&ip);
@@ -82,9 +93,12 @@ impl Asker {
         let found = self.nodes.find(node).await?;
         let (said, announcement) = self.nodes.signed(&found, &node.identity_key).await?;
         let (base, identity) = (found.base, &announcement.host.keys.ed25519_identity);
-        let name = async { Ok(self.name(&base).await) };
-        let (unsigned, build, name) =
-            tokio::try_join!(self.nodes.unsigned(&base, identity), self.nodes.get(&base, "build-information"), name)?;
+        let profile = async { Ok(self.profile(&base).await.unwrap_or_default()) };
+        let (unsigned, build, profile) = tokio::try_join!(
+            self.nodes.unsigned(&base, identity),
+            self.nodes.get(&base, "build-information"),
+            profile
+        )?;
         let network_requester = match unsigned.network_requester {
             Some(address) => Some(NetworkRequester { address, uses_exit_policy: self.uses_exit_policy(&base).await }),
             None => None,
@@ -92,7 +106,8 @@ impl Asker {
         let features = if unsigned.wireguard.is_some() { self.features(&base, *identity).await } else { None };
         Ok(Description {
             features,
-            name,
+            name: Some(profile.moniker.clone()).filter(|name| !name.is_empty()),
+            profile,
             host: announcement.host,
             said,
             answered_from: found.answered_from,
@@ -108,10 +123,12 @@ impl Asker {
         })
     }
 
-    async fn name(&self, base: &Url) -> Option<String> {
+    async fn profile(&self, base: &Url) -> Option<NodeDescription> {
         let asked = tokio::time::timeout(NAME_PATIENCE, self.nodes.get::<NodeDescription>(base, "description"));
-        let name: String = asked.await.ok()?.ok()?.moniker.trim().chars().take(LONGEST_NAME).collect();
-        (!name.is_empty()).then_some(name)
+        let (said, cut) = (asked.await.ok()?.ok()?, |text: String, length| text.trim().chars().take(length).collect());
+        let [website, security_contact, details] =
+            [said.website, said.security_contact, said.details].map(|text| cut(text, MAX_PROFILE_TEXT));
+        Some(NodeDescription { moniker: cut(said.moniker, LONGEST_NAME), website, security_contact, details })
     }
 
     async fn features(&self, base: &Url, identity: [u8; 32]) -> Option<GatewayFeatures> {
@@ -164,6 +181,7 @@ pub(super) mod tests {
             lewes_protocol: None,
             features: None,
             name: None,
+            profile: NodeDescription::default(),
         }
     }
 }

@@ -206,7 +206,7 @@ pub(super) fn network_details(network: &Network) -> NetworkDetails {
     NetworkDetails { v1: document(json!(details)), v2: document(v2) }
 }
 
-fn semi_skimmed(
+pub(super) fn semi_skimmed(
     node_id: NodeId,
     said: &Description,
     role: NodeRole,
@@ -237,7 +237,7 @@ fn sphinx_key(keys: &HostKeys, rotation: u32) -> [u8; 32] {
     packet_key(keys, rotation).unwrap_or(keys.primary_x25519_sphinx_key.public_key)
 }
 
-fn describe(node_id: NodeId, said: &Description, last_polled: OffsetDateTime) -> DescribedNode {
+pub(super) fn describe(node_id: NodeId, said: &Description, last_polled: OffsetDateTime) -> DescribedNode {
     let HostInformation { ip_address, hostname, keys } = said.host.clone();
     DescribedNode {
         node_id,

@@ -26,6 +26,8 @@ use crate::workers::Busy;
 const TICKETS: usize = 256;
 /// Requests for signatures on ticketbooks. Each has a question to the chain.
 const SIGNING: usize = 128;
+/// Requests for the history and for dashboards, which are computed each time.
+const REPORTS: usize = 128;
 /// All others.
 const QUESTIONS: usize = 256;
 /// From the end of its body to the answer. Clients give up after 30 seconds.
@@ -50,6 +52,7 @@ type Refused = (StatusCode, ApiError);
 pub(super) struct Limits {
     tickets: Places,
     signing: Places,
+    reports: Places,
     questions: Places,
     long_bodies: Places,
     answers: Answers,
@@ -62,6 +65,7 @@ impl Limits {
         Arc::new(Self {
             tickets: Places::new(TICKETS),
             signing: Places::new(SIGNING),
+            reports: Places::new(REPORTS),
             questions: Places::new(QUESTIONS),
             long_bodies: Places::new(LONG_BODIES),
             answers: Answers::new(LONG_ANSWERS),
@@ -76,6 +80,10 @@ impl Limits {
             &self.tickets
         } else if route.ends_with("/blind-sign") {
             &self.signing
+        } else if route.starts_with("/v1/history/")
+            || super::node_status::PREFIXES.iter().any(|prefix| route.starts_with(prefix))
+        {
+            &self.reports
         } else {
             &self.questions
         }

@@ -3,13 +3,15 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{Path, State};
+use nym_api_requests::ErrorCode;
 use nym_api_requests::scores::Hundredths;
+use nym_node_requests::NodeDescription;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::openapi::Refusal;
-use crate::error::ApiResult;
+use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
 
 /// Every bonded node, by ascending ID.
@@ -40,18 +42,28 @@ struct NodeProfile {
 #[utoipa::path(get, path = "/profiles", tag = "nodes", responses((status = 200, body = NodeProfiles), Refusal))]
 pub(super) async fn profiles(State(roles): State<Arc<Roles>>) -> ApiResult<Json<NodeProfiles>> {
     let (snapshot, scores, days) = (roles.directory.snapshot()?, roles.directory.scores(), roles.scores.all_days());
-    let is_country = |code: &String| code.len() == 2 && code.bytes().all(|letter| letter.is_ascii_alphabetic());
     let nodes = snapshot.registry().bonds().map(|bond| {
         let (node_id, said) = (bond.node_id, snapshot.description(bond.node_id));
-        let country = said.and_then(|said| said.details.location.as_ref()).filter(|code| is_country(code));
         NodeProfile {
             node_id,
             name: said.and_then(|said| said.name.clone()),
-            country: country.map(|code| code.to_ascii_uppercase()),
+            country: said.and_then(|said| said.country()),
             score: scores.nodes().get(&node_id).map(|node| node.score),
             performance: scores.listing(node_id),
             history: days.values().map(|nodes| nodes.get(&node_id).map(|[score, _]| *score)).collect(),
         }
     });
     Ok(Json(NodeProfiles { days: days.keys().cloned().collect(), nodes: nodes.collect() }))
+}
+
+/// The `moniker`, `website`, `security_contact` and `details` that a node's operator states. Nobody has checked them.
+#[utoipa::path(get, path = "/profiles/{node_id}", tag = "nodes", params(("node_id" = u32, Path)), responses((status = 200, body = Object), Refusal))]
+pub(super) async fn profile(
+    State(roles): State<Arc<Roles>>,
+    Path(node_id): Path<u32>,
+) -> ApiResult<Json<NodeDescription>> {
+    let unknown = || {
+        ApiError::refused(ErrorCode::UnknownNode, format!("node {node_id} is not bonded, or has not described itself"))
+    };
+    Ok(Json(roles.directory.snapshot()?.description(node_id).ok_or_else(unknown)?.profile.clone()))
 }

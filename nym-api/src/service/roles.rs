@@ -47,6 +47,7 @@ pub(crate) struct Roles {
     /// The file of what the validator rewarder owes and has paid.
     pub(crate) validator_rewards: Arc<Path>,
     pub(crate) workers: Workers,
+    pub(crate) history: Option<nym_history::Store>,
 }
 
 impl Roles {
@@ -74,6 +75,7 @@ impl Roles {
         metrics: &Metrics,
         config: &Config,
         directory: Directory,
+        history: Option<nym_history::Store>,
     ) -> Result<Self> {
         let settings = &config.ecash_signer.debug;
         let (coin_index_proof, kind) = (coin_index_proof(settings), QuorumKind::of(config));
@@ -161,6 +163,7 @@ impl Roles {
             stress: Arc::new(StressTests::open(&config.scores_folder())),
             validator_rewards: config.validator_rewards_file().into(),
             workers,
+            history,
         })
     }
 

@@ -1,0 +1,29 @@
+//! The history of accounts, nodes and the network (`docs/protocol/history.md`).
+//!
+//! A [`Follower`] reads blocks and gives them to a [`Replay`], which repeats the mixnet contract's arithmetic without any I/O. A
+//! [`Store`] commits the resulting rows to SQLite or PostgreSQL, and answers queries.
+//!
+//! This crate is for this project's programs alone, and may change in any release. Its routes and tables are stable.
+#![deny(unreachable_pub)]
+
+mod batch;
+mod block;
+mod error;
+mod follower;
+mod kind;
+mod period;
+mod replay;
+mod source;
+mod stakes;
+mod store;
+mod types;
+
+pub use block::{Block, Call, Event, Transaction};
+pub use error::HistoryError;
+pub use follower::{Follower, Health};
+pub use period::{Period, date_of, parse_date};
+pub use replay::{Contracts, Replay};
+pub use store::Store;
+pub use types::*;
+
+type Result<T, E = HistoryError> = std::result::Result<T, E>;

@@ -1,0 +1,108 @@
+//! Reading blocks from an RPC node.
+
+pub(crate) mod state;
+
+use std::fmt::Display;
+
+use cosmrs::proto::cosmos::tx::v1beta1::{TxBody, TxRaw};
+use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContract;
+use cosmrs::proto::traits::Message as _;
+use futures::TryFutureExt as _;
+use futures::future::try_join;
+use nyxd_client::internals::single_clients;
+use nyxd_client::{Any, ClientError, QueryClient};
+use sha2::{Digest as _, Sha256};
+use tendermint::abci::EventAttribute;
+use tendermint::abci::types::ExecTxResult;
+use tendermint::block::Height;
+use tendermint_rpc::client::Client as _;
+
+use crate::{Block, Call, Event, HistoryError, Result, Transaction};
+
+/// A node that prunes may drop its oldest state while that is being read, so a later one is taken.
+const PRUNING_MARGIN: i64 = 50;
+
+pub(crate) async fn block(chain: &QueryClient, height: i64) -> Result<Block> {
+    let what = || format!("the results of block {height}");
+    let results =
+        chain.rpc().block_results(Height::try_from(height).map_err(|_| missing(what(), "no block has this height"))?);
+    let results = results.map_err(|error| missing(what(), error.detail()));
+    let (block, results) = try_join(chain.block(Some(height.unsigned_abs())).err_into(), results).await?;
+    let (header, outcomes) = (&block.block.header, results.txs_results.unwrap_or_default());
+    if results.height != header.height || outcomes.len() != block.block.data.len() {
+        return Err(missing(what(), "they are those of another block"));
+    }
+    let (mut before, mut after): (Vec<_>, Vec<_>) =
+        results.finalize_block_events.into_iter().map(event).partition(|event| event.text("mode") != Some("EndBlock"));
+    before.extend(results.begin_block_events.into_iter().flatten().map(event));
+    after.extend(results.end_block_events.into_iter().flatten().map(event));
+    let [before, after] = [before, after].map(|events| Transaction { events, ..Transaction::default() });
+    let transactions = block.block.data.iter().zip(outcomes).map(|(bytes, outcome)| transaction(bytes, outcome));
+    Ok(Block {
+        height: header.height.into(),
+        time: header.time.unix_timestamp(),
+        hash: block.block_id.hash.to_string(),
+        parent: header.last_block_id.map(|id| id.hash.to_string()).unwrap_or_default(),
+        transactions: [before].into_iter().chain(transactions).chain([after]).collect(),
+    })
+}
+
+/// The first block that any endpoint has. A gap is permanent, so all must answer unless one has block `wanted`.
+pub(crate) async fn oldest_block(chain: &QueryClient, wanted: i64) -> Result<i64> {
+    let (mut oldest, mut failure) = (i64::MAX, None);
+    for node in single_clients(chain) {
+        match node.rpc().status().await {
+            Ok(status) => oldest = oldest.min(status.sync_info.earliest_block_height.into()),
+            Err(error) => {
+                failure = Some(missing(
+                    format!("its status at {}", nyxd_client::redacted(&node.config().rpc_url)),
+                    error.detail(),
+                ))
+            }
+        }
+    }
+    failure.filter(|_| oldest > wanted).map_or(Ok(oldest.max(1)), Err)
+}
+
+/// The first height from `first` on at which the contract can be read.
+pub(crate) async fn oldest_state(chain: &QueryClient, contract: &str, first: i64, latest: i64) -> Result<i64> {
+    let (contract, mut low, mut high) = (chain.address(contract)?, first, latest);
+    while low < high {
+        let middle = low.midpoint(high);
+        match chain.at(middle.unsigned_abs())?.contract_info(&contract).await {
+            Ok(_) => high = middle,
+            Err(ClientError::Chain(_) | ClientError::Refused { .. }) => low = middle + 1,
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(if low == first { first } else { latest.min(low + PRUNING_MARGIN) })
+}
+
+fn transaction(bytes: &[u8], outcome: ExecTxResult) -> Transaction {
+    let body = TxRaw::decode(bytes).and_then(|raw| TxBody::decode(raw.body_bytes.as_slice())).unwrap_or_default();
+    let call = |message: &Any| {
+        let bytes = (message.type_url == "/cosmwasm.wasm.v1.MsgExecuteContract").then_some(message.value.as_slice())?;
+        let call = MsgExecuteContract::decode(bytes).ok()?;
+        Some(Call { sender: call.sender.to_lowercase(), contract: call.contract.to_lowercase(), message: call.msg })
+    };
+    Transaction {
+        hash: Some(hex::encode_upper(Sha256::digest(bytes))),
+        has_failed: outcome.code.is_err(),
+        calls: body.messages.iter().map(call).collect(),
+        memo: body.memo,
+        events: outcome.events.into_iter().map(event).collect(),
+    }
+}
+
+fn event(event: tendermint::abci::Event) -> Event {
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    let attributes = event.attributes.into_iter().map(|attribute| match attribute {
+        EventAttribute::V037(attribute) => (attribute.key, attribute.value),
+        EventAttribute::V034(attribute) => (text(&attribute.key), text(&attribute.value)),
+    });
+    Event { kind: event.kind, attributes: attributes.collect() }
+}
+
+fn missing(what: String, reason: impl Display) -> HistoryError {
+    HistoryError::Node { what, reason: reason.to_string() }
+}

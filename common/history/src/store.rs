@@ -1,0 +1,189 @@
+//! The database (`docs/protocol/history.md` §3). The same statements run on SQLite and PostgreSQL.
+
+mod rows;
+mod series;
+mod statement;
+mod writer;
+
+use std::path::Path;
+use std::time::Duration;
+
+use futures::TryStreamExt as _;
+use futures::future::BoxFuture;
+use sqlx::any::{AnyConnectOptions, AnyPoolOptions};
+use sqlx::{Any, AnyConnection, AnyPool, ConnectOptions as _, Executor as _, Row as _, Transaction};
+use url::Url;
+
+use crate::batch::{Batch, Progress};
+use crate::period::Range;
+use crate::stakes::Stakes;
+use crate::{Contracts, Coverage, Gap, HistoryError, Period, Replay, Result};
+
+/// The version of the tables.
+const FORMAT: i64 = 1;
+const MAX_READERS: u32 = 3;
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// A power cut may lose the last commits, whose blocks are then read again.
+const SQLITE_SETTINGS: &str =
+    "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 16777216";
+
+/// The history's database. Clones share its connections.
+#[derive(Clone)]
+pub struct Store {
+    readers: AnyPool,
+    /// Its own connection, so that requests cannot hold it up.
+    writer: AnyPool,
+    is_postgres: bool,
+    contracts: Contracts,
+}
+
+/// The pools would print the password.
+impl std::fmt::Debug for Store {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Store").finish_non_exhaustive()
+    }
+}
+
+impl Store {
+    /// The database at a PostgreSQL URL, or else in an SQLite `file`. Nothing is opened yet, so an outage stops no other role.
+    ///
+    /// # Errors
+    /// [`HistoryError`] for a URL or path that cannot be used.
+    pub fn new(postgres: Option<&str>, file: &Path, contracts: Contracts) -> Result<Self> {
+        sqlx::any::install_default_drivers();
+        let sqlite =
+            || Some(format!("sqlite://{}?mode=rwc", Url::from_file_path(std::path::absolute(file).ok()?).ok()?.path()));
+        let url = postgres.map(str::to_owned).or_else(sqlite).unwrap_or_default();
+        let options = url.parse::<AnyConnectOptions>()?.disable_statement_logging();
+        let pool = |size| AnyPoolOptions::new().max_connections(size).acquire_timeout(CONNECT_TIMEOUT);
+        let is_postgres = postgres.is_some();
+        let writer = pool(1).after_connect(move |connection, _| {
+            Box::pin(
+                async move { if is_postgres { Ok(()) } else { connection.execute(SQLITE_SETTINGS).await.map(drop) } },
+            )
+        });
+        let (readers, writer) =
+            (pool(MAX_READERS).connect_lazy_with(options.clone()), writer.connect_lazy_with(options));
+        Ok(Self { readers, writer, is_postgres, contracts })
+    }
+
+    /// The replay as it was last committed. This creates the tables if there are none.
+    ///
+    /// # Errors
+    /// [`HistoryError`], also for the database of another network or a later release.
+    pub fn load(&self) -> BoxFuture<'_, Result<Replay>> {
+        Box::pin(async move {
+            let mut db = self.begin(&self.writer).await?;
+            if !self.has_tables(&mut db).await? {
+                let schema = include_str!("store/schema.sql");
+                db.execute(
+                    schema.replace("WITHOUT ROWID", if self.is_postgres { "" } else { "WITHOUT ROWID" }).as_str(),
+                )
+                .await?;
+            }
+            let (progress, commits) = self.progress(&mut db).await?;
+            let mut stakes = stakes_at(&mut db, None, i64::MAX).await?;
+            let sums =
+                "SELECT account, CAST(SUM(vesting) AS BIGINT) FROM account_day WHERE vesting <> 0 GROUP BY account";
+            let sums: Vec<(String, i64)> = sqlx::query_as(sums).fetch_all(&mut *db).await?;
+            stakes.vesting.extend(sums.into_iter().map(|(owner, sum)| (owner, sum.into())));
+            db.commit().await?;
+            Ok(Replay { contracts: self.contracts.clone(), progress, stakes, batch: Batch::default(), commits })
+        })
+    }
+
+    /// Which blocks are stored.
+    ///
+    /// # Errors
+    /// As [`Self::load`].
+    pub fn coverage(&self) -> BoxFuture<'_, Result<Coverage>> {
+        Box::pin(async move { Ok(self.read_coverage().await?.1) })
+    }
+
+    /// Ends all connections.
+    pub async fn close(&self) {
+        self.readers.close().await;
+        self.writer.close().await;
+    }
+
+    /// Begins a request, all of whose queries see the same commit.
+    async fn read(&self, period: &Period) -> Result<(Transaction<'static, Any>, Coverage, Range)> {
+        let (db, coverage) = self.read_coverage().await?;
+        coverage.checked_height.ok_or(HistoryError::Backfilling(coverage.height))?;
+        let range = period.within(&coverage)?;
+        Ok((db, coverage, range))
+    }
+
+    async fn read_coverage(&self) -> Result<(Transaction<'static, Any>, Coverage)> {
+        let mut db = self.begin(&self.readers).await?;
+        if !self.has_tables(&mut db).await? {
+            return Ok((db, Coverage::default()));
+        }
+        let coverage = self.progress(&mut db).await?.0.coverage;
+        let gaps = sqlx::query_as("SELECT * FROM gap ORDER BY from_height").fetch_all(&mut *db).await?;
+        let gap = |(from_height, from_time, to_height, to_time)| Gap { from_height, from_time, to_height, to_time };
+        Ok((db, Coverage { gaps: gaps.into_iter().map(gap).collect(), ..coverage }))
+    }
+
+    async fn begin(&self, pool: &AnyPool) -> Result<Transaction<'static, Any>> {
+        Ok(pool.begin_with(if self.is_postgres { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" }).await?)
+    }
+
+    async fn has_tables(&self, db: &mut AnyConnection) -> Result<bool> {
+        let query = if self.is_postgres {
+            "SELECT 1 WHERE to_regclass('progress') IS NOT NULL"
+        } else {
+            "SELECT 1 FROM sqlite_master WHERE name = 'progress'"
+        };
+        Ok(!sqlx::query(query).fetch_all(db).await?.is_empty())
+    }
+
+    /// With the number of commits.
+    async fn progress(&self, db: &mut AnyConnection) -> Result<(Progress, i64)> {
+        let row = sqlx::query("SELECT * FROM progress").fetch_one(db).await?;
+        let format: i64 = row.try_get("format")?;
+        if format != FORMAT {
+            return Err(HistoryError::Unusable(format!(
+                "it has format {format}, and this release reads {FORMAT}: upgrade nym-api"
+            )));
+        }
+        let (commits, state): (i64, String) = (row.try_get("commits")?, row.try_get("state")?);
+        if commits == 0 {
+            return Ok((Progress::default(), 0));
+        }
+        let progress: Progress = serde_json::from_str(&state).map_err(rows::damaged)?;
+        if progress.mixnet != self.contracts.mixnet {
+            return Err(HistoryError::Unusable(format!(
+                "it belongs to the mixnet contract {}: use another",
+                progress.mixnet
+            )));
+        }
+        Ok((progress, commits))
+    }
+}
+
+/// The positions of one account or of all at the end of a day, with their nodes.
+async fn stakes_at(db: &mut AnyConnection, account: Option<&str>, day: i64) -> Result<Stakes> {
+    let query = format!(
+        "SELECT p.*, n.exact_pledged, n.exact_delegated, n.unit_reward, n.delegations
+         FROM (SELECT account, node_id, is_operator, is_vested, MAX(day) AS day FROM position_day
+               WHERE account {} $1 AND day <= $2 GROUP BY account, node_id, is_operator, is_vested) latest
+         CROSS JOIN position_day p
+         LEFT JOIN node_day n ON n.node_id = p.node_id
+             AND n.day = (SELECT MAX(day) FROM node_day WHERE node_id = p.node_id AND day <= $2)
+         WHERE (p.account, p.node_id, p.is_operator, p.is_vested, p.day)
+             = (latest.account, latest.node_id, latest.is_operator, latest.is_vested, latest.day)
+             AND (p.principal <> 0 OR p.queued <> 0)",
+        if account.is_some() { "=" } else { "<>" }
+    );
+    let (mut found, mut stakes) =
+        (sqlx::query(&query).bind(account.unwrap_or_default()).bind(day).fetch(db), Stakes::default());
+    while let Some(row) = found.try_next().await? {
+        let (key, position) = rows::position(&row)?;
+        stakes.set_position(&key, position);
+        if position.principal != 0 && !stakes.nodes.contains_key(&key.node) {
+            stakes.set_node(key.node, rows::node(&row)?);
+        }
+    }
+    Ok(stakes)
+}

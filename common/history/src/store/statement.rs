@@ -1,0 +1,161 @@
+//! An account's statement. Daily earnings are not stored: they follow from its positions and their nodes' days.
+
+use std::collections::BTreeMap;
+
+use futures::future::BoxFuture;
+use sqlx::any::AnyRow;
+use sqlx::{AnyConnection, Row as _};
+
+use super::rows::{self, integer};
+use super::{Store, stakes_at};
+use crate::period::{DAY, day_of};
+use crate::stakes::{Key, Node, Position};
+use crate::{HistoryError, Holdings, Movement, MovementKind, Period, Result, Statement, date_of};
+
+/// Stored rows of a page.
+const MAX_MOVEMENTS: usize = 1000;
+/// A page has as many days as keep its earnings below this, but at least one.
+const MAX_EARNINGS: i64 = 2000;
+
+/// What changed on a day. A position comes with the change of its reward that stored rows account for.
+#[derive(Default)]
+struct Day {
+    nodes: Vec<(u32, Node)>,
+    positions: Vec<(Key, Position, i128)>,
+}
+
+impl Store {
+    /// A page of the statement of a valid address.
+    ///
+    /// # Errors
+    /// [`HistoryError`].
+    pub fn statement<'a>(&'a self, account: &'a str, period: &'a Period) -> BoxFuture<'a, Result<Statement>> {
+        Box::pin(async move {
+            if !self.contracts.is_recorded(account) {
+                return Err(HistoryError::NotRecorded("the chain's accounts for fees have no history".into()));
+            }
+            let (mut db, coverage, range) = self.read(period).await?;
+            let count = "SELECT COUNT(*) FROM (SELECT DISTINCT node_id, is_operator, is_vested FROM position_day WHERE account = $1) held";
+            let positions: i64 = sqlx::query_scalar(count).bind(account).fetch_one(&mut *db).await?;
+            let (first, mut last) = range.days((MAX_EARNINGS / positions.max(1)).max(1));
+            let query = format!(
+                "SELECT * FROM movement WHERE account = $1 AND (time, id) >= ($2, $3) AND time < $4 ORDER BY time, id LIMIT {}",
+                MAX_MOVEMENTS + 1
+            );
+            let query = sqlx::query(&query).bind(account).bind(range.start.0).bind(range.start.1).bind(last + DAY);
+            let (stored, mut next) = (query.fetch_all(&mut *db).await?, range.cursor_after(last));
+            if let Some(row) = stored.get(MAX_MOVEMENTS) {
+                let (time, id): (i64, i64) = (row.try_get("time")?, row.try_get("id")?);
+                (last, next) = (day_of(time) - DAY, Some(format!("{time}.{id}")));
+            }
+            let mut rows = stored.iter().take(MAX_MOVEMENTS).map(movement).collect::<Result<Vec<_>>>()?;
+            rows.extend(earnings(&mut db, account, (first, last), coverage.time).await?);
+            rows.sort_by_key(|row| row.time);
+            let (opening, closing) =
+                (holdings(&mut db, account, range.since - DAY).await?, holdings(&mut db, account, range.until).await?);
+            let (since, until) = (date_of(range.since), date_of(range.until));
+            Ok(Statement { account: account.to_owned(), since, until, opening, closing, rows, next, coverage })
+        })
+    }
+}
+
+/// At the end of a day.
+async fn holdings(db: &mut AnyConnection, account: &str, day: i64) -> Result<Holdings> {
+    let query = "SELECT CAST(COALESCE(SUM(balance), 0) AS BIGINT), CAST(COALESCE(SUM(vesting), 0) AS BIGINT)
+                 FROM account_day WHERE account = $1 AND day <= $2";
+    let (balance, vesting): (i64, i64) = sqlx::query_as(query).bind(account).bind(day).fetch_one(&mut *db).await?;
+    let (stakes, unstaked) = (
+        stakes_at(db, Some(account), day).await?,
+        Holdings { balance: balance.into(), vesting: vesting.into(), ..Holdings::default() },
+    );
+    Ok(stakes.positions.keys().fold(unstaked, |sum, key| sum + stakes.value(key)))
+}
+
+/// A position earns on a day what its reward has grown by, apart from what that day's rows have changed.
+async fn earnings(db: &mut AnyConnection, account: &str, (first, last): (i64, i64), now: i64) -> Result<Vec<Movement>> {
+    let (mut stakes, mut days) = (stakes_at(db, Some(account), first - DAY).await?, BTreeMap::<i64, Day>::new());
+    let query = |text| sqlx::query(text).bind(account).bind(first).bind(last);
+    for row in
+        query("SELECT * FROM position_day WHERE account = $1 AND day BETWEEN $2 AND $3").fetch_all(&mut *db).await?
+    {
+        let (key, position) = rows::position(&row)?;
+        days.entry(row.try_get("day")?).or_default().positions.push((key, position, integer(&row, "rewards")?));
+    }
+    let nodes = "SELECT node_id, day, exact_pledged, exact_delegated, unit_reward, delegations FROM node_day
+                 WHERE node_id IN (SELECT node_id FROM position_day WHERE account = $1) AND day BETWEEN $2 AND $3";
+    for row in query(nodes).fetch_all(db).await? {
+        days.entry(row.try_get("day")?).or_default().nodes.push((integer(&row, "node_id")?, rows::node(&row)?));
+    }
+    let mut earnings = Vec::new();
+    for (day, Day { nodes, positions }) in days {
+        let mut explained: BTreeMap<_, _> =
+            stakes.positions.keys().map(|key| (key.clone(), stakes.value(key).rewards)).collect();
+        stakes.nodes.extend(nodes);
+        for (key, position, rewards) in positions {
+            stakes.set_position(&key, position);
+            *explained.entry(key).or_default() += rewards;
+        }
+        for (key, explained) in explained {
+            let change = Holdings { rewards: stakes.value(&key).rewards - explained, ..Holdings::default() };
+            let kind = if key.is_operator { MovementKind::EarnedAsOperator } else { MovementKind::EarnedAsDelegator };
+            if change.rewards != 0 {
+                earnings.push(describe(now.min(day + DAY - 1), kind, (Some(key.node), key.is_vested), change, 0));
+            }
+        }
+    }
+    Ok(earnings)
+}
+
+fn movement(row: &AnyRow) -> Result<Movement> {
+    let change = Holdings {
+        balance: integer(row, "balance")?,
+        vesting: integer(row, "vesting")?,
+        staked: integer(row, "staked")?,
+        rewards: integer(row, "rewards")?,
+    };
+    let node = row.try_get::<Option<i64>, _>("node_id")?.and_then(|node| node.try_into().ok());
+    let (kind, is_vested) =
+        (MovementKind::named(&row.try_get::<String, _>("kind")?), integer::<i64>(row, "is_vested")? != 0);
+    Ok(Movement {
+        height: row.try_get("height")?,
+        counterparty: row.try_get("counterparty")?,
+        transaction: row.try_get("tx_hash")?,
+        memo: row.try_get("memo")?,
+        ..describe(row.try_get("time")?, kind, (node, is_vested), change, integer(row, "fee")?)
+    })
+}
+
+fn describe(
+    time: i64,
+    kind: MovementKind,
+    (node_id, is_vested): (Option<u32>, bool),
+    change: Holdings,
+    fee: i128,
+) -> Movement {
+    let amount = match kind {
+        kind if kind.is_transfer() => change.total() + fee,
+        MovementKind::RedelegatedFrom => change.total() + fee,
+        _ => Holdings { balance: change.balance + fee, ..change }
+            .parts()
+            .into_iter()
+            .find(|part| *part != 0)
+            .unwrap_or(0),
+    };
+    let reward =
+        if kind.is_transfer() || kind.is_earning() || kind == MovementKind::Converted { 0 } else { -change.rewards };
+    let description = kind.describe(node_id, is_vested);
+    Movement {
+        time,
+        height: None,
+        kind,
+        description,
+        node_id,
+        counterparty: None,
+        amount,
+        fee,
+        reward,
+        change,
+        transaction: None,
+        memo: None,
+    }
+}

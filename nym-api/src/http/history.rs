@@ -1,0 +1,136 @@
+//! Handlers of `/v1/history` (`docs/protocol/history.md` §4).
+
+use std::sync::Arc;
+
+use axum::extract::{Path, Query, State};
+use axum::http::header::CACHE_CONTROL;
+use axum::response::{IntoResponse as _, Response};
+use nym_api_requests::ErrorCode;
+use nym_history::{
+    Coverage, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Period, Series, Statement, Store, parse_date,
+};
+use nym_io::clock::SECONDS_PER_DAY;
+use nyxd_client::parse_address;
+use tokio::sync::Semaphore;
+use utoipa_axum::router::OpenApiRouter;
+
+use super::handler::route;
+use super::openapi::Refusal;
+use super::wanted::Wanted;
+use crate::directory::Document;
+use crate::error::{ApiError, ApiResult};
+use crate::service::Roles;
+use crate::tasks;
+use crate::workers::Busy;
+
+/// Seconds for which a cache may keep a response about today, and one about days that have ended.
+pub(super) const RECENT_MAX_AGE: u32 = 2;
+const PAST_MAX_AGE: u32 = 3600;
+
+pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
+    OpenApiRouter::default()
+        .routes(route!(history_status))
+        .routes(route!(statement))
+        .routes(route!(node_days))
+        .routes(route!(node_epochs))
+        .routes(route!(network_days))
+        .routes(route!(network_epochs))
+}
+
+pub(super) fn store(roles: &Roles) -> ApiResult<&Store> {
+    let advice = "this nym-api keeps no history: use one that runs with --enable-history";
+    roles.history.as_ref().ok_or_else(|| ApiError::refused(ErrorCode::NotArchived, advice))
+}
+
+/// Encodes and compresses on one thread at a time, which leaves the other cores to a signer.
+pub(super) async fn respond(
+    wanted: Wanted,
+    max_age: u32,
+    document: impl FnOnce() -> Document + Send + 'static,
+) -> ApiResult<Response> {
+    static ENCODER: Semaphore = Semaphore::const_new(1);
+    let permit = ENCODER.acquire().await;
+    let (response, _) = tasks::blocking(move || (wanted.answer(&document()), permit)).await.map_err(|_| Busy)?;
+    Ok(([(CACHE_CONTROL, format!("public, max-age={max_age}"))], response).into_response())
+}
+
+fn max_age(period: &Period, coverage: &Coverage) -> u32 {
+    let until = period.until.as_deref().and_then(|until| parse_date(until).ok());
+    if until.is_some_and(|until| until.saturating_add_unsigned(SECONDS_PER_DAY) <= coverage.time) {
+        PAST_MAX_AGE
+    } else {
+        RECENT_MAX_AGE
+    }
+}
+
+/// Which blocks the history covers. The status is 404 if this API keeps none.
+#[utoipa::path(get, path = "/v1/history/status", tag = "history", responses((status = 200, body = Coverage), Refusal))]
+async fn history_status(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
+    let coverage = store(&roles)?.coverage().await?;
+    respond(wanted, 0, move || Document::json_only(&coverage)).await
+}
+
+/// An account's movements and daily earnings, with opening and closing totals.
+#[utoipa::path(get, path = "/v1/history/accounts/{address}/statement", tag = "history", params(("address" = String, Path), Period),
+    responses((status = 200, body = Statement), Refusal))]
+async fn statement(
+    State(roles): State<Arc<Roles>>,
+    Path(address): Path<String>,
+    Query(period): Query<Period>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let account = parse_address(&address, roles.issuance.chain.ledger().prefix());
+    let account = account.map_err(|error| ApiError::refused(ErrorCode::Malformed, error.to_string()))?;
+    let page = store(&roles)?.statement(account.as_ref(), &period).await?;
+    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+}
+
+/// A node's stake, roles and rewards by day.
+#[utoipa::path(get, path = "/v1/history/nodes/{node_id}/days", tag = "history", params(("node_id" = u32, Path), Period),
+    responses((status = 200, body = Series<NodeDay>), Refusal))]
+async fn node_days(
+    State(roles): State<Arc<Roles>>,
+    Path(node_id): Path<u32>,
+    Query(period): Query<Period>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let page = store(&roles)?.node_days(node_id, &period).await?;
+    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+}
+
+/// A node's stake and rewards in each epoch in which it had a role.
+#[utoipa::path(get, path = "/v1/history/nodes/{node_id}/epochs", tag = "history", params(("node_id" = u32, Path), Period),
+    responses((status = 200, body = Series<NodeEpoch>), Refusal))]
+async fn node_epochs(
+    State(roles): State<Arc<Roles>>,
+    Path(node_id): Path<u32>,
+    Query(period): Query<Period>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let page = store(&roles)?.node_epochs(node_id, &period).await?;
+    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+}
+
+/// The network's nodes, stake, rewards and tickets by day.
+#[utoipa::path(get, path = "/v1/history/network/days", tag = "history", params(Period),
+    responses((status = 200, body = Series<NetworkDay>), Refusal))]
+async fn network_days(
+    State(roles): State<Arc<Roles>>,
+    Query(period): Query<Period>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let page = store(&roles)?.network_days(&period).await?;
+    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+}
+
+/// The network's nodes, stake, rewards and tickets by epoch.
+#[utoipa::path(get, path = "/v1/history/network/epochs", tag = "history", params(Period),
+    responses((status = 200, body = Series<NetworkEpoch>), Refusal))]
+async fn network_epochs(
+    State(roles): State<Arc<Roles>>,
+    Query(period): Query<Period>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let page = store(&roles)?.network_epochs(&period).await?;
+    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+}

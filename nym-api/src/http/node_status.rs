@@ -1,0 +1,162 @@
+//! The routes of upstream's node-status API (`docs/protocol/history.md` §5). A field for which there is no data is null.
+
+use std::sync::Arc;
+
+use axum::extract::{Query, State};
+use axum::response::Response;
+use nym_api_requests::ErrorCode;
+use nym_history::{HistoryError, NetworkDay, Period, date_of, parse_date};
+use nym_io::clock::SECONDS_PER_DAY;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use utoipa::IntoParams;
+use utoipa_axum::router::OpenApiRouter;
+
+use super::handler::route;
+use super::history::{RECENT_MAX_AGE, respond, store};
+use super::openapi::Refusal;
+use super::wanted::Wanted;
+use crate::directory::Document;
+use crate::directory::node_status::{Listed, Summary, timestamp};
+use crate::error::{ApiError, ApiResult};
+use crate::service::Roles;
+
+/// Every route here begins with one of these.
+pub(super) const PREFIXES: [&str; 5] = ["/explorer/v3/", "/v2/summary", "/v2/gateways", "/v2/mixnodes", "/dvpn/"];
+/// As upstream's.
+const DEFAULT_PAGE_SIZE: usize = 10;
+const MAX_PAGE_SIZE: usize = 200;
+const DAYS: i64 = 30;
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct Paging {
+    /// Items of a page: 10 by default, and at most 200.
+    size: Option<usize>,
+    /// The first is 0.
+    page: Option<usize>,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct Offset {
+    /// How many of the latest days to leave out.
+    offset: Option<u16>,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct MinVersion {
+    /// Leaves out the gateways with an earlier version.
+    min_node_version: Option<String>,
+}
+
+pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
+    OpenApiRouter::default()
+        .routes(route!(explorer_nodes))
+        .routes(route!(status_gateways))
+        .routes(route!(dvpn_gateways))
+        .routes(route!(summary))
+        .routes(route!(summary_history))
+        .routes(route!(mixnode_stats))
+}
+
+/// Bonded nodes with their stake and description.
+#[utoipa::path(get, path = "/explorer/v3/nym-nodes", tag = "node status", params(Paging), responses((status = 200, body = Object), Refusal))]
+async fn explorer_nodes(
+    State(roles): State<Arc<Roles>>,
+    Query(paging): Query<Paging>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let snapshot = roles.directory.snapshot()?;
+    respond(wanted, RECENT_MAX_AGE, move || paging.page(snapshot.listed().collect(), Listed::for_explorer)).await
+}
+
+/// Bonded gateways with their scores.
+#[utoipa::path(get, path = "/v2/gateways", tag = "node status", params(Paging), responses((status = 200, body = Object), Refusal))]
+async fn status_gateways(
+    State(roles): State<Arc<Roles>>,
+    Query(paging): Query<Paging>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let snapshot = roles.directory.snapshot()?;
+    respond(wanted, RECENT_MAX_AGE, move || {
+        paging.page(snapshot.listed().filter(Listed::is_gateway).collect(), Listed::as_gateway)
+    })
+    .await
+}
+
+/// Gateways as VPN applications list them.
+#[utoipa::path(get, path = "/dvpn/v1/directory/gateways", tag = "node status", params(MinVersion),
+    responses((status = 200, body = Vec<Object>), Refusal))]
+async fn dvpn_gateways(
+    State(roles): State<Arc<Roles>>,
+    Query(query): Query<MinVersion>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let invalid = |_| ApiError::refused(ErrorCode::Malformed, "min_node_version must look like 1.20.0");
+    let min_version = query.min_node_version.map(|version| version.parse()).transpose().map_err(invalid)?;
+    let snapshot = roles.directory.snapshot()?;
+    respond(wanted, RECENT_MAX_AGE, move || {
+        let gateways = snapshot.listed().filter(|node| node.is_gateway() && node.version() >= min_version);
+        Document::json_only(&gateways.filter_map(|node| node.for_vpn()).collect::<Vec<_>>())
+    })
+    .await
+}
+
+/// How many nodes there are now.
+#[utoipa::path(get, path = "/v2/summary", tag = "node status", responses((status = 200, body = Object), Refusal))]
+async fn summary(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
+    let snapshot = roles.directory.snapshot()?;
+    respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&snapshot.summary().to_json())).await
+}
+
+/// The same for each of the last 30 days, newest first. This needs the history role.
+#[utoipa::path(get, path = "/v2/summary/history", tag = "node status", responses((status = 200, body = Vec<Object>), Refusal))]
+async fn summary_history(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
+    let days = last_days(&roles, 0).await?.into_iter().rev().map(|NetworkDay { date, figures, .. }| {
+        let (time, roles) = (parse_date(&date).unwrap_or(0), [figures.mixnodes, figures.entries, figures.exits]);
+        let summary = Summary { time, nodes: figures.nodes, described: None, gateways: None, roles };
+        json!({ "date": date, "value_json": summary.to_json(), "timestamp_utc": timestamp(time) })
+    });
+    respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&Value::from_iter(days))).await
+}
+
+/// The total stake on each of 30 days, oldest first. This needs the history role. Packets are not counted.
+#[utoipa::path(get, path = "/v2/mixnodes/stats", tag = "node status", params(Offset), responses((status = 200, body = Vec<Object>), Refusal))]
+async fn mixnode_stats(
+    State(roles): State<Arc<Roles>>,
+    Query(query): Query<Offset>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
+    let days =
+        last_days(&roles, query.offset.unwrap_or(0)).await?.into_iter().map(|NetworkDay { date, figures, .. }| {
+            json!({
+                "date_utc": date,
+                "total_stake": i64::try_from(figures.sums.pledged + figures.sums.delegated).ok(),
+                "total_packets_received": null,
+                "total_packets_sent": null,
+                "total_packets_dropped": null,
+            })
+        });
+    respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&Value::from_iter(days))).await
+}
+
+async fn last_days(roles: &Roles, offset: u16) -> ApiResult<Vec<NetworkDay>> {
+    let now = store(roles)?.coverage().await?.time;
+    let before = |days: i64| Some(date_of((now - (days + i64::from(offset)) * SECONDS_PER_DAY.cast_signed()).max(0)));
+    match store(roles)?.network_days(&Period { since: before(DAYS - 1), until: before(0), cursor: None }).await {
+        Err(HistoryError::NotRecorded(_)) => Ok(Vec::new()),
+        page => Ok(page?.rows),
+    }
+}
+
+impl Paging {
+    /// A page beyond the end is the last one, as in upstream's.
+    fn page<'a>(&self, nodes: Vec<Listed<'a>>, item: fn(&Listed<'a>) -> Value) -> Document {
+        let size = self.size.unwrap_or(DEFAULT_PAGE_SIZE).clamp(1, MAX_PAGE_SIZE);
+        let page = self.page.unwrap_or(0).min(nodes.len() / size);
+        let items: Value = nodes.iter().skip(page * size).take(size).map(item).collect();
+        Document::json_only(&json!({ "page": page, "size": size, "total": nodes.len(), "items": items }))
+    }
+}
