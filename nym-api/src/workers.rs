@@ -60,6 +60,9 @@ impl Workers {
     }
 
     async fn run_erased(&self, job: tasks::Job) -> Result<tasks::Output, Busy> {
+        if let Ok(permit) = self.permits.clone().try_acquire_owned() {
+            return Worker(permit).run(job).await;
+        }
         // A worker goes to the first who waits, polled or not. A caller that puts this future aside and computes something else
         // would wait for itself for ever, so the waiting has a task of its own, which ends when the caller gives up.
         let (workers, mut task) = (self.clone(), JoinSet::new());

@@ -222,32 +222,26 @@ async fn find(connection: &mut SqliteConnection, deposit_id: u32, epoch_id: u64)
 async fn store(connection: &mut SqliteConnection, record: IssuedRecord) -> Result<IssueOutcome> {
     let IssuedRecord { deposit_id, request, user, epoch_id, answer, today } = record;
     let (digest, expiration) = (request.digest(), request.expiration.to_string());
-    let bound = sqlx::query(
-        "INSERT INTO deposit_request (deposit_id, request, expiration_date) VALUES (?, ?, ?)
-         ON CONFLICT (deposit_id) DO NOTHING",
+    // The request may be known from others, who signed it before this signer did. It then still gets a leaf.
+    let (is_new, next): (bool, Option<i64>) = sqlx::query_as(
+        "INSERT INTO deposit_request (deposit_id, request, expiration_date) VALUES ($1, $2, $3)
+         ON CONFLICT (deposit_id) DO NOTHING;
+         SELECT changes(), IIF(EXISTS (SELECT 1 FROM issued_ticketbook WHERE deposit_id = $1), NULL,
+             (SELECT COALESCE(MAX(merkle_index) + 1, 0) FROM issued_ticketbook
+              WHERE expiration_date = $3 AND merkle_index IS NOT NULL))",
     )
     .bind(deposit_id)
     .bind(&digest[..])
     .bind(&expiration)
-    .execute(&mut *connection)
+    .fetch_one(&mut *connection)
     .await?;
-    if bound.rows_affected() == 0 {
+    if !is_new {
         match find(connection, deposit_id, epoch_id).await?.filter(|stored| stored.request == Some(digest)) {
             None => return Ok(IssueOutcome::OtherRequest),
             Some(StoredRequest { answer: Some(answer), .. }) => return Ok(IssueOutcome::Already(answer)),
             Some(_) => {}
         }
     }
-    // The request may be known from others, who signed it before this signer did.
-    let next: Option<i64> = sqlx::query_scalar(
-        "SELECT (SELECT COALESCE(MAX(merkle_index) + 1, 0) FROM issued_ticketbook
-                 WHERE expiration_date = ? AND merkle_index IS NOT NULL)
-         WHERE NOT EXISTS (SELECT 1 FROM issued_ticketbook WHERE deposit_id = ?)",
-    )
-    .bind(&expiration)
-    .bind(deposit_id)
-    .fetch_optional(&mut *connection)
-    .await?;
     let leaf = if let Some(next) = next {
         let hash = IssuedTicketbook {
             deposit_id,
