@@ -3,14 +3,13 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 
 import * as nyx from "nyx-contracts";
 
 import { startLocalnet } from "../../../tests/interop/js/localnet.mjs";
 import { variantsOf } from "../generator/contract.mjs";
 import { camelCase, pascalCase, referenced } from "../generator/types.mjs";
-import { assertCompiles, collect, root, signingOf, waitingDelegations } from "./support.mjs";
+import { assertCompiles, collect, nextEpoch, root, signingOf, waitingDelegations } from "./support.mjs";
 
 const { Mixnet, NetworkMonitors, Sender, unym } = nyx;
 const { report, stop } = await startLocalnet(["--signers", "2", "--no-monitors", "--signer-port", "0"]);
@@ -84,15 +83,15 @@ for (const folder of readdirSync(join(root, "..")).filter((name) => existsSync(s
   });
 }
 
-// Last, because it ends epochs.
+// After the others, because it ends epochs.
 test("moves: rewards are claimed at once, and stake is reduced and moved", async () => {
   const sender = await Sender.connect(endpoints.rpc, await nyx.DirectSecp256k1HdWallet.generate(12, { prefix: "n" }), { pollIntervalMs: 20 });
   const [mixnet, owner] = [new Mixnet.SigningClient(sender, contracts.mixnet), sender.address];
   await (await senderOf("user-1")).chain.sendTokens(addresses["user-1"], owner, unym(1000e6), "auto");
   await sender.send([1, 2, 3, 4, 5, 6, 7, 8].map((node_id) => mixnet.instruction({ delegate: { node_id } }, unym(100e6))));
-  await nextEpoch(mixnet);
+  await nextEpoch(mixnet, endpoints.rpc);
   assert.deepEqual(await nyx.claimDelegatorRewards(mixnet), { claimed: [], remaining: [] });
-  await nextEpoch(mixnet);
+  await nextEpoch(mixnet, endpoints.rpc);
   const balance = async () => Number((await chain.getBalance(owner, "unym")).amount);
   const before = await balance();
   const { claimed } = await nyx.claimDelegatorRewards(mixnet, { fee: { amount: unym(100_000), gas: "4000000" } });
@@ -106,18 +105,33 @@ test("moves: rewards are claimed at once, and stake is reduced and moved", async
   const moves = await collect(mixnet.list.getPendingMoves({ owner, limit: 2 }));
   assert.deepEqual(moves.map(({ node_id, to_node_id }) => [node_id, to_node_id ?? null]), [[1, null], [1, 9], [2, 9]]);
   await mixnet.execute.cancelMove({ event_id: moves[2].event_id });
-  await nextEpoch(mixnet);
+  await nextEpoch(mixnet, endpoints.rpc);
   const made = await collect(mixnet.list.getDelegatorDelegations({ delegator: owner }));
   assert.deepEqual(made.map(({ amount }) => amount.amount / 1e6), [60, 100, 100, 100, 100, 100, 100, 100, 30]);
 });
 
-/** Moves the clock, and waits for the signers to end the epoch. */
-async function nextEpoch({ query }) {
-  const epoch = async () => (await query.getCurrentIntervalDetails()).interval.total_elapsed_epochs;
-  const [before, end] = [await epoch(), Date.now() + 120_000];
-  await fetch(endpoints.rpc, { method: "POST", body: JSON.stringify({ id: 1, method: "nyxlet_warp", params: [3600] }) });
-  for (; (await epoch()) === before; await setTimeout(300)) assert.ok(Date.now() < end, "the epoch did not end");
-}
+test("events: all that the chain has are read, and a query finds each type by its fields", async (t) => {
+  const operators = ["node-2", "node-3", "node-9"].map(async (role) => new Mixnet.SigningClient(await senderOf(role), contracts.mixnet));
+  const [growing, shrinking, leaving] = await Promise.all(operators);
+  await growing.execute.withdrawOperatorReward();
+  await growing.execute.pledgeMore({}, { funds: unym(5) });
+  await shrinking.execute.decreasePledge({ decrease_by: unym(5)[0] });
+  await shrinking.execute.undelegate({ node_id: 4 });
+  await leaving.execute.unbondNymNode();
+  await nextEpoch(growing, endpoints.rpc);
+
+  const events = new nyx.ContractEvents(contracts);
+  const emitted = async (query) => (await chain.searchTx(query)).flatMap((tx) => tx.events);
+  const latest = new Map(events.parse(await emitted("tx.height>0")).map((event) => [event.type, event]));
+  t.diagnostic([...latest.keys()].join(" "));
+  for (const type of ["v2_undelegation", "new_periodic_vesting_account", "deposited-funds"]) assert.ok(latest.has(type), type);
+  const { node_id, to_node_id, amount } = latest.get("v2_redelegation");
+  assert.deepEqual([node_id, to_node_id, amount], [1, 9, unym(30e6)[0]]);
+  for (const event of latest.values()) {
+    const filter = Object.fromEntries(Object.entries(event).filter(([name]) => /^(type|account|epoch)$|_id$/.test(name)));
+    assert.ok(events.parse(await emitted(events.query(filter)), filter).length, events.query(filter));
+  }
+});
 
 /** The least that a schema allows: numbers are 1, and text is an address. */
 function sample(schema, definitions, text) {

@@ -1,24 +1,28 @@
 // What a web developer meets: the manual's programs with what npm installs today, and the example page in a browser.
 import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { promisify } from "node:util";
 
-import { Mixnet, connect } from "nyx-contracts";
+import { HistoryClient, Mixnet, connect } from "nyx-contracts";
 import { chromium } from "playwright-core";
 
 import { startLocalnet } from "../../../tests/interop/js/localnet.mjs";
-import { assertCompiles, collect, root, run, signingOf, waitingDelegations } from "./support.mjs";
+import { assertCompiles, collect, eventually, nextEpoch, root, run, signingOf, waitingDelegations } from "./support.mjs";
 
 const repository = join(root, "../..");
-const { report, envFile, stop } = await startLocalnet();
+const { report, envFile, stop } = await startLocalnet(["--signers", "2", "--no-monitors", "--signer-port", "0"]);
 after(stop);
 const { addresses, contracts, endpoints, mnemonics } = report;
 const chain = await connect(endpoints.rpc);
 const mixnet = new Mixnet.QueryClient(chain, contracts.mixnet);
+const history = new HistoryClient(endpoints.nym_api);
+const nodeTypes = "declare const process: { env: Record<string, string | undefined> };\n";
 const bonds = await collect(mixnet.list.getNymNodeBondsPaged());
 
 test("a page lists the nodes and delegates with a key in memory", async (t) => {
@@ -55,7 +59,7 @@ test("a page lists the nodes and delegates with a key in memory", async (t) => {
 
 test("the manual's example lists the nodes", (t) => {
   const [program, walk] = ["ts", "console"].map((language) => block("docs/chain.md", "Query from TypeScript", language));
-  assertCompiles(`declare const process: { env: Record<string, string | undefined> };\n${program}`);
+  assertCompiles(nodeTypes + program);
   const cwd = join(besideRepository(t), "explorer");
   mkdirSync(cwd);
   writeFileSync(join(cwd, "nodes.mts"), program);
@@ -75,6 +79,87 @@ test("the manual's contract from CosmJS runs", (t) => {
 test("the package's own README compiles", () => {
   assertCompiles(`declare const rpc: string, address: string, mnemonic: string;\n${block("schema/typescript/README.md", "Use", "ts")}`);
 });
+
+test("the examples for explorers' authors run", async (t) => {
+  const folder = besideRepository(t);
+  const cwd = join(folder, "explorer");
+  for (const name of ["explorer", "network"]) mkdirSync(join(folder, name));
+  symlinkSync(envFile, join(folder, "network/localnet.env"));
+  symlinkSync(report.signers[0].home, join(folder, "network/signer-1"));
+  const commands = (heading) => block("docs/explorers.md", heading, "console").match(/(?<=^\$ ).*/gm).join("\n");
+  /** Saves a section's program under the name that its command ends with, and returns that command. */
+  const example = (heading, language = "ts") => {
+    const program = block("docs/explorers.md", heading, language);
+    if (language === "ts") assertCompiles(nodeTypes + program);
+    writeFileSync(join(cwd, commands(heading).split(" ").at(-1)), program);
+    return commands(heading);
+  };
+  const shell = async (command) => (await promisify(execFile)("bash", ["-ec", command], { cwd, timeout: 300_000 })).stdout;
+  await shell(commands("Set up"));
+
+  await t.test("search", async () => {
+    const said = await shell(example("Search for events"));
+    const [{ owner, amount }] = await collect(mixnet.list.getNodeDelegations({ node_id: 1 }));
+    assert.ok(said.includes(` ${owner} ${amount.amount}\n`), said);
+  });
+
+  await t.test("subscription", async (t) => {
+    const child = spawn("bash", ["-ec", example("Subscribe to events")], { cwd, detached: true, stdio: ["ignore", "pipe", "inherit"] });
+    t.after(() => process.kill(-child.pid));
+    let said = "";
+    child.stdout.on("data", (text) => (said += text));
+    // An epoch may end before the program has subscribed.
+    await eventually("a reward to be printed", async () => {
+      await nextEpoch(mixnet, endpoints.rpc);
+      return /^epoch \d+, node \d: [\d.]+$/m.test(said);
+    });
+  });
+
+  await historyCaughtUp();
+  await t.test("history", async () => {
+    const command = example("Read the history");
+    // A payout for tickets may arrive in between.
+    await eventually("the statement to end with the chain's balance", async () => {
+      const said = await shell(command);
+      assert.match(said, /^\d{4}-\d\d-\d\d \d+ \d+\n.*Z Bonded node 1 /s);
+      return said.endsWith(`Balance: ${(await chain.getBalance(bonds[0].owner, "unym")).amount}\n`);
+    });
+  });
+
+  await t.test("SQL", async () => {
+    const rows = (await shell(example("Query with SQL", "sql"))).trim().split("\n").map((line) => line.split("|").map(Number));
+    assert.ok(rows.length === 5 && rows[0][1] > 0, `${rows}`);
+    for (const [node, earned] of rows) {
+      assert.equal((await collect(history.nodeDays(node))).reduce((sum, day) => sum + Number(day.delegator_reward), 0), earned);
+    }
+  });
+});
+
+test("a nym-api's history has the client's types and errors", async () => {
+  const { nodes: [node] } = await mixnet.query.getRoleAssignment({ role: "l1" });
+  await nextEpoch(mixnet, endpoints.rpc);
+  await historyCaughtUp();
+  const answers = Object.entries({
+    Coverage: [await history.status()],
+    Statement: [await history.statement(bonds[0].owner)],
+    NodeDay: await collect(history.nodeDays(node)),
+    NodeEpoch: await collect(history.nodeEpochs(node)),
+    NetworkDay: await collect(history.networkDays()),
+    NetworkEpoch: await collect(history.networkEpochs()),
+  });
+  for (const [type, values] of answers) assert.ok(values.length, type);
+  const checks = answers.map(([type, values]) => `${JSON.stringify(values, null, 1)} satisfies nyx.${type}[];`);
+  assertCompiles(`import type * as nyx from "nyx-contracts";\n${checks.join("\n")}`);
+  await assert.rejects(history.statement("nobody"), { kind: "bad_request" });
+  await assert.rejects(collect(history.networkDays({ since: "yesterday" })), { kind: "bad_request" });
+  await assert.rejects(history.statement(bonds[0].owner, { since: "2001-01-01", until: "2001-12-31" }), { kind: "not_found" });
+});
+
+async function historyCaughtUp() {
+  const height = await chain.getHeight();
+  const backfilling = (error) => assert.equal(error.kind, "unavailable", error);
+  await eventually("the history", () => history.status().then((status) => status.checked_height && status.height >= height, backfilling));
+}
 
 /** The first block of a language after a document's heading. */
 function block(document, heading, language) {

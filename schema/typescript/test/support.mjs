@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 
 import { decodeTxRaw } from "@cosmjs/proto-signing";
 
@@ -39,6 +40,19 @@ export async function collect(list) {
   const all = [];
   for await (const item of list) all.push(item);
   return all;
+}
+
+/** Waits until a condition holds. */
+export async function eventually(what, holds) {
+  for (const end = Date.now() + 120_000; !(await holds()); await setTimeout(300)) assert.ok(Date.now() < end, `gave up waiting for ${what}`);
+}
+
+/** Moves the clock, and waits for the signers to end the epoch. */
+export async function nextEpoch({ query }, rpc) {
+  const epoch = async () => (await query.getCurrentIntervalDetails()).interval.total_elapsed_epochs;
+  const before = await epoch();
+  await fetch(rpc, { method: "POST", body: JSON.stringify({ id: 1, method: "nyxlet_warp", params: [3600] }) });
+  await eventually("the end of the epoch", async () => (await epoch()) !== before);
 }
 
 /** Node and amount of an account's delegations that wait for the end of the epoch. */
