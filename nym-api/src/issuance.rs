@@ -39,7 +39,7 @@ pub(crate) struct Issuance {
     pub(crate) commitments: Commitments,
     pub(crate) settings: EcashDebug,
     /// When the last query for the keys began, and their epoch unless a ceremony ran.
-    pub(crate) settled: Mutex<Option<(Instant, Option<u64>)>>,
+    pub(crate) settled: Mutex<Option<(Instant, ApiResult<Option<u64>>)>>,
 }
 
 impl Issuance {
@@ -177,12 +177,12 @@ impl Issuance {
     async fn require_settled_keys(&self, epoch_id: u64, arrival: Instant) -> ApiResult<()> {
         let mut settled = self.settled.lock().await;
         // One query serves all requests that arrived before it began.
-        if settled.is_none_or(|(began, _)| began <= arrival) {
-            let (began, generations) = (Instant::now(), self.chain.contracts.dkg.key_generations().await?);
-            let in_service = generations.in_service.filter(|_| generations.ceremony.is_none());
-            *settled = Some((began, in_service.map(|generation| generation.epoch_id)));
+        if settled.as_ref().is_none_or(|(began, _)| *began <= arrival) {
+            let (began, keys) = (Instant::now(), self.chain.contracts.dkg.key_generations().await);
+            let in_service = keys.map(|keys| Some(keys.in_service.filter(|_| keys.ceremony.is_none())?.epoch_id));
+            *settled = Some((began, in_service.map_err(ApiError::from)));
         }
-        if settled.is_some_and(|(_, in_service)| in_service == Some(epoch_id)) {
+        if settled.clone().map_or(Ok(None), |(_, in_service)| in_service)? == Some(epoch_id) {
             return Ok(());
         }
         Err(ApiError::refused(

@@ -49,8 +49,12 @@ pub async fn screen_book(
 /// # Errors
 /// When the store fails.
 pub async fn check_if_copied(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<bool> {
-    let is_original = buyer.store.are_stamped(&buyer.store.spendable(today).await?).await?;
-    Ok(is_original || buyer.skip_spent_tickets(today).await?.is_complete)
+    let books = buyer.store.spendable(today).await?;
+    if buyer.store.are_stamped(&books).await? {
+        return Ok(true);
+    }
+    // Once per run: by withholding their lists, signers could otherwise get a request before every payment.
+    Ok(!buyer.store.has_failed_checks(&books).await && buyer.skip_spent_tickets(today).await?.is_complete)
 }
 
 /// Runs the signers' `check` unless the gateway has called the ticket unspent, and returns whether it was complete.

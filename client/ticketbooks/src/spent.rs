@@ -199,6 +199,14 @@ impl Store {
         }
     }
 
+    /// Whether each of these was checked since the store was opened, and some check was incomplete.
+    #[cfg(feature = "internals")]
+    pub(crate) async fn has_failed_checks(&self, books: &[HeldTicketbook]) -> bool {
+        let checks = self.checks.lock().await;
+        let made: Option<Vec<_>> = books.iter().map(|held| checks.get(&book_key(&held.book, held.total))).collect();
+        made.is_some_and(|made| made.iter().any(|checked| !checked.is_complete()))
+    }
+
     pub(crate) async fn spendable(&self, today: EcashDay) -> Result<Vec<HeldTicketbook>> {
         let mut held = self.ticketbooks().await?;
         held.retain(|held| held.left() > 0 && !held.expiration.is_expired(today));
