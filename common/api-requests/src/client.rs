@@ -33,7 +33,7 @@ pub const USER_AGENT: &str = concat!("nym-api-requests/", env!("CARGO_PKG_VERSIO
 const MAX_ANSWER: usize = 4 << 20;
 /// Longest text of a refusal that is kept. The longest names a hundred tickets.
 const MAX_MESSAGE: usize = 8000;
-/// Retries of one request for spent tickets, and the longest pause before each.
+/// Retries of one request in a long download, and the longest pause before each.
 const MAX_RETRIES: usize = 3;
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(10);
 
@@ -270,13 +270,18 @@ impl NymApiClient {
         };
         let path = format!("v1/ecash/spent-tickets/{day}/{list}");
         // A week's lists take more requests than a signer's proxy allows at once.
+        let (url, response) = self.get_with_retries(&path, &[("from", from.to_string())]).await?;
+        let is_complete = response.headers().contains_key(crate::filter::COMPLETE_HEADER);
+        Ok((read(response, MAX_SEGMENT_LENGTH, &url).await?, is_complete))
+    }
+
+    /// Honours `Retry-After`.
+    async fn get_with_retries(&self, path: &str, query: &[(&'static str, String)]) -> Result<(String, Response)> {
         let mut retries = 0;
         loop {
-            let response = self.transmit(self.request(Method::GET, &path)?.query(&[("from", from)])).await?;
+            let response = self.transmit(self.request(Method::GET, path)?.query(query)).await?;
             let Some(pause) = retry_after(&response).filter(|_| retries < MAX_RETRIES) else {
-                let (url, response) = accept(response).await?;
-                let is_complete = response.headers().contains_key(crate::filter::COMPLETE_HEADER);
-                return Ok((read(response, MAX_SEGMENT_LENGTH, &url).await?, is_complete));
+                return accept(response).await;
             };
             retries += 1;
             tokio::time::sleep(pause).await;
@@ -377,7 +382,9 @@ impl NymApiClient {
     /// A route whose types are in another of this project's crates.
     #[cfg(feature = "internals")]
     pub async fn get_json<T: DeserializeOwned>(&self, path: &str, query: &[(&'static str, String)]) -> Result<T> {
-        self.get(path, query).await
+        let (url, response) = self.get_with_retries(path, query).await?;
+        let bytes = read(response, MAX_ANSWER, &url).await?;
+        decode(url, &bytes)
     }
 
     pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str, query: &[(&'static str, String)]) -> Result<T> {

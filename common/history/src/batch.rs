@@ -20,6 +20,8 @@ pub(crate) struct Progress {
     pub(crate) hash: String,
     pub(crate) last_row: i64,
     pub(crate) is_check_due: bool,
+    /// Whether the balances were ever compared with the chain's.
+    pub(crate) has_balances: bool,
     /// The block time of the last comparison that followed a new difference, and how many there were by then.
     pub(crate) reported: (i64, i64),
     pub(crate) roles: Roles,

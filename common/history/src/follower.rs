@@ -36,7 +36,7 @@ pub struct Health {
 }
 
 impl Follower {
-    /// An empty history begins at `start_height`, or as soon after it as the node allows.
+    /// It reads no block before `start_height`.
     pub fn new(chain: QueryClient, store: Store, start_height: u32) -> Self {
         Self { chain, store, start_height: start_height.max(1).into(), replay: None, health: Health::default() }
     }
@@ -58,7 +58,14 @@ impl Follower {
                 Some(replay) => replay,
                 None => self.store.load().await?,
             };
-            let next = if replay.height() == 0 { self.begin(&mut replay, latest).await? } else { replay.height() + 1 };
+            let next = match replay.height() {
+                0 => self.begin(&mut replay, latest).await?,
+                stored if stored + 1 < self.start_height => {
+                    self.skip_to(&mut replay, self.start_height, latest).await?
+                }
+                stored => stored + 1,
+            };
+            let differences = replay.progress.coverage.differences;
             if let Some(failure) = self.read_blocks(&mut replay, next, latest).await? {
                 let oldest = source::oldest_block(&self.chain, replay.height() + 1).await?;
                 if replay.height() == 0 || oldest <= replay.height() + 1 {
@@ -72,8 +79,12 @@ impl Follower {
                 );
                 self.skip_to(&mut replay, oldest, latest).await?;
             }
-            if replay.height() == latest && replay.progress.is_check_due {
-                self.compare(&mut replay, MovementKind::Correction).await?;
+            // A difference in a backfill is corrected at once if the node still has that state.
+            if replay.height() == latest && replay.progress.is_check_due
+                || replay.progress.coverage.differences > differences
+                    && source::has_state(&self.chain, &replay.contracts.mixnet, replay.height()).await?
+            {
+                self.compare(&mut replay, MovementKind::Correction, latest).await?;
             }
             self.keep(replay, latest);
             Ok(())
@@ -99,17 +110,17 @@ impl Follower {
         if (first..=latest).contains(&created) {
             return Ok(first);
         }
-        self.skip_to(replay, first, latest).await?;
-        Ok(replay.height() + 1)
+        self.skip_to(replay, first, latest).await
     }
 
     /// Returns why a block could not be read. Those before it are stored.
     async fn read_blocks(&self, replay: &mut Replay, next: i64, latest: i64) -> Result<Option<HistoryError>> {
         let heights = stream::iter(next..=latest.min(next + BLOCKS_PER_STEP - 1));
         let mut blocks = heights.map(|height| source::block(&self.chain, height)).buffered(CONCURRENT_BLOCKS);
-        let mut failure = None;
+        let (mut failure, differences) = (None, replay.progress.coverage.differences);
         while failure.is_none()
             && !replay.is_commit_due()
+            && replay.progress.coverage.differences == differences
             && let Some(block) = blocks.next().await
         {
             failure = block.and_then(|block| replay.apply(&block)).err();
@@ -120,13 +131,14 @@ impl Follower {
         Ok(failure)
     }
 
-    async fn skip_to(&self, replay: &mut Replay, first: i64, latest: i64) -> Result<()> {
+    /// Continues from the oldest state at or after `first`, and returns the next block.
+    async fn skip_to(&self, replay: &mut Replay, first: i64, latest: i64) -> Result<i64> {
         let height = source::oldest_state(&self.chain, &replay.contracts.mixnet, first, latest).await?;
         let kind = replay.skip_to(&source::block(&self.chain, height).await?);
-        self.compare(replay, kind).await
+        self.compare(replay, kind, latest).await.map(|()| height + 1)
     }
 
-    async fn compare(&self, replay: &mut Replay, kind: MovementKind) -> Result<()> {
+    async fn compare(&self, replay: &mut Replay, kind: MovementKind, latest: i64) -> Result<()> {
         let chain = self.chain.at(replay.height().unsigned_abs())?;
         let stakes = state::stakes(&chain, &replay.contracts).await?;
         replay.adopt(stakes, kind);
@@ -140,7 +152,10 @@ impl Follower {
             }
         }
         writer.adopt_chain_balances(replay, kind).await?;
-        replay.mark_checked();
+        replay.progress.has_balances = true;
+        if replay.height() >= latest {
+            replay.mark_checked();
+        }
         writer.commit(replay).await
     }
 }

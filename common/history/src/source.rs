@@ -4,6 +4,7 @@ pub(crate) mod state;
 
 use std::fmt::Display;
 
+use cosmrs::proto::cosmos::authz::v1beta1::MsgExec;
 use cosmrs::proto::cosmos::tx::v1beta1::{TxBody, TxRaw};
 use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContract;
 use cosmrs::proto::traits::Message as _;
@@ -66,25 +67,29 @@ pub(crate) async fn oldest_block(chain: &QueryClient, wanted: i64) -> Result<i64
 
 /// The first height from `first` on at which the contract can be read.
 pub(crate) async fn oldest_state(chain: &QueryClient, contract: &str, first: i64, latest: i64) -> Result<i64> {
-    let (contract, mut low, mut high) = (chain.address(contract)?, first, latest);
+    let (mut low, mut high) = (first, latest);
     while low < high {
         let middle = low.midpoint(high);
-        match chain.at(middle.unsigned_abs())?.contract_info(&contract).await {
-            Ok(_) => high = middle,
-            Err(ClientError::Chain(_) | ClientError::Refused { .. }) => low = middle + 1,
-            Err(error) => return Err(error.into()),
-        }
+        (low, high) = if has_state(chain, contract, middle).await? { (low, middle) } else { (middle + 1, high) };
     }
     Ok(if low == first { first } else { latest.min(low + PRUNING_MARGIN) })
 }
 
+/// It is false only if every endpoint refuses.
+pub(crate) async fn has_state(chain: &QueryClient, contract: &str, height: i64) -> Result<bool> {
+    let mut verdict = Ok(false);
+    for node in single_clients(chain) {
+        match node.at(height.unsigned_abs())?.contract_info(&chain.address(contract)?).await {
+            Ok(_) => return Ok(true),
+            Err(ClientError::Chain(_) | ClientError::Refused { .. }) => {}
+            Err(error) => verdict = Err(error.into()),
+        }
+    }
+    verdict
+}
+
 fn transaction(bytes: &[u8], outcome: ExecTxResult) -> Transaction {
     let body = TxRaw::decode(bytes).and_then(|raw| TxBody::decode(raw.body_bytes.as_slice())).unwrap_or_default();
-    let call = |message: &Any| {
-        let bytes = (message.type_url == "/cosmwasm.wasm.v1.MsgExecuteContract").then_some(message.value.as_slice())?;
-        let call = MsgExecuteContract::decode(bytes).ok()?;
-        Some(Call { sender: call.sender.to_lowercase(), contract: call.contract.to_lowercase(), message: call.msg })
-    };
     Transaction {
         hash: Some(hex::encode_upper(Sha256::digest(bytes))),
         has_failed: outcome.code.is_err(),
@@ -92,6 +97,18 @@ fn transaction(bytes: &[u8], outcome: ExecTxResult) -> Transaction {
         memo: body.memo,
         events: outcome.events.into_iter().map(event).collect(),
     }
+}
+
+/// Also of a single message that a grantee sends through `authz`.
+fn call(message: &Any) -> Option<Call> {
+    let wrapper = (message.type_url == "/cosmos.authz.v1beta1.MsgExec")
+        .then(|| MsgExec::decode(message.value.as_slice()).ok())
+        .flatten();
+    let message =
+        wrapper.as_ref().filter(|wrapper| wrapper.msgs.len() == 1).map_or(message, |wrapper| &wrapper.msgs[0]);
+    let bytes = (message.type_url == "/cosmwasm.wasm.v1.MsgExecuteContract").then_some(message.value.as_slice())?;
+    let call = MsgExecuteContract::decode(bytes).ok()?;
+    Some(Call { sender: call.sender.to_lowercase(), contract: call.contract.to_lowercase(), message: call.msg })
 }
 
 fn event(event: tendermint::abci::Event) -> Event {

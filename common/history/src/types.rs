@@ -110,6 +110,8 @@ pub struct Statement {
     pub opening: Holdings,
     /// At the end of `until`, or after the last block.
     pub closing: Holdings,
+    /// The time of the account's first `correction` row from `since` on, even after `until`. Earlier rows may be wrong.
+    pub corrected_at: Option<i64>,
     /// A page can be empty although another follows.
     pub rows: Vec<Movement>,
     /// The `cursor` of the next page.

@@ -18,7 +18,7 @@ pub struct HistorySettings {
     /// A PostgreSQL database, instead of `history.sqlite`.
     #[serde(with = "empty_is_none")]
     pub database_url: Option<Secret>,
-    /// An empty history reads no block before this one.
+    /// No block before this one is read.
     pub start_height: u32,
 }
 

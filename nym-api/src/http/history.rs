@@ -1,6 +1,7 @@
 //! Handlers of `/v1/history` (`docs/protocol/history.md` §4).
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+use std::thread::available_parallelism;
 
 use axum::extract::{Path, Query, State};
 use axum::http::header::CACHE_CONTROL;
@@ -11,7 +12,7 @@ use nym_history::{
 };
 use nym_io::clock::SECONDS_PER_DAY;
 use nyxd_client::parse_address;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use utoipa_axum::router::OpenApiRouter;
 
 use super::handler::route;
@@ -37,21 +38,31 @@ pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(network_epochs))
 }
 
-pub(super) fn store(roles: &Roles) -> ApiResult<&Store> {
-    let advice = "this nym-api keeps no history: use one that runs with --enable-history";
-    roles.history.as_ref().ok_or_else(|| ApiError::refused(ErrorCode::NotArchived, advice))
+/// The right to compute one response. These take at most half of the cores, which leaves the others to a signer.
+pub(super) struct Turn<'a> {
+    pub(super) store: &'a Store,
+    permit: SemaphorePermit<'static>,
 }
 
-/// Encodes and compresses on one thread at a time, which leaves the other cores to a signer.
-pub(super) async fn respond(
-    wanted: Wanted,
-    max_age: u32,
-    document: impl FnOnce() -> Document + Send + 'static,
-) -> ApiResult<Response> {
-    static ENCODER: Semaphore = Semaphore::const_new(1);
-    let permit = ENCODER.acquire().await;
-    let (response, _) = tasks::blocking(move || (wanted.answer(&document()), permit)).await.map_err(|_| Busy)?;
-    Ok(([(CACHE_CONTROL, format!("public, max-age={max_age}"))], response).into_response())
+impl<'a> Turn<'a> {
+    pub(super) async fn wait(roles: &'a Roles) -> ApiResult<Self> {
+        static TURNS: LazyLock<Semaphore> =
+            LazyLock::new(|| Semaphore::new(available_parallelism().map_or(1, |cores| (cores.get() / 2).max(1))));
+        let advice = "this nym-api keeps no history: use one that runs with --enable-history";
+        let store = roles.history.as_ref().ok_or_else(|| ApiError::refused(ErrorCode::NotArchived, advice))?;
+        Ok(Self { store, permit: TURNS.acquire().await.map_err(|_| Busy)? })
+    }
+
+    pub(super) async fn respond(
+        self,
+        wanted: Wanted,
+        max_age: u32,
+        document: impl FnOnce() -> Document + Send + 'static,
+    ) -> ApiResult<Response> {
+        let (response, _) =
+            tasks::blocking(move || (wanted.answer(&document()), self.permit)).await.map_err(|_| Busy)?;
+        Ok(([(CACHE_CONTROL, format!("public, max-age={max_age}"))], response).into_response())
+    }
 }
 
 fn max_age(period: &Period, coverage: &Coverage) -> u32 {
@@ -66,8 +77,9 @@ fn max_age(period: &Period, coverage: &Coverage) -> u32 {
 /// Which blocks the history covers. The status is 404 if this API keeps none.
 #[utoipa::path(get, path = "/v1/history/status", tag = "history", responses((status = 200, body = Coverage), Refusal))]
 async fn history_status(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
-    let coverage = store(&roles)?.coverage().await?;
-    respond(wanted, 0, move || Document::json_only(&coverage)).await
+    let turn = Turn::wait(&roles).await?;
+    let coverage = turn.store.coverage().await?;
+    turn.respond(wanted, 0, move || Document::json_only(&coverage)).await
 }
 
 /// An account's movements and daily earnings, with opening and closing totals.
@@ -81,8 +93,9 @@ async fn statement(
 ) -> ApiResult<Response> {
     let account = parse_address(&address, roles.issuance.chain.ledger().prefix());
     let account = account.map_err(|error| ApiError::refused(ErrorCode::Malformed, error.to_string()))?;
-    let page = store(&roles)?.statement(account.as_ref(), &period).await?;
-    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+    let turn = Turn::wait(&roles).await?;
+    let page = turn.store.statement(account.as_ref(), &period).await?;
+    turn.respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
 }
 
 /// A node's stake, roles and rewards by day.
@@ -94,8 +107,9 @@ async fn node_days(
     Query(period): Query<Period>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let page = store(&roles)?.node_days(node_id, &period).await?;
-    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+    let turn = Turn::wait(&roles).await?;
+    let page = turn.store.node_days(node_id, &period).await?;
+    turn.respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
 }
 
 /// A node's stake and rewards in each epoch in which it had a role.
@@ -107,8 +121,9 @@ async fn node_epochs(
     Query(period): Query<Period>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let page = store(&roles)?.node_epochs(node_id, &period).await?;
-    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+    let turn = Turn::wait(&roles).await?;
+    let page = turn.store.node_epochs(node_id, &period).await?;
+    turn.respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
 }
 
 /// The network's nodes, stake, rewards and tickets by day.
@@ -119,8 +134,9 @@ async fn network_days(
     Query(period): Query<Period>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let page = store(&roles)?.network_days(&period).await?;
-    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+    let turn = Turn::wait(&roles).await?;
+    let page = turn.store.network_days(&period).await?;
+    turn.respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
 }
 
 /// The network's nodes, stake, rewards and tickets by epoch.
@@ -131,6 +147,7 @@ async fn network_epochs(
     Query(period): Query<Period>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let page = store(&roles)?.network_epochs(&period).await?;
-    respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
+    let turn = Turn::wait(&roles).await?;
+    let page = turn.store.network_epochs(&period).await?;
+    turn.respond(wanted, max_age(&period, &page.coverage), move || Document::json_only(&page)).await
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Query, State};
 use axum::response::Response;
 use nym_api_requests::ErrorCode;
-use nym_history::{HistoryError, NetworkDay, Period, date_of, parse_date};
+use nym_history::{HistoryError, NetworkDay, Period, Store, date_of, parse_date};
 use nym_io::clock::SECONDS_PER_DAY;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use utoipa::IntoParams;
 use utoipa_axum::router::OpenApiRouter;
 
 use super::handler::route;
-use super::history::{RECENT_MAX_AGE, respond, store};
+use super::history::{RECENT_MAX_AGE, Turn};
 use super::openapi::Refusal;
 use super::wanted::Wanted;
 use crate::directory::Document;
@@ -68,8 +68,8 @@ async fn explorer_nodes(
     Query(paging): Query<Paging>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let snapshot = roles.directory.snapshot()?;
-    respond(wanted, RECENT_MAX_AGE, move || paging.page(snapshot.listed().collect(), Listed::for_explorer)).await
+    let (turn, snapshot) = (Turn::wait(&roles).await?, roles.directory.snapshot()?);
+    turn.respond(wanted, RECENT_MAX_AGE, move || paging.page(snapshot.listed().collect(), Listed::for_explorer)).await
 }
 
 /// Bonded gateways with their scores.
@@ -79,8 +79,8 @@ async fn status_gateways(
     Query(paging): Query<Paging>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let snapshot = roles.directory.snapshot()?;
-    respond(wanted, RECENT_MAX_AGE, move || {
+    let (turn, snapshot) = (Turn::wait(&roles).await?, roles.directory.snapshot()?);
+    turn.respond(wanted, RECENT_MAX_AGE, move || {
         paging.page(snapshot.listed().filter(Listed::is_gateway).collect(), Listed::as_gateway)
     })
     .await
@@ -96,8 +96,8 @@ async fn dvpn_gateways(
 ) -> ApiResult<Response> {
     let invalid = |_| ApiError::refused(ErrorCode::Malformed, "min_node_version must look like 1.20.0");
     let min_version = query.min_node_version.map(|version| version.parse()).transpose().map_err(invalid)?;
-    let snapshot = roles.directory.snapshot()?;
-    respond(wanted, RECENT_MAX_AGE, move || {
+    let (turn, snapshot) = (Turn::wait(&roles).await?, roles.directory.snapshot()?);
+    turn.respond(wanted, RECENT_MAX_AGE, move || {
         let gateways = snapshot.listed().filter(|node| node.is_gateway() && node.version() >= min_version);
         Document::json_only(&gateways.filter_map(|node| node.for_vpn()).collect::<Vec<_>>())
     })
@@ -107,30 +107,32 @@ async fn dvpn_gateways(
 /// How many nodes there are now.
 #[utoipa::path(get, path = "/v2/summary", tag = "node status", responses((status = 200, body = Object), Refusal))]
 async fn summary(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
-    let snapshot = roles.directory.snapshot()?;
-    respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&snapshot.summary().to_json())).await
+    let (turn, snapshot) = (Turn::wait(&roles).await?, roles.directory.snapshot()?);
+    turn.respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&snapshot.summary().to_json())).await
 }
 
-/// The same for each of the last 30 days, newest first. This needs the history role.
+/// The same for each of the last 30 days, newest first.
 #[utoipa::path(get, path = "/v2/summary/history", tag = "node status", responses((status = 200, body = Vec<Object>), Refusal))]
 async fn summary_history(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
-    let days = last_days(&roles, 0).await?.into_iter().rev().map(|NetworkDay { date, figures, .. }| {
+    let turn = Turn::wait(&roles).await?;
+    let days = last_days(turn.store, 0).await?.into_iter().rev().map(|NetworkDay { date, figures, .. }| {
         let (time, roles) = (parse_date(&date).unwrap_or(0), [figures.mixnodes, figures.entries, figures.exits]);
         let summary = Summary { time, nodes: figures.nodes, described: None, gateways: None, roles };
         json!({ "date": date, "value_json": summary.to_json(), "timestamp_utc": timestamp(time) })
     });
-    respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&Value::from_iter(days))).await
+    turn.respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&Value::from_iter(days))).await
 }
 
-/// The total stake on each of 30 days, oldest first. This needs the history role. Packets are not counted.
+/// The total stake on each of 30 days, oldest first. Packets are not counted.
 #[utoipa::path(get, path = "/v2/mixnodes/stats", tag = "node status", params(Offset), responses((status = 200, body = Vec<Object>), Refusal))]
 async fn mixnode_stats(
     State(roles): State<Arc<Roles>>,
     Query(query): Query<Offset>,
     wanted: Wanted,
 ) -> ApiResult<Response> {
-    let days =
-        last_days(&roles, query.offset.unwrap_or(0)).await?.into_iter().map(|NetworkDay { date, figures, .. }| {
+    let turn = Turn::wait(&roles).await?;
+    let days = last_days(turn.store, query.offset.unwrap_or(0)).await?.into_iter().map(
+        |NetworkDay { date, figures, .. }| {
             json!({
                 "date_utc": date,
                 "total_stake": i64::try_from(figures.sums.pledged + figures.sums.delegated).ok(),
@@ -138,14 +140,15 @@ async fn mixnode_stats(
                 "total_packets_sent": null,
                 "total_packets_dropped": null,
             })
-        });
-    respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&Value::from_iter(days))).await
+        },
+    );
+    turn.respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&Value::from_iter(days))).await
 }
 
-async fn last_days(roles: &Roles, offset: u16) -> ApiResult<Vec<NetworkDay>> {
-    let now = store(roles)?.coverage().await?.time;
+async fn last_days(store: &Store, offset: u16) -> ApiResult<Vec<NetworkDay>> {
+    let now = store.coverage().await?.time;
     let before = |days: i64| Some(date_of((now - (days + i64::from(offset)) * SECONDS_PER_DAY.cast_signed()).max(0)));
-    match store(roles)?.network_days(&Period { since: before(DAYS - 1), until: before(0), cursor: None }).await {
+    match store.network_days(&Period { since: before(DAYS - 1), until: before(0), cursor: None }).await {
         Err(HistoryError::NotRecorded(_)) => Ok(Vec::new()),
         page => Ok(page?.rows),
     }

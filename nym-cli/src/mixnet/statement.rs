@@ -6,11 +6,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use futures::future::join_all;
 use nym_api_requests::{ClientError, NymApiClient};
 use nym_epochs::EpochError;
-use nym_history::{Movement, MovementKind, Statement, date_of, parse_date};
+use nym_history::{Coverage, Movement, MovementKind, Statement, date_of, parse_date};
+use nym_io::clock::SECONDS_PER_DAY;
 use nym_keyfiles::{failed, write_private};
-use nyxd_client::{parse_address, redacted};
+use nyxd_client::{machine_time, parse_address, redacted};
 use url::Url;
 
 use crate::CliError;
@@ -18,6 +20,8 @@ use crate::output::{Output, moment, say, table};
 use crate::session::Session;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// Seconds by which a current history may be behind the clock.
+const MAX_LAG: i64 = 900;
 const MAX_ROWS: usize = 500_000;
 const MAX_PAGES: usize = 5000;
 
@@ -76,10 +80,19 @@ impl Arguments {
         Output::large(&statement, [head, body, totals(&statement, &unit)].join("\n"))
     }
 
-    /// From the first nym-api that has one.
+    /// From the nym-api whose history is the most complete. The others learn of the account only if that one fails.
     async fn download(&self, apis: impl Iterator<Item = &Url>, account: &str) -> Result<Statement, CliError> {
-        let mut failures = Vec::new();
-        for api in apis {
+        let (apis, mut servers, mut failures) = (Vec::from_iter(apis), Vec::new(), Vec::new());
+        for (api, coverage) in apis.iter().zip(join_all(apis.iter().copied().map(coverage)).await) {
+            servers.extend(coverage.map(|coverage| (api, coverage)).map_err(|error| failures.push(error)));
+        }
+        servers.sort_by_key(|(_, known)| {
+            (known.checked_height.is_none(), self.is_outdated(known), known.gaps.len(), known.first_height)
+        });
+        if !servers.is_empty() {
+            failures.clear();
+        }
+        for (api, _) in servers {
             match self.download_from(api, account).await {
                 Ok(statement) => return Ok(statement),
                 Err(error) => failures.push(error),
@@ -117,8 +130,14 @@ impl Arguments {
         if sum == whole.closing { Ok(whole) } else { Err(invalid("its rows do not add up to its closing totals")) }
     }
 
+    /// Whether the history ends before the requested time does.
+    fn is_outdated(&self, coverage: &Coverage) -> bool {
+        let end = self.until.map_or(i64::MAX, |until| until.saturating_add_unsigned(SECONDS_PER_DAY));
+        coverage.time < end.min(machine_time() - MAX_LAG)
+    }
+
     /// What the statement lacks.
-    fn warnings(&self, Statement { since, until, coverage, rows, .. }: &Statement) -> Vec<String> {
+    fn warnings(&self, Statement { since, until, coverage, corrected_at, .. }: &Statement) -> Vec<String> {
         let mut warnings = Vec::new();
         if coverage.first_height > 1 && self.since <= Some(coverage.first_time) {
             warnings.push(format!("this history begins at {}, and knows nothing earlier", moment(coverage.first_time)));
@@ -128,10 +147,13 @@ impl Arguments {
             let (from, to) = (moment(gap.from_time), moment(gap.to_time));
             warnings.push(format!("this history has a gap from {from} to {to}: the rows of that time are missing, and totals within it are outdated"));
         }
-        if rows.iter().any(|row| row.kind == MovementKind::Correction) {
-            warnings.push(
-                "the history differed from the chain and was corrected: rows before the correction may be wrong".into(),
-            );
+        if self.is_outdated(coverage) {
+            warnings.push(format!("this history ends at {}, and lacks any later blocks", moment(coverage.time)));
+        }
+        if let Some(time) = corrected_at.map(moment) {
+            warnings.push(format!(
+                "this account differed from the chain and was corrected at {time}: earlier rows may be wrong"
+            ));
         }
         warnings
     }
@@ -145,6 +167,10 @@ impl Unit {
         let (whole, fraction) = digits.split_at(digits.len() - decimals);
         format!("{}{whole}.{fraction:0<1}", if amount < 0 { "-" } else { "" })
     }
+}
+
+async fn coverage(api: &Url) -> Result<Coverage, ClientError> {
+    NymApiClient::new(api.clone())?.get_json("v1/history/status", &[]).await
 }
 
 fn rows(rows: &[Movement], unit: &Unit) -> String {

@@ -18,7 +18,7 @@ use crate::peer::Peer;
 use crate::row::{Goal, Row, median};
 
 /// Mnemonic of the chain under measurement: a known test mnemonic, its money is worth nothing.
-const MNEMONIC: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon \
+pub const MNEMONIC: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon \
      abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon art";
 
 /// Rounds of each figure; the median counts.

@@ -5,6 +5,7 @@ mod chain;
 mod epochs;
 mod filter;
 mod gas;
+mod history;
 #[cfg(target_os = "linux")]
 mod lines;
 mod listing;
@@ -43,7 +44,7 @@ pub struct Options {
     /// Folder of the built contracts.
     #[arg(long, default_value = "target/contracts")]
     contracts: PathBuf,
-    /// A program to measure as well: `scripts/nyxd` for chain and topology; `wireguard-go` for the VPN, in a network namespace;
+    /// A program to measure as well: `scripts/nyxd` for chain, topology and history; `wireguard-go` for the VPN, in a network namespace;
     /// for the lines, `talk` built with upstream's SDK.
     #[arg(long)]
     peer: Option<PathBuf>,
@@ -77,6 +78,8 @@ enum Group {
     Upstream,
     /// A gateway's first download of a week's spent tickets, behind nginx with its limits.
     Filter,
+    /// A year of the history role, and its backfill.
+    History,
     /// Turning an epoch.
     Epochs,
     /// Packets, nodes, and lists of nodes.
@@ -114,6 +117,7 @@ async fn main() -> Result<ExitCode> {
         Group::Quorum => quorum::measure(&options).await?,
         Group::Signer => quorum::measure_signer(&options).await?,
         Group::Filter => filter::measure().await?,
+        Group::History => history::measure(&options).await?,
         Group::Upstream => upstream::measure().await?,
         Group::Epochs => epochs::measure(&options).await?,
         Group::Mixnet => {

@@ -14,7 +14,13 @@ const MAX_LOGGED: i64 = 20;
 impl Replay {
     /// Continues after this block, without the blocks up to it. Returns the kind of the rows that make up for them.
     pub(crate) fn skip_to(&mut self, block: &Block) -> MovementKind {
-        let (from_height, from_time) = (self.height(), self.progress.coverage.time);
+        let known = &self.progress.coverage;
+        // Without the first balances, all totals so far are incomplete.
+        let (from_height, from_time) = if self.progress.has_balances {
+            (known.height, known.time)
+        } else {
+            (known.first_height, known.first_time)
+        };
         self.move_to(block);
         (self.progress.roles, self.progress.next_roles, self.progress.epoch) = (Roles::default(), None, None);
         if from_height == 0 {
@@ -59,7 +65,7 @@ impl Replay {
     /// The same for a bank balance. Blocks do not tell the balances before the first, so the first comparison supplies those.
     pub(crate) fn adjust_balance(&mut self, account: &str, balance: i128, kind: MovementKind) {
         let (coverage, change) = (self.progress.coverage.clone(), Holdings { balance, ..Holdings::default() });
-        if kind == MovementKind::Correction && coverage.checked_height.is_none() && balance > 0 {
+        if kind == MovementKind::Correction && !self.progress.has_balances && balance > 0 {
             let row = self.push(account, MovementKind::Opening, change);
             (row.time, row.height, row.id) = (coverage.first_time, coverage.first_height, -row.id);
         } else {

@@ -70,7 +70,8 @@ impl Replay {
         };
         // A transfer to several accounts has one debit.
         let payer = message.transfers.first().filter(|first| first.to.is_none()).and_then(|first| first.from);
-        for transfer in message.transfers.iter().filter(|transfer| transfer.amount > 0) {
+        for transfer in message.transfers.iter().filter(|transfer| transfer.amount > 0 && transfer.from != transfer.to)
+        {
             let is_income = transfer.from == Some(&self.contracts.distribution) && has_withdrawal();
             let credit = if is_income { MovementKind::ValidatorIncome } else { MovementKind::Received };
             for (account, other, kind, balance) in [

@@ -81,7 +81,12 @@ impl Replay {
                 self.refund(&delegation(&|key| self.stakes.position(key).queued > 0)?, principal, message)
             }
             events::UNDELEGATION => {
-                let key = delegation(&|key| self.stakes.position(key).principal > 0)?;
+                // In practice only payments to the vesting contract fail.
+                let is_paid = |key: &Key| {
+                    let worth = self.stakes.value(key).total() - self.stakes.position(key).queued;
+                    key.is_vested || message.open().any(|(_, to, paid)| to == key.account && paid == worth)
+                };
+                let key = delegation(&|key| self.stakes.position(key).principal > 0 && is_paid(key))?;
                 self.stake(&key, Undelegated, message, |node, position| node.undelegate(position).map(drop))
             }
             events::WITHDRAW_DELEGATOR_REWARD => {
@@ -104,9 +109,14 @@ impl Replay {
             }
 
             events::REFUND => {
-                let (key, is_pledge) =
-                    (delegation(&|_| true)?, message.request["cancel_request"]["request"] == "pledge_change");
-                let key = if is_pledge || self.stakes.position(&key).queued < principal? { operator? } else { key };
+                let (key, queued) = (delegation(&|_| true)?, |key: &Key| Some(self.stakes.position(key).queued));
+                let is_pledge = match &message.request {
+                    Value::Null => queued(&key) != principal,
+                    request => request["cancel_request"]["request"] == "pledge_change",
+                };
+                let key = operator
+                    .filter(|pledge| is_pledge && pledge.account == key.account && queued(pledge) == principal)
+                    .unwrap_or(key);
                 message.is_reported = true;
                 self.refund(&key, principal, message)
             }
@@ -198,7 +208,8 @@ impl Replay {
         let key = Key::delegator(NO_NODE, &key.account, key.is_vested);
         let held = self.change(&key, |_, position| (paid > 0).then(|| position.queued += paid))?;
         self.push_stake(&key, PaymentHeld, held);
-        Some(())
+        // A payment to the vesting contract waits behind a failed one without an event.
+        (key.is_vested || message.events.iter().any(|event| event.kind.ends_with(events::FAILED_PAYMENT))).then_some(())
     }
 
     /// Without an `amount`, it is that of the next payment to the owner, or all that is queued if the payment has failed.
@@ -239,7 +250,7 @@ impl Replay {
     fn own_or_vested(&self, own: Key, message: &Message<'_>, fits: &dyn Fn(&Key) -> bool) -> Key {
         let vested = Key { is_vested: true, ..own.clone() };
         let payee = || message.open().find(|(from, ..)| *from == self.contracts.mixnet).map(|(_, to, _)| to);
-        if fits(&vested) && (!fits(&own) || payee() == Some(&self.contracts.vesting)) { vested } else { own }
+        if fits(&vested) && (!fits(&own) || payee() != Some(&own.account)) { vested } else { own }
     }
 
     fn is_paid_by_vesting(&self, account: &str, amount: i128, message: &Message<'_>) -> Option<bool> {

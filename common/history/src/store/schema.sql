@@ -20,6 +20,7 @@ CREATE TABLE movement (
     memo TEXT,
     PRIMARY KEY (account, time, id)
 ) WITHOUT ROWID;
+CREATE INDEX correction ON movement (account, time) WHERE kind = 'correction';
 
 -- The sums of a day's movements.
 CREATE TABLE account_day (

@@ -49,14 +49,39 @@ impl Store {
                 (last, next) = (day_of(time) - DAY, Some(format!("{time}.{id}")));
             }
             let mut rows = stored.iter().take(MAX_MOVEMENTS).map(movement).collect::<Result<Vec<_>>>()?;
+            rows.dedup_by(merge);
             rows.extend(earnings(&mut db, account, (first, last), coverage.time).await?);
             rows.sort_by_key(|row| row.time);
             let (opening, closing) =
                 (holdings(&mut db, account, range.since - DAY).await?, holdings(&mut db, account, range.until).await?);
+            let correction = "SELECT time FROM movement WHERE account = $1 AND time >= $2 AND kind = 'correction' ORDER BY time LIMIT 1";
+            let corrected_at =
+                sqlx::query_scalar(correction).bind(account).bind(range.since).fetch_all(&mut *db).await?.pop();
             let (since, until) = (date_of(range.since), date_of(range.until));
-            Ok(Statement { account: account.to_owned(), since, until, opening, closing, rows, next, coverage })
+            Ok(Statement {
+                account: account.to_owned(),
+                since,
+                until,
+                opening,
+                closing,
+                corrected_at,
+                rows,
+                next,
+                coverage,
+            })
         })
     }
+}
+
+/// Joins the rows of one gap or correction. Apart, stake that was placed meanwhile would look like a sale and a purchase.
+fn merge(next: &mut Movement, row: &mut Movement) -> bool {
+    let is_same = matches!(row.kind, MovementKind::Gap | MovementKind::Correction)
+        && (next.kind, next.height) == (row.kind, row.height);
+    if is_same {
+        *row =
+            Movement { height: row.height, ..describe(row.time, row.kind, (None, false), row.change + next.change, 0) };
+    }
+    is_same
 }
 
 /// At the end of a day.

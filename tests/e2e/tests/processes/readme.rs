@@ -14,8 +14,17 @@ use serde_json::Value;
 
 const MARK: &str = "<!-- tested: scripts/test runs the commands of this section -->";
 /// The pages of `docs` with a [`MARK`]. The last one moves the chain's clock.
-const PAGES: [&str; 8] =
-    ["scores.md", "chain.md", "clients.md", "vpn.md", "staking.md", "node.md", "nym-api.md", "localnet.md"];
+const PAGES: [&str; 9] = [
+    "scores.md",
+    "history.md",
+    "chain.md",
+    "clients.md",
+    "vpn.md",
+    "staking.md",
+    "node.md",
+    "nym-api.md",
+    "localnet.md",
+];
 /// How every page starts its localnet.
 const START: &str = "scripts/localnet --env-file localnet.env --json localnet.json";
 /// Stands before each command's output.

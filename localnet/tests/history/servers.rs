@@ -1,0 +1,145 @@
+//! A `nym-api` process with only the history role, PostgreSQL, and followers in this process.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use localnet::{Process, beside, free_port};
+use nym_api::Config;
+use nym_history::{Contracts, Coverage, Follower, Period, Statement, Store};
+use nyxd_client::{AccountId, QueryClient};
+use serde::de::DeserializeOwned;
+use sqlx::Connection as _;
+use test_support::eventually;
+use url::Url;
+
+use super::contracts::Deployed;
+
+/// It stops when its input ends. PostgreSQL refuses to run as root.
+const POSTGRES: &str = r#"
+    for bin in /usr/lib/postgresql/*/bin; do PATH=$bin:$PATH; done
+    mkdir "$0"
+    if [ "$(id -u)" != 0 ]; then as=
+    elif chown 65534 "$0"; then chmod o+x "$0/.."; as="setpriv --reuid 65534"
+    else as="unshare --map-user 65534"; fi
+    $as initdb --no-sync --no-locale --encoding UTF8 --auth trust --username nym "$0"
+    exec 3<&0
+    { cat <&3; kill -QUIT $$; } &
+    exec $as postgres -D "$0" -F -h 127.0.0.1 -p "$1" -k ''
+"#;
+
+pub struct Server {
+    folder: PathBuf,
+    pub url: String,
+    database: String,
+    process: Option<Process>,
+}
+
+pub async fn postgres(folder: &Path) -> (Process, String) {
+    let (port, data) = (free_port().unwrap().to_string(), folder.join("postgres"));
+    let process =
+        Process::start("sh".as_ref(), &["-ec", POSTGRES, data.to_str().unwrap(), &port], &folder.join("postgres.log"))
+            .unwrap();
+    let url = format!("postgres://nym@127.0.0.1:{port}/postgres");
+    eventually("PostgreSQL", async || {
+        assert!(process.ended().is_none(), "is PostgreSQL installed? {:?}", process.last_lines(5));
+        sqlx::PgConnection::connect(&url).await.is_ok()
+    })
+    .await;
+    (process, url)
+}
+
+impl Server {
+    /// An empty `database` stands for SQLite.
+    pub async fn start(deployed: &Deployed, folder: PathBuf, database: &str) -> Self {
+        let mut config = Config::in_folder("history", &folder);
+        config.base.bind_address = ([127, 0, 0, 1], free_port().unwrap()).into();
+        config.base.network_env_file = folder.join("network.env");
+        config.ecash_signer.debug.quorum_polling_rate = Duration::from_millis(200);
+        config.store(&folder.join("config/config.toml")).unwrap();
+        deployed.network.write_env_file(&config.base.network_env_file).unwrap();
+        let mut server = Self {
+            folder,
+            url: format!("http://{}", config.base.bind_address),
+            database: database.to_owned(),
+            process: None,
+        };
+        server.kill_and_start().await;
+        server
+    }
+
+    pub async fn kill_and_start(&mut self) {
+        if let Some(process) = self.process.take() {
+            process.kill().await;
+        }
+        let folder = self.folder.to_str().unwrap();
+        let arguments = [
+            "run",
+            "--folder",
+            folder,
+            "--until-stdin-ends",
+            "--enable-history",
+            "--history-database-url",
+            &self.database,
+        ];
+        self.process = Some(Process::start(&beside("nym-api").unwrap(), &arguments, &self.folder.join("log")).unwrap());
+    }
+
+    pub async fn get<T: DeserializeOwned>(&self, route: &str) -> T {
+        let text = reqwest::get(format!("{}{route}", self.url)).await.unwrap().text().await.unwrap();
+        serde_json::from_str(&text).expect(&text)
+    }
+
+    /// Waits until it has read the chain's latest block without finding a difference.
+    pub async fn catch_up(&self, chain: &QueryClient) {
+        let height = chain.height().await.unwrap().cast_signed();
+        let status =
+            async || reqwest::get(format!("{}/v1/history/status", self.url)).await.ok()?.json::<Coverage>().await.ok();
+        eventually("the history to catch up", async || {
+            let log = std::fs::read_to_string(self.folder.join("log")).unwrap();
+            assert!(
+                !log.contains("differs from the chain") && !log.contains("database failed") && !log.contains("error:"),
+                "{log}"
+            );
+            status().await.is_some_and(|status| status.height >= height && status.checked_height.is_some())
+        })
+        .await;
+    }
+
+    /// The output of `nym-cli mixnet statement`, or its error.
+    pub async fn cli(&self, arguments: &str) -> Result<String, String> {
+        let mut cli = tokio::process::Command::from(localnet::command("nym-cli").unwrap());
+        cli.current_dir(&self.folder).args(["-c", "network.env", "--nym-api-url", &self.url, "mixnet", "statement"]);
+        let output = cli.args(arguments.split(' ')).output().await.unwrap();
+        let text = |bytes| String::from_utf8(bytes).unwrap();
+        if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
+    }
+}
+
+/// Brings the history in `file` up to date from this endpoint.
+pub async fn backfill(deployed: &Deployed, rpc: &Url, file: &Path, start_height: u32) -> Store {
+    let store = Store::new(None, file, Contracts::of(&deployed.network.details).unwrap()).unwrap();
+    let mut follower = Follower::new(
+        QueryClient::connect(nyxd_client::Config::new(rpc.clone())).unwrap(),
+        store.clone(),
+        start_height,
+    );
+    loop {
+        follower.step().await.unwrap();
+        if follower.health().behind == 0 {
+            return store;
+        }
+    }
+}
+
+pub async fn whole_statement(store: &Store, account: &AccountId) -> Statement {
+    reconciled(store.statement(account.as_ref(), &Period::default()).await.unwrap())
+}
+
+pub fn reconciled(statement: Statement) -> Statement {
+    assert_eq!(
+        statement.rows.iter().fold(statement.opening, |sum, row| sum + row.change),
+        statement.closing,
+        "{statement:#?}"
+    );
+    statement
+}
