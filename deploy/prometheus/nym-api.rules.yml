@@ -270,3 +270,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees blocks without the votes of over a fifth of the validators"
           what_to_do: "tell their operators: the chain halts without a third of the voting power"
+      - alert: HistoryDiffers
+        expr: nym_api_history_last_difference_timestamp_seconds > 0 and time() - nym_api_history_last_difference_timestamp_seconds < 86400
+        for: 1m
+        labels: { severity: notice }
+        annotations:
+          summary: "the history of {{ $labels.instance }} has differed from the chain within the last day"
+          what_to_do: "its log names the differences; rebuild it from another RPC node, and report a bug if they remain"
+      - alert: HistoryStalled
+        expr: nym_api_history_failures > 0
+        for: 15m
+        labels: { severity: notice }
+        annotations:
+          summary: "{{ $labels.instance }} cannot update its history"
+          what_to_do: "its log says whether the RPC node or the database fails"

@@ -390,3 +390,24 @@ tests:
             exp_annotations:
               summary: "this epoch has no approved node descriptions, or this API lacks them: a list server could give each client other keys"
               what_to_do: "check that two thirds of the rewarders run this release, and reach each other and the nodes"
+  - interval: 1m
+    input_series:
+      - { series: 'nym_api_history_last_difference_timestamp_seconds{instance="a"}', values: "0x9 600x20" }
+      - { series: 'nym_api_history_failures{instance="a"}', values: "0x9 1+1x20" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: HistoryDiffers, exp_alerts: [] }
+      - eval_time: 26m
+        alertname: HistoryDiffers
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: a }
+            exp_annotations:
+              summary: "the history of a has differed from the chain within the last day"
+              what_to_do: "its log names the differences; rebuild it from another RPC node, and report a bug if they remain"
+      - { eval_time: 9m, alertname: HistoryStalled, exp_alerts: [] }
+      - eval_time: 26m
+        alertname: HistoryStalled
+        exp_alerts:
+          - exp_labels: { severity: notice, instance: a }
+            exp_annotations:
+              summary: "a cannot update its history"
+              what_to_do: "its log says whether the RPC node or the database fails"
