@@ -1,4 +1,4 @@
-// Takes the pictures in `docs/explorer/` anew: `node test/screenshots.mjs URL ADDRESS`, of a localnet with `--warp` whose clock has
+// Takes the pictures in `docs/explorer/` anew: `node test/screenshots.mjs URL ADDRESS`, of a localnet whose clock has
 // run for some days. ADDRESS is a delegator.
 import { writeFileSync } from "node:fs";
 
@@ -7,7 +7,7 @@ import { go, launch } from "./chromium.mjs";
 const browser = await launch();
 for (const [name, hash, colorScheme, width, height, part] of [
   ["overview", "#/", "light", 1200, 900],
-  ["node", "#/node/3", "dark", 1200, 1200],
+  ["node", "#/node/3", "dark", 1200, 1280],
   ["quorum", "#/quorum", "light", 1200, 1100],
   ["phone", "#/nodes", "dark", 390, 1000],
   ["statement", `#/account/${process.argv[3]}`, "light", 1200, 900, "Statement"],

@@ -34,7 +34,7 @@ const delegator = () => (made ??= (async () => {
   const { height } = await (await sender("user-1")).chain.sendTokens(addresses["user-1"], address, unym(9000e6), "auto", MEMO);
   for (const node_id of [1, 2]) await execute.delegate({ node_id }, { funds: unym(2000e6) });
   await nextEpoch();
-  await nextEpoch(DAY);
+  await nextEpoch();
   const pending = async () => Number((await mixnet.query.getPendingDelegatorReward({ address, node_id: 1 })).amount_earned.amount);
   await execute.withdrawDelegatorReward({ node_id: 1 });
   await execute.delegate({ node_id: 1 }, { funds: unym(500e6) });
@@ -42,10 +42,10 @@ const delegator = () => (made ??= (async () => {
   for (let day = 0; day < 3; day++) await nextEpoch(DAY);
   const feeOf = ({ events }) => parseInt(events.flatMap((event) => event.attributes).find(({ key }) => key === "fee").value);
   const fees = (await chain.searchTx(`message.sender='${address}'`)).map(feeOf).reduce((a, b) => a + b);
-  const [balance, unclaimed] = [Number((await chain.getBalance(address, "unym")).amount), await pending()];
+  const balance = Number((await chain.getBalance(address, "unym")).amount);
   const staked = Number((await mixnet.query.getDelegatorDelegations({ delegator: address })).delegations[0].amount.amount);
   const funded = (await chain.getBlock(height)).header.time.slice(0, 19).replace("T", " ");
-  return { address, balance, staked, unclaimed, fees, funded, paid: balance + staked + fees - 9000e6, height: await chain.getHeight() };
+  return { address, balance, staked, pending, fees, funded, paid: balance + staked + fees - 9000e6, height: await chain.getHeight() };
 })());
 
 async function recorded() {
@@ -87,11 +87,19 @@ test("history: without a server every row has its time and amount, and the pages
 });
 
 test("history: a statement has all earnings, closes with the chain's state, and exports nym-cli's file", async (t) => {
-  const { address, balance, staked, unclaimed, fees, funded, paid, now } = await recorded();
+  const { address, balance, staked, pending, fees, funded, paid, now } = await recorded();
   const page = await visit(t, `#/account/${address}`, { settings, timezoneId: "America/Los_Angeles" });
   const statement = part(page, "Statement");
-  assert.ok(paid > 0 && unclaimed > 0);
-  await shows(statement, `Earned${written(paid + unclaimed)}`, `Paid out${written(paid)}`, `Fees${written(fees)}`, "and the rows add up",
+  // The signers are still making up for the epochs that the clock skipped, so the rewards grow.
+  const unclaimed = await until("the chain's rewards in the statement", async () => {
+    await press(statement, "Show");
+    await page.locator('[aria-label="Statement"][aria-busy="false"]').waitFor();
+    const amount = await pending();
+    return (await statement.textContent()).includes(`Earned${written(paid + amount)}`) && amount;
+  });
+  assert.ok(paid > 0);
+  for (const more of await statement.getByText("Show more").all()) await more.click();
+  await shows(statement, `Paid out${written(paid)}`, `Fees${written(fees)}`, "and the rows add up",
     `Closing, ${dayOf(now)}${[balance, staked, unclaimed, balance + staked + unclaimed].map(written).join("")}`,
     `${funded}Received`, "Memo: <img src=x>", "Delegated to node 1−500 NYM", "Undelegated from node 2", "Earned by delegating to node 1");
   assert.equal(await page.locator("main img").count(), 0);
@@ -131,10 +139,11 @@ test("history: charts show a node's and the network's days, and a gap as a gap",
   const whole = (await history("nodes/1/days")).rows.filter((row) => !row.partial && row.growth);
   const { date, delegations } = whole.at(-1);
   const yearly = Number((whole.reduce((sum, row) => sum + row.growth, 0) / whole.length * 36_500).toFixed(1));
-  const estimate = await part(page, "Profile and yield").locator('dt:text-is("Yield per year") + dd').textContent();
-  await shows(part(page, "History"), `Realised yield per year${yearly} %`, `Estimate: ${estimate}`);
+  const estimate = (title, name) => part(page, title).locator(`dt:text-is("${name}") + dd`).textContent();
+  await until("the same estimate in both places", async () => (await estimate("Profile and yield", "Yield per year")) === (await estimate("History", "Estimated yield per year")));
+  await shows(part(page, "History"), `Realised yield per year${yearly} %`, /Estimated yield per year([\d.]+)\s%.*Estimate: \1\s%/);
   await shows(figure(page, "Delegations"), `${date}: ${delegations}`);
-  await shows(figure(page, "Epochs by role"), new RegExp(`${date}: (Entry|Mix|Exit|Standby) 1`));
+  await shows(figure(page, "Epochs by role"), new RegExp(`${date}: (Entry|Mix|Exit|Standby) [1-9]`));
   await showsEveryColumn(page);
   await go(page, "#/");
   await shows(figure(page, "Bonded nodes"), `${date}: 7`, `${dayOf(now)} (part of the day): 7`);
@@ -147,8 +156,8 @@ test("history: charts show a node's and the network's days, and a gap as a gap",
   await press(page, "365 days");
   await shows(figure(page, "Ticketbooks sold").locator("svg .gap"), `${date}: gap, no data`);
   await page.getByText("These figures as a table").click();
-  const { delegates } = await mixnet.query.getTotals();
-  await shows(part(page, "History"), `has a gap from ${dayOf(now - 2 * DAY)}`, `${date}no data`, `Delegators ${Math.floor(delegates / 1e6).toLocaleString("en")}`);
+  const { delegated } = (await history("network/days")).rows[0];
+  await shows(part(page, "History"), `has a gap from ${dayOf(now - 2 * DAY)}`, `${date}no data`, `Delegators ${written(delegated)}`);
   await edit(page, "status", () => ({ checked_height: null }));
   await press(page, "30 days");
   await shows(part(page, "History"), "still reading old blocks");

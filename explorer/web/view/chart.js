@@ -13,6 +13,7 @@ export const chart = (caption, values, top, written) =>
 
 /** Bars from 0, with both axes labelled. @param {string} caption @param {Bar[]} bars @param {(value: number) => string} written @param {Options} options */
 export function barChart(caption, bars, written, { mark, top = roundUp(Math.max(mark?.value ?? 0, ...bars.map(heightOf))) } = {}) {
+  if (!bars.length) return undefined;
   const scaled = (/** @type {number} */ value) => Math.min(100, Math.max(0, (value / top) * 100 || 0));
   const labels = bars.map(({ at, partial, parts }) => {
     const values = parts?.filter(({ name, value }) => !name || value).map(({ name, value }) => (name ? `${name} ` : "") + written(value));

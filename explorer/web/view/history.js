@@ -15,9 +15,10 @@ const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignific
 
 /**
  * A chart. `values` are stacked, in the order of `names`; without them the day is a gap. `exact` writes a value in the table.
+ * With `wholeDays`, a first or last day that is covered only in part is left out.
  * @template Row
  * @typedef {{ caption: string, names?: string[], values: (row: Row) => (string | number)[] | undefined, written?: (value: number) => string,
- *   exact?: (value: string) => Content, mark?: { name: string, value: number } }} Measure
+ *   exact?: (value: string) => Content, mark?: { name: string, value: number }, wholeDays?: boolean }} Measure
  */
 
 const MONEY = { names: ["Operators", "Delegators"], written: (/** @type {number} */ units) => `${SHORT.format(units / 1e6)} NYM`, exact: nym };
@@ -48,6 +49,7 @@ export function nodeHistory(id, estimate) {
       charts(all, [
         {
           caption: "Realised yield",
+          wholeDays: true,
           values(row) {
             const day = realisedYield([row]);
             return day && [day.yearly * 100];
@@ -89,7 +91,8 @@ function historyPanel(subject, lack, show) {
 
 /** @template {DayFigures} Row @param {Day<Row>[]} all @param {Measure<Row>[]} measures */
 function charts(all, measures) {
-  const drawn = measures.map(({ caption, names, values, written = count, mark }) => barChart(caption, all.map(({ date, row }) => ({
+  const whole = all.filter(({ row }, at) => !row?.partial || (at > 0 && at < all.length - 1));
+  const drawn = measures.map(({ caption, names, values, written = count, mark, wholeDays }) => barChart(caption, (wholeDays ? whole : all).map(({ date, row }) => ({
     at: date, partial: row?.partial, parts: row && values(row)?.map((value, at) => ({ value: Number(value), tone: TONES[at], name: names?.[at] })),
   })), written, { mark }));
   /** @type {Column<Day<Row>>[]} */

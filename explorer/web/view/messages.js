@@ -86,7 +86,7 @@ export function transactionTable(txs, empty = "No transactions found on this RPC
       : undefined;
   return cards(txs, empty, [
     { head: "Transaction", cell: ({ hash }) => txLink(hash) },
-    { head: "Action", cell: (tx) => h("p", actions(tx), memo(tx.memo)), lead: true },
+    { head: "Action", cell: (tx) => h("p", actions(tx), tx.messages.some(({ type }) => type === SEND) && memo(tx.memo)), lead: true },
     { head: "From", cell: party(1) },
     { head: "To", cell: party(2) },
     { head: "Result", cell: outcomeBadge },

@@ -53,8 +53,8 @@ function shown(address, whole) {
     cards(sums, "", [{ head: "Holdings", cell: ({ name }) => name, lead: true }, ...holdings, { head: "Total", cell: ({ of, write }) => write(total(of)), figure: true }]),
     reconciles ? h("p.good", "The opening totals and the rows add up to the closing totals.")
       : h("p.bad", "The rows do not add up to the closing totals. Press Show to read them again, or choose another history server under Sources."),
-    cards(rows.toReversed(), "Nothing happened in this range.", COLUMNS, { shown: FIRST_ROWS }),
     reconciles && h("div.row", button("Export CSV, rewards when paid", save("paid")), button("Export CSV, rewards when earned", save("accrued"))),
+    cards(rows.toReversed(), "Nothing happened in this range.", COLUMNS, { shown: FIRST_ROWS }),
     h("p.quiet", `The history runs from ${date(covered.first_time * 1000)} to ${date(covered.time * 1000)} (block `, blockLink(covered.height), "). Clear both dates to see all of it."),
   ];
 }
