@@ -52,6 +52,9 @@ pub(crate) struct Checked {
     next: u64,
     /// Set if the check was incomplete.
     retry_at: Option<Instant>,
+    /// Whether the chain was unreachable, so that no signer was tried.
+    #[cfg_attr(not(feature = "internals"), allow(dead_code, reason = "only this project's clients read it"))]
+    was_offline: bool,
 }
 
 impl Checked {
@@ -132,7 +135,8 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let generations = timeout(ANSWER_TIMEOUT, KeyGeneration::accepted(&self.dkg)).await;
         let generations = generations.map_err(Failure::from).and_then(|generations| Ok(generations?));
         // The machine may not be online yet. Its first payment afterwards must not go unchecked.
-        let pause = if generations.is_ok() { RETRY_AFTER } else { 2 * began.elapsed() };
+        let was_offline = generations.is_err();
+        let pause = if was_offline { 2 * began.elapsed() } else { RETRY_AFTER };
         let mut generations =
             generations.inspect_err(|error| tracing::info!(%error, "cannot look up the signers")).unwrap_or_default();
         // Tickets that were spent before a change of members may be known only to the earlier ones.
@@ -151,7 +155,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             );
         }
         let retry_at = (!is_complete).then(|| Instant::now() + pause);
-        Ok(found.into_iter().map(|next| Checked { next, retry_at }).collect())
+        Ok(found.into_iter().map(|next| Checked { next, retry_at, was_offline }).collect())
     }
 
     /// Reads a few signers, and more if those fail or disagree. Returns whether enough were read to the end.
@@ -199,12 +203,12 @@ impl Store {
         }
     }
 
-    /// Whether each of these was checked since the store was opened, and some check was incomplete.
+    /// Whether each of these was checked since the store was opened, and the signers left some check incomplete.
     #[cfg(feature = "internals")]
     pub(crate) async fn has_failed_checks(&self, books: &[HeldTicketbook]) -> bool {
         let checks = self.checks.lock().await;
         let made: Option<Vec<_>> = books.iter().map(|held| checks.get(&book_key(&held.book, held.total))).collect();
-        made.is_some_and(|made| made.iter().any(|checked| !checked.is_complete()))
+        made.is_some_and(|made| made.iter().any(|checked| !checked.is_complete() && !checked.was_offline))
     }
 
     pub(crate) async fn spendable(&self, today: EcashDay) -> Result<Vec<HeldTicketbook>> {

@@ -62,6 +62,9 @@ impl Ledger for Payer {
     }
 
     async fn query(&self, contract: &AccountId, question: Vec<u8>) -> Result<Vec<u8>, ClientError> {
+        if self.quorum.state.lock().is_chain_unreachable {
+            return Err(lost());
+        }
         if question.starts_with(br#"{"get_reduced_deposit_amount""#) {
             self.quorum.pass(Stop::BeforePrice).await;
         }

@@ -77,6 +77,7 @@ pub struct State {
     pub lying_apis: HashSet<u64>,
     /// Whether the contracts only know what they knew before key generations overlapped.
     pub has_old_contracts: bool,
+    pub is_chain_unreachable: bool,
     /// After so many signers were asked, all of them make keys in a ceremony of this number.
     pub rotate_after: Option<(usize, u64)>,
     pub spent: SpentLists,

@@ -165,6 +165,26 @@ async fn an_unreachable_quorum_is_not_asked_before_every_payment() {
 }
 
 #[tokio::test]
+async fn a_copy_is_checked_again_if_the_machine_was_offline_but_not_if_the_signers_were_silent() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    list(&quorum, &ALL, [ticket(&book, 3)]).await;
+    for was_offline in [true, false] {
+        let (buyer, today) = (quorum.buyer(copy(&quorum, &book, 50).await), quorum.day().await);
+        let is_checked = async || nym_ticketbooks::internals::check_if_copied(&buyer, today).await.unwrap();
+        quorum.state.lock().is_chain_unreachable = was_offline;
+        ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
+        assert!(!is_checked().await);
+
+        quorum.state.lock().is_chain_unreachable = false;
+        quorum.state.lock().signing.clear();
+        tokio::time::pause();
+        tokio::time::advance(std::time::Duration::from_secs(301)).await;
+        tokio::time::resume();
+        assert_eq!(is_checked().await, was_offline);
+    }
+}
+
+#[tokio::test]
 async fn a_purse_skips_spent_tickets_in_any_kind_of_store() {
     let (quorum, book) = bought(issuers_of_today().await).await;
     list(&quorum, &ALL, [ticket(&book, 2)]).await;
