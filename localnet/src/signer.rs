@@ -68,9 +68,11 @@ pub fn prepare(
         let mut config = config(account, address, &url, &home, setup);
         config.base.network_env_file = std::path::absolute(env_file).map_err(|error| failed(account, &error))?;
         config.store(&home.join(CONFIG)).map_err(|error| failed(account, &error))?;
-        let mut history = HistorySettings::load(&config).map_err(|error| failed(account, &error))?;
-        history.enabled = true;
-        history.store(&config).map_err(|error| failed(account, &error))?;
+        if accounts.first().is_some_and(|first| first.role == account.role) {
+            let mut history = HistorySettings::load(&config).map_err(|error| failed(account, &error))?;
+            history.enabled = true;
+            history.store(&config).map_err(|error| failed(account, &error))?;
+        }
         // Nodes have new ports after a restart, and one that a user bonded may be gone: from the cache it would still get a role.
         let nodes = config.base.storage_paths.persistent_cache_directory.join("directory.json");
         if nodes.exists() {

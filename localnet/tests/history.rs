@@ -127,6 +127,7 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
 
     for (arguments, error) in [
         ("--csv paid.csv", "exists already"),
+        ("--csv -", "the name of a file"),
         ("--since 01/02/2026", "like 2027-01-31"),
         ("--since 2101-01-03 --until 2101-01-02", "later than --until"),
         ("--until 2100-12-31", "covers only 2101-01-01 to 2101-01-05"),

@@ -37,7 +37,7 @@ pub(crate) fn store(
 }
 
 pub(crate) async fn follow(mut follower: Follower, gauges: Gauges, interval: Duration, shutdown: Shutdown) {
-    let (mut failures, mut steps_behind) = (0_u32, 0_u32);
+    let (mut failures, mut steps_behind, mut was_current) = (0_u32, 0_u32, false);
     loop {
         let step = tokio::select! {
             () = shutdown.triggered() => return,
@@ -53,8 +53,10 @@ pub(crate) async fn follow(mut follower: Follower, gauges: Gauges, interval: Dur
             Ok(()) if steps_behind % 50 == 1 => {
                 tracing::info!(health.height, health.behind, "reading earlier blocks for the history")
             }
+            Ok(()) if health.behind == 0 && !was_current => tracing::info!(health.height, "the history is up to date"),
             _ => {}
         }
+        was_current = failures == 0 && health.behind == 0;
         gauges.height.set(health.height);
         gauges.behind.set(health.behind);
         gauges.failures.set(failures.into());

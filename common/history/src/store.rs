@@ -126,7 +126,14 @@ impl Store {
     }
 
     async fn begin(&self, pool: &AnyPool) -> Result<Transaction<'static, Any>> {
-        Ok(pool.begin_with(if self.is_postgres { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" }).await?)
+        match pool.begin_with(if self.is_postgres { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" }).await {
+            // The pool retries a refused connection, and then hides the cause.
+            Err(sqlx::Error::PoolTimedOut) if self.is_postgres => Err(HistoryError::Unusable(format!(
+                "{} accepts no connection: check that PostgreSQL listens there",
+                nyxd_client::redacted(&pool.connect_options().database_url)
+            ))),
+            begun => Ok(begun?),
+        }
     }
 
     async fn has_tables(&self, db: &mut AnyConnection) -> Result<bool> {

@@ -77,7 +77,7 @@ pub struct Movement {
     pub node_id: Option<u32>,
     /// The other account of a transfer.
     pub counterparty: Option<String>,
-    /// The signed amount to show, without the fee.
+    /// The signed amount to show, without the fee. It is negative for what goes to another account or to a node.
     #[serde(with = "amount")]
     #[schema(value_type = String)]
     pub amount: i128,

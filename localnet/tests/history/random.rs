@@ -115,6 +115,12 @@ async fn run(rpc: &str, clock: Option<&Chain>, contracts: &Path, seed: u64, epoc
                 rows(&statement)
             );
         }
+        let is_listed = |kind: MovementKind| {
+            use MovementKind::{Compounded, HandedOver, VestingWithdrawn};
+            !kind.is_earning() && !matches!(kind, Compounded | HandedOver | VestingWithdrawn)
+        };
+        let amounts = statement.rows.iter().map(|row| i128::from(is_listed(row.kind)) * row.amount - row.fee);
+        assert_eq!(amounts.sum::<i128>(), statement.closing.balance + statement.closing.vesting);
         for row in statement.rows {
             assert!(row.kind != MovementKind::Opening || row.amount == 1_000_000_000_000_000, "{row:?}");
             assert!(!row.kind.is_earning() || row.amount > 0, "{row:?}");

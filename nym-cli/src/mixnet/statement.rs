@@ -2,6 +2,7 @@
 
 mod tax;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -54,6 +55,9 @@ impl Arguments {
         if self.until.is_some() && self.since > self.until {
             return Err(CliError::Usage("--since is later than --until"));
         }
+        if self.csv.as_ref().is_some_and(|file| file.as_os_str() == "-") {
+            return Err(CliError::Usage("--csv needs the name of a file"));
+        }
         if let Some(file) = self.csv.as_ref().filter(|file| file.exists()) {
             return Err(CliError::value("the CSV file", file.display(), "it exists already; name a new one"));
         }
@@ -82,7 +86,8 @@ impl Arguments {
 
     /// From the nym-api whose history is the most complete. The others learn of the account only if that one fails.
     async fn download(&self, apis: impl Iterator<Item = &Url>, account: &str) -> Result<Statement, CliError> {
-        let (apis, mut servers, mut failures) = (Vec::from_iter(apis), Vec::new(), Vec::new());
+        let (mut seen, mut servers, mut failures) = (BTreeSet::new(), Vec::new(), Vec::new());
+        let apis = Vec::from_iter(apis.filter(|api| seen.insert(*api)));
         for (api, coverage) in apis.iter().zip(join_all(apis.iter().copied().map(coverage)).await) {
             servers.extend(coverage.map(|coverage| (api, coverage)).map_err(|error| failures.push(error)));
         }
@@ -104,7 +109,7 @@ impl Arguments {
         failures.iter().for_each(|failure| say(&failure.to_string()));
         Err(CliError::NotFound {
             what: "a history of these days".into(),
-            hint: "name a nym-api that has one with --nym-api-url",
+            hint: "choose other days, or another nym-api with --nym-api-url",
         })
     }
 
@@ -176,20 +181,18 @@ async fn coverage(api: &Url) -> Result<Coverage, ClientError> {
 fn rows(rows: &[Movement], unit: &Unit) -> String {
     let number = |amount: i128| if amount == 0 { String::new() } else { unit.number(amount) };
     let cells = |row: &Movement| {
-        let party =
-            row.counterparty.as_ref().map(|other| format!(" {} {other}", if row.amount < 0 { "to" } else { "from" }));
-        let (what, amount) =
-            (row.description.clone() + &party.unwrap_or_default(), if row.amount > 0 { "+" } else { "" });
+        let sign = if row.amount > 0 { "+" } else { "" };
         [
             moment(row.time),
-            what,
-            amount.to_owned() + &number(row.amount),
+            row.description.clone(),
+            sign.to_owned() + &number(row.amount),
             number(row.reward),
             number(row.fee),
+            row.counterparty.clone().unwrap_or_default(),
             row.transaction.clone().unwrap_or_default(),
         ]
     };
-    table(&["Time", "What", "Amount", "Reward paid", "Fee", "Transaction"], rows.iter().map(cells))
+    table(&["Time", "What", "Amount", "Reward paid", "Fee", "Other account", "Transaction"], rows.iter().map(cells))
 }
 
 fn totals(Statement { opening, closing, rows, .. }: &Statement, unit: &Unit) -> String {

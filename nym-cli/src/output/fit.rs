@@ -8,7 +8,11 @@ use super::draw;
 use crate::invocation::Invocation;
 
 /// Headers of the columns that may be hidden, the least important first.
-const OPTIONAL: [&str; 20] = [
+const OPTIONAL: [&str; 24] = [
+    "Transaction",
+    "Other account",
+    "Fee",
+    "Reward paid",
     "Identity Key",
     "Host",
     "History",

@@ -159,12 +159,10 @@ fn describe(
 ) -> Movement {
     let amount = match kind {
         kind if kind.is_transfer() => change.total() + fee,
-        MovementKind::RedelegatedFrom => change.total() + fee,
-        _ => Holdings { balance: change.balance + fee, ..change }
-            .parts()
-            .into_iter()
-            .find(|part| *part != 0)
-            .unwrap_or(0),
+        kind if kind.is_earning() => change.rewards,
+        MovementKind::Compounded => change.staked,
+        MovementKind::VestingWithdrawn => -change.vesting,
+        _ => -(change.staked + change.rewards),
     };
     let reward =
         if kind.is_transfer() || kind.is_earning() || kind == MovementKind::Converted { 0 } else { -change.rewards };
