@@ -60,6 +60,9 @@ struct Cli {
     /// What uses the tunnel
     #[arg(long, global = true, value_enum, default_value = "tun")]
     mode: Mode,
+    /// Let other programs change the firewall's table, for tools that fail on a locked one. A flush can then leak traffic briefly
+    #[arg(long, global = true)]
+    no_firewall_lock: bool,
     /// Log more
     #[arg(short, long, global = true, action = clap::ArgAction::Count)]
     verbose: u8,
@@ -117,7 +120,9 @@ impl Cli {
         if has_twin || matches!(opened, Ok((None, _))) {
             return Err(busy());
         }
-        let mut supervisor = Supervisor::new(opened.as_ref().map_or(home, |(_, home)| home.clone()), has_device)?;
+        let firewall = firewall::Firewall::new(!self.no_firewall_lock);
+        let mut supervisor =
+            Supervisor::new(opened.as_ref().map_or(home, |(_, home)| home.clone()), has_device, firewall)?;
         if is_reset {
             supervisor.disconnect().await.and(callers::remove_socket(&self.socket))?;
             format.print("restored the firewall, routes and DNS", &json!({"state": "disconnected"}));

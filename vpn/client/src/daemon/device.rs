@@ -29,6 +29,9 @@ use crate::{Error, Result};
 const LONGEST_BURST: usize = VIRTIO_NET_HDR_LEN + (1 << 16);
 /// Packets that are offered to be joined.
 const BATCH: usize = 64;
+const DHCP_PORTS: [u16; 4] = [67, 68, 546, 547];
+/// NetBIOS, SSDP, WS-Discovery, NAT-PMP and PCP, mDNS, and LLMNR.
+const DISCOVERY_PORTS: [u16; 7] = [137, 138, 1900, 3702, 5351, 5353, 5355];
 
 pub(super) struct Device {
     tun: Arc<Tun>,
@@ -169,12 +172,14 @@ async fn outwards(tun: Arc<Tun>, way: watch::Receiver<Way>, usage: Arc<Usage>, m
             let Ok(packet) = Packet::parse_authentic(bytes) else { continue };
             let (source, router) = (packet.source.ip(), alike(PEER, packet.source.ip()));
             match &current {
-                _ if source != alike(OWN, source) || is_on_link(packet.destination.ip()) => {}
+                _ if source != alike(OWN, source) || is_on_link(&packet) => {}
                 _ if packet.destination == SocketAddr::from((PEER.0, 53)) => service.take(&packet),
                 // Applications try again by themselves.
                 Way::Coming => {}
                 Way::Open(sockets)
-                    if packet.destination.ip() != router && sockets.check(packet.destination).is_ok() =>
+                    if packet.destination.ip() != router
+                        && !is_link_local(packet.destination.ip())
+                        && sockets.check(packet.destination).is_ok() =>
                 {
                     let mtu = sockets.stack.mtu();
                     if bytes.len() > mtu.into() {
@@ -199,7 +204,22 @@ fn alike((ipv4, ipv6): (std::net::Ipv4Addr, std::net::Ipv6Addr), other: IpAddr) 
     if other.is_ipv4() { ipv4.into() } else { ipv6.into() }
 }
 
-/// Discovery protocols would tell the exit this machine's name.
-fn is_on_link(address: IpAddr) -> bool {
-    address.is_multicast() || address == std::net::Ipv4Addr::BROADCAST
+/// DHCP and discovery protocols would tell the exit this machine's name or address.
+fn is_on_link(packet: &Packet<'_>) -> bool {
+    let (address, port) = (packet.destination.ip(), packet.destination.port());
+    // Public servers use some of these ports for other things.
+    let is_discovery = || {
+        DISCOVERY_PORTS.contains(&packet.source.port())
+            || DISCOVERY_PORTS.contains(&port) && nym_topology::is_private(address)
+    };
+    address.is_multicast()
+        || address == std::net::Ipv4Addr::BROADCAST
+        || matches!(packet.content, Content::Udp(_)) && (DHCP_PORTS.contains(&port) || is_discovery())
+}
+
+fn is_link_local(address: IpAddr) -> bool {
+    match address {
+        IpAddr::V4(address) => address.is_link_local(),
+        IpAddr::V6(address) => address.is_unicast_link_local(),
+    }
 }

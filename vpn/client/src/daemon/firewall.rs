@@ -1,6 +1,9 @@
 //! The kill switch: the nftables table `inet nym` (`docs/protocol/dvpn.md` §6.2). It is the same with and without a tunnel, because
 //! applications can only ever reach the device. It outlives the daemon.
 
+mod netlink;
+mod table;
+
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
@@ -8,18 +11,20 @@ use nftables::batch::Batch;
 use nftables::expr::{
     CT, Expression, Fib, FibFlag, FibResult, Meta, MetaKey, NamedExpression, Payload, PayloadField, Prefix, SetItem,
 };
-use nftables::helper::{self, NftablesError};
-use nftables::schema::{Chain, NfListObject, Rule, Table};
+use nftables::schema::{Chain, NfListObject, Rule};
 use nftables::stmt::{Mangle, Match, NAT, NATFamily, Operator, Reject, RejectType, Statement};
 use nftables::types::{NfChainPolicy, NfChainType, NfFamily, NfHook};
-use nym_program::Exit;
+pub(super) use table::Firewall;
 
 use super::{DEVICE, GROUP, MARK, OWN, PEER};
 use crate::names::{default_servers, is_local};
 use crate::options::Options;
-use crate::{Error, Result};
 
-const TABLE: &str = "nym";
+/// DHCP clients run as root or as a system user, whose IDs are below this.
+const FIRST_USER: u32 = 1000;
+/// By version of IP: the destinations on the link, the client's port and the server's.
+const DHCP: [(&str, &str, &str, &str); 2] =
+    [("ip", "255.255.255.255", "68", "67"), ("ip6", "ff02::1:2 ff05::1:3 fe80::/10", "546", "547")];
 /// By version of IP: local networks, and local broadcast and multicast.
 const LAN: [(&str, &str, &str); 2] = [
     ("ip", "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 169.254.0.0/16", "255.255.255.255 224.0.0.0/24 239.0.0.0/8"),
@@ -49,8 +54,7 @@ impl Openings {
 
     fn output(&self) -> Vec<Statements> {
         let mut rules = vec![vec![meta(MetaKey::Oifname, "lo"), ACCEPT]];
-        let dhcp = [("ip", "255.255.255.255", "68", "67"), ("ip6", "ff02::1:2 ff05::1:3", "546", "547")];
-        rules.extend(dhcp.map(|(ip, servers, own, port)| {
+        rules.extend(DHCP.map(|(ip, servers, own, port)| {
             vec![field(ip, "daddr", servers), field("udp", "sport", own), field("udp", "dport", port), ACCEPT]
         }));
         // Neighbour discovery, and the multicast reports without which switches would not pass it on.
@@ -63,6 +67,9 @@ impl Openings {
         let local = self.dns_servers.iter().filter(|server| is_local(**server));
         rules.extend(local.map(|server| vec![is_own(), address("daddr", *server), field("th", "dport", "53"), ACCEPT]));
         rules.extend(self.dns());
+        // The mark of a renewal stays on its flow.
+        let of_others = [user(Operator::GEQ, FIRST_USER), Statement::Drop(None)];
+        rules.extend(renewals().map(|renewal| [&renewal[..], &of_others].concat()));
         rules.push(vec![is_own(), ACCEPT]);
         // Connections from before have another source, and are reset.
         rules.extend(own_addresses().map(|own| vec![meta(MetaKey::Oifname, DEVICE), address("saddr", own), ACCEPT]));
@@ -70,6 +77,8 @@ impl Openings {
             rules.extend(to_lan().map(|to| vec![negated(meta(MetaKey::Oifname, DEVICE)), to, ACCEPT]));
             rules.push(vec![field("udp", "sport", "67"), field("udp", "dport", "68"), ACCEPT]);
         }
+        // Connections through the tunnel wait while its routes are missing.
+        rules.extend(own_addresses().map(|own| vec![address("saddr", own), Statement::Drop(None)]));
         rules.extend(rejections(&[]));
         rules
     }
@@ -134,12 +143,14 @@ impl Openings {
     }
 }
 
-/// Replaces the table in one transaction.
-pub(super) fn apply(openings: &Openings) -> Result<()> {
+fn add_chains(batch: &mut Batch<'static>, table: &'static str, openings: &Openings) {
     let mark = |key| Statement::Mangle(Mangle { key, value: Expression::Number(MARK) });
     let daemon = [(MetaKey::Skuid, nix::unistd::geteuid().as_raw()), (MetaKey::Skgid, GROUP)];
     let mut of_daemon: Statements = daemon.map(|(key, id)| meta(key, &id.to_string())).into();
     of_daemon.push(mark(conntrack("mark")));
+    // A renewal names the machine's address and often its host name, so it takes the same way as the daemon's packets.
+    let of_system = [user(Operator::LEQ, FIRST_USER - 1), mark(conntrack("mark"))];
+    let [renewal, renewal6] = renewals().map(|renewal| [&renewal[..], &of_system].concat());
     let route_past = vec![is_own(), mark(meta_key(MetaKey::Mark))];
     // Neighbours could otherwise probe the device's connections (CVE-2019-14899).
     let foreign = negated(meta(MetaKey::Iifname, &format!("lo {DEVICE}")));
@@ -166,10 +177,9 @@ pub(super) fn apply(openings: &Openings) -> Result<()> {
     ];
 
     use NfChainType::{Filter, Route};
-    let (open, closed, mut batch) = (NfChainPolicy::Accept, NfChainPolicy::Drop, emptied());
-    batch.add(table());
+    let (open, closed, family) = (NfChainPolicy::Accept, NfChainPolicy::Drop, NfFamily::INet);
     for (name, kind, hook, priority, policy, rules) in [
-        ("bypass", Route, NfHook::Output, -150, open, vec![of_daemon, route_past]),
+        ("bypass", Route, NfHook::Output, -150, open, vec![of_daemon, renewal, renewal6, route_past]),
         ("prerouting", Filter, NfHook::Prerouting, -199, open, arriving),
         ("redirection", NfChainType::NAT, NfHook::Prerouting, -99, open, vec![redirected]),
         ("postrouting", NfChainType::NAT, NfHook::Postrouting, 99, open, translated),
@@ -177,7 +187,6 @@ pub(super) fn apply(openings: &Openings) -> Result<()> {
         ("forward", Filter, NfHook::Forward, 0, closed, openings.forward()),
         ("input", Filter, NfHook::Input, 0, closed, openings.input()),
     ] {
-        let (family, table) = (NfFamily::INet, TABLE);
         let (hook, prio, policy) = (Some(hook), Some(priority), Some(policy));
         let chain = Chain { family, table: table.into(), name: name.into(), hook, prio, policy, ..Chain::default() };
         batch.add(NfListObject::Chain(Chain { _type: Some(kind), ..chain }));
@@ -186,47 +195,9 @@ pub(super) fn apply(openings: &Openings) -> Result<()> {
             batch.add(NfListObject::Rule(rule));
         }
     }
-    commit(batch, "close")
-}
-
-pub(super) fn remove() -> Result<()> {
-    commit(emptied(), "open")
-}
-
-/// False after another program has flushed the rules.
-pub(super) fn is_intact() -> bool {
-    let listed = helper::get_current_ruleset_raw(Some(program()), ["list", "chain", "inet", TABLE, "bypass"]);
-    listed.is_ok_and(|listed| listed.contains("skgid"))
 }
 
 const ACCEPT: Statement<'static> = Statement::Accept(None);
-
-/// Deleting needs a table that is there.
-fn emptied() -> Batch<'static> {
-    let mut batch = Batch::new();
-    batch.add(table());
-    batch.delete(table());
-    batch
-}
-
-fn table() -> NfListObject<'static> {
-    NfListObject::Table(Table { family: NfFamily::INet, name: TABLE.into(), handle: None })
-}
-
-fn commit(batch: Batch<'_>, verb: &str) -> Result<()> {
-    helper::apply_ruleset_with_args(&batch.to_nftables(), Some(program()), helper::DEFAULT_ARGS).map_err(|error| {
-        let cause = match error {
-            NftablesError::NftFailed { stderr, .. } => stderr,
-            error => format!("{error}; install the package nftables"),
-        };
-        Error::because(Exit::Other, format_args!("cannot {verb} the firewall: {}", cause.trim()))
-    })
-}
-
-/// It is not on every user's `PATH`.
-fn program() -> &'static str {
-    ["/usr/sbin/nft", "/sbin/nft"].into_iter().find(|path| std::path::Path::new(path).exists()).unwrap_or("nft")
-}
 
 /// The interfaces that have a default route.
 fn uplinks() -> BTreeSet<String> {
@@ -246,6 +217,17 @@ fn uplinks() -> BTreeSet<String> {
 
 fn own_addresses() -> [IpAddr; 2] {
     [OWN.0.into(), OWN.1.into()]
+}
+
+/// Unicast DHCP from a client, by version of IP.
+fn renewals() -> [Statements; 2] {
+    DHCP.map(|(ip, on_link, own, port)| {
+        vec![negated(field(ip, "daddr", on_link)), field("udp", "sport", own), field("udp", "dport", port)]
+    })
+}
+
+fn user(op: Operator, id: u32) -> Statement<'static> {
+    Statement::Match(Match { left: meta_key(MetaKey::Skuid), right: Expression::Number(id), op })
 }
 
 fn to_lan() -> impl Iterator<Item = Statement<'static>> {

@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use nym_keyfiles::{failed, wipe, write_private};
 use nym_program::Exit;
 use rtnetlink::packet_route::AddressFamily;
-use rtnetlink::packet_route::route::{RouteMessage, RouteScope};
+use rtnetlink::packet_route::route::{RouteMessage, RouteProtocol, RouteScope};
 use rtnetlink::packet_route::rule::{RuleAction, RuleAttribute, RuleFlags, RuleMessage};
 use rtnetlink::{Handle, RouteMessageBuilder};
 
@@ -58,7 +58,8 @@ impl Routes {
 
     /// Addresses and routes go with the device.
     pub(super) async fn remove(&self) -> Result<()> {
-        for rule in [AddressFamily::Inet, AddressFamily::Inet6].into_iter().flat_map(rules) {
+        // Twice, because the rules of an earlier release stand beside these after an upgrade.
+        for rule in [AddressFamily::Inet, AddressFamily::Inet6].repeat(2).into_iter().flat_map(rules) {
             let absent = [Errno::ENOENT, Errno::EAFNOSUPPORT, Errno::EOPNOTSUPP];
             check(self.netlink.rule().del(rule).execute().await, &absent, "remove a routing rule")?;
         }
@@ -78,7 +79,9 @@ impl Routes {
         for route in routes {
             check(self.netlink.route().add(route).execute().await, &there, "add a route")?;
         }
-        for rule in rules(family) {
+        for mut rule in rules(family) {
+            // systemd-networkd removes all other rules that it has not made.
+            rule.attributes.push(RuleAttribute::Protocol(RouteProtocol::Kernel));
             let mut request = self.netlink.rule().add();
             *request.message_mut() = rule;
             check(request.execute().await, &there, "add a routing rule")?;

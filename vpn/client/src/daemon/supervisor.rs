@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::device::Device;
-use super::firewall::{self, Openings};
+use super::firewall::{Firewall, Openings};
 use super::resolver;
 use super::routes::Routes;
 use crate::program::context::{self, Daemon};
@@ -35,6 +35,7 @@ pub(super) struct Supervisor {
     is_wanted: bool,
     /// `None` in proxy mode.
     routes: Option<Routes>,
+    firewall: Firewall,
     /// What the firewall lets through.
     openings: Option<Openings>,
     has_firewall: Rc<Cell<bool>>,
@@ -46,11 +47,12 @@ pub(super) struct Supervisor {
 }
 
 impl Supervisor {
-    pub(super) fn new(home: Home, has_device: bool) -> Result<Self> {
+    pub(super) fn new(home: Home, has_device: bool, firewall: Firewall) -> Result<Self> {
         Ok(Self {
             is_wanted: home.path(WANTED).exists(),
             routes: has_device.then(|| Routes::new(&home)).transpose()?,
             home,
+            firewall,
             openings: None,
             has_firewall: Rc::default(),
             vpn: None,
@@ -93,6 +95,9 @@ impl Supervisor {
                     _ = interrupted.recv() => return self.disconnect().await,
                     _ = terminated.recv() => break,
                     Ok(()) = news => self.publish(),
+                    () = self.firewall.changed() => if !self.firewall.is_intact() {
+                        self.repair().await;
+                    },
                     Some((request, answer)) = requests.recv() => {
                         let done = self.serve(request).await;
                         self.publish();
@@ -122,7 +127,7 @@ impl Supervisor {
         self.stop_tunnel().await;
         let Some(routes) = &self.routes else { return recorded };
         let (dns, routes) = (resolver::restore(&self.home), routes.remove().await);
-        firewall::remove()?;
+        self.firewall.remove()?;
         self.openings = None;
         self.has_firewall.set(false);
         access::IS_CONFINED.store(false, Relaxed);
@@ -136,6 +141,7 @@ impl Supervisor {
             Request::Connect if !self.is_wanted => {
                 write_private(&self.home.path(WANTED), b"")?;
                 if let Err(error) = self.close_firewall(true) {
+                    let _unusable = self.firewall.remove();
                     wipe(&self.home.path(WANTED))?;
                     return Err(error);
                 }
@@ -186,8 +192,12 @@ impl Supervisor {
     }
 
     async fn set_up(&mut self) -> Result<()> {
-        if self.routes.is_some() && !(self.has_firewall.get() && firewall::is_intact()) {
-            self.has_firewall.set(false);
+        if self.routes.is_some() && !(self.has_firewall.get() && self.firewall.is_intact()) {
+            if self.has_firewall.replace(false) {
+                tracing::warn!(
+                    "the firewall's rules were removed or changed, so traffic may have leaked: restoring them"
+                );
+            }
             self.close_firewall(true)?;
         } else if self.openings.as_ref().is_some_and(Openings::has_other_uplinks) {
             self.close_firewall(false)?;
@@ -223,7 +233,7 @@ impl Supervisor {
         // Options that cannot be read open nothing. Starting the tunnel reports them.
         let openings = Openings::of(&self.home.options().unwrap_or_default());
         if anew || self.openings.as_ref() != Some(&openings) {
-            firewall::apply(&openings)?;
+            self.firewall.apply(&openings)?;
             self.openings = Some(openings);
             self.has_firewall.set(true);
             access::IS_CONFINED.store(true, Relaxed);
@@ -256,5 +266,13 @@ impl Supervisor {
             };
             essence(&std::mem::replace(known, status)) != essence(known)
         });
+    }
+}
+
+impl Drop for Supervisor {
+    fn drop(&mut self) {
+        if let Some(Err(error)) = self.openings.as_ref().map(|openings| self.firewall.unlock(openings)) {
+            tracing::warn!(%error, "cannot unlock the firewall");
+        }
     }
 }

@@ -109,9 +109,14 @@ impl Machine {
 
     /// Its clock is ahead by what `/run/clock` says. The group with the number 1 may control it.
     pub async fn start_daemon(&mut self) {
+        self.start_daemon_with("").await;
+    }
+
+    pub async fn start_daemon_with(&mut self, options: &str) {
         let clock = "LD_PRELOAD=$(faketime -m now printenv LD_PRELOAD) FAKETIME_TIMESTAMP_FILE=/run/clock \
                      FAKETIME_CACHE_DURATION=1 FAKETIME_DONT_FAKE_MONOTONIC=1";
-        let script = format!("exec env {clock} nym-vpnd --folder daemon --group $(getent group 1 | cut -d: -f1)");
+        let script =
+            format!("exec env {clock} nym-vpnd --folder daemon --group $(getent group 1 | cut -d: -f1) {options}");
         self.daemon = Some(self.command(&script).spawn().unwrap());
         self.run("until [ -S nym-vpn.sock ] && nym-vpnc status 2>&1; do sleep 0.05; done").await;
     }

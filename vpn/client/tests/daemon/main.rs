@@ -6,6 +6,7 @@
 mod faults;
 mod internet;
 mod machine;
+mod system;
 
 use std::net::UdpSocket;
 
