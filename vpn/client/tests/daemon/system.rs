@@ -13,6 +13,24 @@ async fn connected() -> (Internet, Machine) {
     (internet, machine)
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn dhclient_renews_its_lease_by_the_uplink() {
+    let ((_internet, machine), mut buffer) = (connected().await, [0; 1500]);
+    let server = UdpSocket::bind((WEB, 67)).await.unwrap();
+    // Nobody answers its broadcasts, so it takes this lease, which is due for renewal.
+    let lease = format!(
+        "lease {{ interface \"wire-1\"; fixed-address 192.168.1.2; option dhcp-server-identifier {WEB}; \
+         renew epoch 1; rebind never; expire never; }}"
+    );
+    std::fs::write("/run/dhclient.lease", lease).unwrap();
+    std::fs::write("/run/dhclient.conf", "reboot 1; timeout 1; initial-interval 1;").unwrap();
+    let dhclient = "exec dhclient -d --no-pid -sf /bin/true -cf /run/dhclient.conf -lf /run/dhclient.lease wire-1";
+    let _running = machine.command(dhclient).spawn().unwrap();
+    let (_, client) = soon(server.recv_from(&mut buffer)).await.unwrap();
+    assert_eq!((client.to_string().as_str(), &buffer[12..16]), ("192.168.1.2:68", &[192, 168, 1, 2][..]));
+}
+
 /// The rules look only at addresses and ports, so dig can send the datagrams.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs root"]
