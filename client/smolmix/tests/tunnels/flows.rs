@@ -13,6 +13,7 @@ use nym_netstack::packet::datagram;
 use socket2::SockRef;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::time::{sleep, timeout};
 
 use crate::direct::{Client, LOOPBACK, Router};
 use crate::servers::{self, V4, assert_echoes, echo, endless, loopbacks};
@@ -100,6 +101,53 @@ async fn a_reset_is_never_taken_for_an_end() {
     let (_client, mut server) = connection(&stack).await;
     stack.close("leaving in the middle");
     assert_eq!(soon(server.read_u8()).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+}
+
+#[tokio::test]
+async fn the_answer_of_a_server_that_refuses_an_upload_arrives() {
+    let stack = Router::new().sockets().await;
+    let ((mut client, mut server), mut said) = (connection(&stack).await, Vec::new());
+    while timeout(Duration::from_millis(300), client.write_all(&[0; 4096])).await.is_ok() {}
+    server.write_all(b"413").await.unwrap();
+    drop(server);
+    assert_eq!(soon(client.read_to_end(&mut said)).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+    assert_eq!(said, b"413");
+}
+
+#[tokio::test]
+async fn a_slow_server_gets_all_that_was_acknowledged_to_a_client_that_is_gone() {
+    let stack = Router::new().sockets().await;
+    let upload = async |length: usize| {
+        let ((mut client, mut server), sent, mut received) = (connection(&stack).await, counting(length), Vec::new());
+        SockRef::from(&server).set_recv_buffer_size(1 << 16).unwrap();
+        let sending = async {
+            client.write_all(&sent).await.unwrap();
+            client.shutdown().await.unwrap();
+            client.acknowledged().await;
+        };
+        let reading = async {
+            loop {
+                sleep(Duration::from_millis(50)).await;
+                (&mut server).take(8192).read_buf(&mut received).await.unwrap();
+            }
+        };
+        tokio::select! {
+            () = soon(sending) => {}
+            () = reading => {}
+        }
+        // Linux answers so to a keep-alive, a minute after the program has closed its socket.
+        client.reset(Duration::ZERO);
+        (server, sent, received)
+    };
+    // How much is left in the exit depends on the length.
+    let uploads = join_all((200_000..400_000).step_by(30_000).map(&upload)).await;
+    tokio::time::pause();
+    sleep(Duration::from_secs(300)).await;
+    tokio::time::resume();
+    for (mut server, sent, mut received) in uploads {
+        soon(server.read_to_end(&mut received)).await.unwrap();
+        assert!(received == sent, "{} of {} bytes arrived", received.len(), sent.len());
+    }
 }
 
 #[tokio::test]

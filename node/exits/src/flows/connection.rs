@@ -10,7 +10,7 @@ use futures::future::FusedFuture;
 use nym_netstack::Stack;
 use nym_netstack::packet::Packet;
 use socket2::SockRef;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncWriteExt, BufReader, copy_buf};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -23,7 +23,9 @@ const KERNEL_BUFFER: u32 = 1 << 16;
 /// Bytes of one system call.
 const CHUNK: usize = 4 << 10;
 const WIDE_CHUNK: usize = 36 << 10;
-/// For a server to take what was acknowledged in its name before the client went away.
+/// For a server to take what was acknowledged in its name before the client went away: a full window at 400 bytes a second.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(900);
+/// For a client to take what a server has said before its reset.
 const GRACE: Duration = Duration::from_secs(10);
 
 /// The client's opening is answered only when the server has answered ours.
@@ -74,18 +76,27 @@ async fn dial(server: SocketAddr, is_wide: bool) -> io::Result<TcpStream> {
 async fn relay(client: &mut nym_netstack::TcpStream, mut server: TcpStream, chunk: usize) {
     let mut gone = pin!(client.failed());
     let complete = {
-        let ((from_client, to_client), (from_server, mut to_server)) = (tokio::io::split(&mut *client), server.split());
+        let ((from_client, mut to_client), (from_server, mut to_server)) =
+            (tokio::io::split(&mut *client), server.split());
         let up = async {
-            pour(from_client, &mut to_server, chunk).await?;
+            copy_buf(&mut BufReader::with_capacity(chunk, from_client), &mut to_server).await?;
+            to_server.shutdown().await?;
             SockRef::from(to_server.as_ref()).set_linger(None)
         };
-        let mut up = pin!(up.fuse());
+        let (mut up, mut from_server) = (pin!(up.fuse()), BufReader::with_capacity(chunk, from_server));
+        let down = async {
+            copy_buf(&mut from_server, &mut to_client).await?;
+            to_client.shutdown().await
+        };
         let complete = tokio::select! {
-            result = futures::future::try_join(&mut up, pour(from_server, to_client, chunk)) => result.is_ok(),
+            result = futures::future::try_join(&mut up, down) => result.is_ok(),
             () = &mut gone => false,
         };
-        if !up.is_terminated() && gone.now_or_never().is_some() {
-            let _ = timeout(GRACE, up).await;
+        match (gone.now_or_never().is_some(), up.is_terminated()) {
+            (true, false) => _ = timeout(DELIVERY_TIMEOUT, up).await,
+            // A write has met the server's reset, and its answer may still be unread.
+            (false, true) if !complete => _ = timeout(GRACE, copy_buf(&mut from_server, &mut to_client)).await,
+            _ => {}
         }
         complete
     };
@@ -95,9 +106,4 @@ async fn relay(client: &mut nym_netstack::TcpStream, mut server: TcpStream, chun
         // What a server says before it resets is often the reason.
         let _ = timeout(GRACE, client.acknowledged()).await;
     }
-}
-
-async fn pour(from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin, chunk: usize) -> io::Result<()> {
-    tokio::io::copy_buf(&mut BufReader::with_capacity(chunk, from), &mut to).await?;
-    to.shutdown().await
 }
