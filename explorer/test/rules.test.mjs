@@ -100,6 +100,8 @@ test("a statement's CSV takes the same kinds for transfers as the server, and a 
   }
   assert.deepEqual(taxLines([movement("sent", { balance: "-1" }, { description: "=1", counterparty: "n1", memo: 'a; "+b",\n\u202e👩\u200d💻' })], "paid"),
     [`0.000001,NYM,,,,,,"'=1 | n1 | a;' ""+b"",\\n\\u{202e}👩\u200d💻",`]);
+  assert.deepEqual(taxLines([movement("sent", { balance: "-1" }, { memo: "a;＝1;＋1;－1;＠1;\u200c=1;\u3000\u200d+1,-1,a-1" })], "paid"),
+    [`0.000001,NYM,,,,,,"sent | a;'＝1;'＋1;'－1;'＠1;'\u200c=1;'\u3000\u200d+1,'-1,a-1",`]);
 });
 
 test("history is read page by page within bounds, and a missing day is not a zero", async () => {

@@ -93,7 +93,7 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
     delegator.undelegate(2).await.unwrap();
     chain.pass_days(&deployed, 1).await;
     // More rows than a page has, all in one block.
-    let memo = "=1+1;@x, \"\u{1b}[2J\n می\u{200c}خواهم";
+    let memo = "=1+1;@x, \"\u{1b}[2J\n می\u{200c}خواهم;＝1;＋1;－1;＠1;\u{200c}=1;\u{3000}\u{200d}+1,-1,a-1";
     deployed.admin.multi_send(&vec![(account.clone(), vec![unym(1)]); 1100], memo).await.unwrap();
     server.catch_up(deployed.chain()).await;
 
@@ -106,6 +106,10 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
         "Claimed rewards from node 1, Rewards added to the stake on node 2, Rewards added to the stake on node 3, \
          Undelegated from node 1, Undelegated from node 2"
     );
+    let narrow = server.cli_with(&[("COLUMNS", "80")], account.as_ref()).await.unwrap();
+    for shown in ["2101-01-0", "Rewards added to the stake on node 2", "+0.000001", "4 of 7 columns hidden"] {
+        assert!(narrow.contains(shown), "{shown} is missing from {narrow}");
+    }
     for (basis, unpaid) in [("paid", held.rewards), ("accrued", 0)] {
         let text = server.cli(&format!("{account} --csv {basis}.csv --rewards {basis}")).await.unwrap();
         assert!(
@@ -122,6 +126,7 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
             (earned - unpaid, held.total() - unpaid)
         );
         assert!(file.contains(" | =1+1;'@x, \"\"") && file.contains("می\u{200c}خواهم") && !file.contains('\u{1b}'));
+        assert!(file.contains(";'＝1;'＋1;'－1;'＠1;'\u{200c}=1;'\u{3000}\u{200d}+1,'-1,a-1"));
         assert!(file.lines().skip(1).all(|line| line.starts_with("2101-01-0")));
     }
 

@@ -11,7 +11,7 @@ import {
 } from "./world.mjs";
 
 const DAY = 86_400;
-const MEMO = '<img src=x>;=1,"👩\u200d💻"\u202e\n';
+const MEMO = '<img src=x>;=1,＝1;＠1,"👩\u200d💻"\u202e\n';
 const TIME = /\d{4}-\d\d-\d\d \d\d:\d\d:\d\d/;
 const PHONE = { width: 390, height: 844 };
 const settings = { rpc: endpoints.rpc, api: endpoints.nym_api, contracts };

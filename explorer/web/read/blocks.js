@@ -94,3 +94,6 @@ function merkleRoot(leaves) {
   const split = 1 << (31 - Math.clz32(leaves.length - 1));
   return sha256(Uint8Array.of(1, ...merkleRoot(leaves.slice(0, split)), ...merkleRoot(leaves.slice(split))));
 }
+
+/** For a column whose head names the zone. @param {number} time milliseconds since 1970 */
+export const utc = (time) => new Date(time).toISOString().slice(0, 19).replace("T", " ");

@@ -1,5 +1,6 @@
 // A statement's sums, and its CSV file in Koinly's universal format. The file equals that of `nym-cli/src/mixnet/statement/tax.rs` byte for byte.
-import { inNym } from "./csv.js";
+import { utc } from "./blocks.js";
+import { escapeFormulas, inNym } from "./csv.js";
 
 export const HOLDINGS = /** @type {const} */ (["balance", "vesting", "staked", "rewards"]);
 
@@ -36,9 +37,8 @@ export function taxCsv({ rows, coverage }, basis) {
   const cells = (/** @type {bigint} */ amount) => (amount > 0n ? [inNym(amount).decimal, currency] : ["", ""]);
   const lines = rows.flatMap((row) => {
     const { amount, fee, label } = taxed(row, basis === "paid");
-    const date = new Date(row.time * 1000).toISOString().slice(0, 19).replace("T", " ");
     const description = [row.description, row.counterparty, row.memo].filter((part) => part != null).join(" | ");
-    return amount ? [date, ...[-amount, amount, fee].flatMap(cells), label, text(description), text(row.transaction ?? "")].join(",") : [];
+    return amount ? [utc(row.time * 1000), ...[-amount, amount, fee].flatMap(cells), label, text(description), text(row.transaction ?? "")].join(",") : [];
   });
   return `${[HEADER, ...lines].join("\n")}\n`;
 }
@@ -55,6 +55,6 @@ function taxed(row, whenPaid) {
 /** Keeps a spreadsheet from running a cell as a formula, also one that splits lines at semicolons. @param {string} cell */
 function text(cell) {
   const spell = (/** @type {string} */ sign) => ({ "\t": "\\t", "\n": "\\n", "\r": "\\r" })[sign] ?? `\\u{${sign.codePointAt(0)?.toString(16)}}`;
-  const safe = cell.replace(UNPRINTABLE, spell).replace(/(^|;)(?=[ "]*[=+\-@])/g, "$1'");
+  const safe = escapeFormulas(cell.replace(UNPRINTABLE, spell));
   return /[",]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }

@@ -1,5 +1,5 @@
 // Numbers, amounts and times as people read them. Amounts never pass through floating point.
-import { chainNow } from "../read/blocks.js";
+import { chainNow, utc } from "../read/blocks.js";
 import { units } from "../read/mixnet.js";
 import { clip, h, set } from "./elements.js";
 
@@ -56,9 +56,6 @@ export function duration(ms) {
 
 /** @param {number} time milliseconds since 1970 */
 export const date = (time) => `${utc(time)} UTC`;
-
-/** For a column whose head names the zone. @param {number} time milliseconds since 1970 */
-export const utc = (time) => new Date(time).toISOString().slice(0, 19).replace("T", " ");
 
 /** An age that keeps counting. @param {number} time @param {"chain" | "own"} clock whose time it is */
 export const ago = (time, clock = "chain") => set(h(`time.${clock}`, age(time, clock)), { datetime: new Date(time).toISOString(), title: date(time) });

@@ -1,10 +1,11 @@
 // An account's statement for a range of days.
+import { utc } from "../read/blocks.js";
 import { coverage, firstDay, statement } from "../read/history.js";
 import { Refusal } from "../read/http.js";
 import { Missing } from "../read/reading.js";
 import { HOLDINGS, taxCsv, total, totals } from "../read/statement.js";
 import { button, form, h, input, set } from "./elements.js";
-import { date, nym, signedNym, utc, words } from "./format.js";
+import { date, nym, signedNym, words } from "./format.js";
 import { gapWarnings } from "./history.js";
 import { addressLink, blockLink, download, nodeLink, txLink } from "./links.js";
 import { memo } from "./messages.js";

@@ -1,11 +1,11 @@
 // The times of blocks in tables. Only the rows that are shown ask for theirs.
-import { timeOf } from "../read/blocks.js";
+import { timeOf, utc } from "../read/blocks.js";
 import { Reading } from "../read/reading.js";
 import { fill, set } from "./elements.js";
-import { count, utc } from "./format.js";
+import { count } from "./format.js";
 import { link } from "./links.js";
 
-const MOST_KEPT = 5000;
+const MAX_KEPT = 5000;
 
 /** By height. @type {Map<number, Promise<number | undefined>>} */
 const times = new Map();
@@ -14,7 +14,7 @@ const times = new Map();
 export function blockTime(height) {
   const name = `Block ${count(height)}`;
   const made = set(link("block", height, name), { title: name });
-  if (times.size > MOST_KEPT) times.clear();
+  if (times.size > MAX_KEPT) times.clear();
   const time = times.get(height) ?? timeOf(new Reading(), height);
   times.set(height, time);
   time.then((known) => fill(made, known ? utc(known) : `${name}, time unknown`)).catch(() => times.delete(height));

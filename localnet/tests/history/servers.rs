@@ -107,9 +107,13 @@ impl Server {
 
     /// The output of `nym-cli mixnet statement`, or its error.
     pub async fn cli(&self, arguments: &str) -> Result<String, String> {
+        self.cli_with(&[], arguments).await
+    }
+
+    pub async fn cli_with(&self, environment: &[(&str, &str)], arguments: &str) -> Result<String, String> {
         let mut cli = tokio::process::Command::from(localnet::command("nym-cli").unwrap());
         cli.current_dir(&self.folder).args(["-c", "network.env", "--nym-api-url", &self.url, "mixnet", "statement"]);
-        let output = cli.args(arguments.split(' ')).output().await.unwrap();
+        let output = cli.envs(environment.iter().copied()).args(arguments.split(' ')).output().await.unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap();
         if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
     }

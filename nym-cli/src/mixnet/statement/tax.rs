@@ -61,8 +61,11 @@ fn record(row: &Movement, basis: Basis, unit: &Unit) -> Option<Vec<String>> {
 }
 
 /// Keeps a spreadsheet from running a cell as a formula, also one that splits lines at semicolons.
+/// `explorer/web/read/csv.js` has the same rule.
 fn text(cell: &str) -> String {
-    let is_formula = |part: &str| part.trim_start_matches([' ', '"']).starts_with(['=', '+', '-', '@']);
+    const SIGNS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
+    let is_skipped = |sign: char| sign.is_whitespace() || matches!(sign, '"' | '\u{200c}' | '\u{200d}');
+    let is_formula = |part: &str| part.trim_start_matches(is_skipped).starts_with(SIGNS);
     let quote = |part: &str| if is_formula(part) { format!("'{part}") } else { part.to_owned() };
-    escape(cell).split(';').map(quote).collect::<Vec<_>>().join(";")
+    escape(cell).split_inclusive([';', ',']).map(quote).collect()
 }
