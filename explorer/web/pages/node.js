@@ -1,6 +1,7 @@
 // `#/node/ID`: what an operator checks, and what somebody looks at before delegating.
 import { roles, stakeOf, sum, waiting } from "../read/mixnet.js";
 import { operatorText, profiles } from "../read/profiles.js";
+import { shared } from "../read/reading.js";
 import { REFERENCE_AMOUNT, costChange, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
 import { events, eventsIn } from "../read/transactions.js";
 import { chart } from "../view/chart.js";
@@ -23,13 +24,14 @@ export default function (argument) {
   /** @type {TableState} */
   const order = { head: "Amount", descending: true };
   const name = h("bdi");
+  const outlook = shared(2000, (ask) => prospects(ask, id));
   return {
     title: `Node ${id}`,
     name,
     parts: [
       panel("Bond", (ask) => bond(ask, id), { every: 10 }),
-      panel("Profile and yield", (ask) => profile(ask, id, name), { every: 60 }),
-      nodeHistory(id, async (ask) => (await prospects(ask, id))?.expected),
+      panel("Profile and yield", (ask) => profile(ask, id, name, outlook(ask)), { every: 60 }),
+      nodeHistory(id, async (ask) => (await outlook(ask))?.expected),
       panel("Score", async (ask) => (await notBonded(ask, id)) ?? explainedScore(ask, id), { half: true, every: 15 }),
       panel("Self-description", async (ask) => (await notBonded(ask, id)) ?? description(ask, id), { half: true, every: 300 }),
       pagedPanel("Rewards", 1, (ask, page) => rewards(ask, id, page), { every: 30 }),
@@ -84,9 +86,9 @@ async function prospects(ask, node_id) {
   return { name, country, expected: yearly(workOf(terms, terms.assigned.get(node_id))), ifActive: yearly(terms.activeWork) };
 }
 
-/** @param {Reading} ask @param {number} id @param {HTMLElement} heading the place of the name in the page's title */
-async function profile(ask, id, heading) {
-  const [node, { website, contact, details }] = await Promise.all([prospects(ask, id), operatorText(ask, id)]);
+/** @param {Reading} ask @param {number} id @param {HTMLElement} heading the place of the name in the page's title @param {ReturnType<typeof prospects>} outlook */
+async function profile(ask, id, heading, outlook) {
+  const [node, { website, contact, details }] = await Promise.all([outlook, operatorText(ask, id)]);
   if (!node) return h("p.quiet", "None: no node with this ID is bonded.");
   fill(heading, node.name && ` “${node.name}”`);
   const [expected, ifActive] = [node.expected, node.ifActive].map((share) => (share === undefined ? "–" : percent(share)));

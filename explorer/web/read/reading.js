@@ -112,6 +112,26 @@ export class Reading {
   }
 }
 
+/**
+ * One answer for several parts of a page, each of which gets its sources and caveats.
+ * @template T @param {number} ms how long it is kept @param {(ask: Reading) => Promise<T>} load @returns {(ask: Reading) => Promise<T>}
+ */
+export function shared(ms, load) {
+  const read = remembered(ms, async () => {
+    const own = new Reading();
+    return { own, began: performance.now(), answer: await load(own) };
+  });
+  return async (ask) => {
+    const now = performance.now();
+    const { own, began, answer } = await read();
+    for (const [host, sources] of own.sources) ask.sources.set(host, new Set([...(ask.sources.get(host) ?? []), ...sources]));
+    for (const caveat of own.caveats) ask.caveats.add(caveat);
+    // The height of a kept answer would make the node seem to lag.
+    if (began >= now) ask.height = Math.min(ask.height, own.height);
+    return answer;
+  };
+}
+
 /** @param {string} name one of the network's contracts */
 export async function addressOf(name) {
   const address = known[name] ?? (await contracts())[name];
