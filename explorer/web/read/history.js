@@ -3,8 +3,8 @@ import { absent } from "./http.js";
 import { Missing, api } from "./reading.js";
 import { settings } from "./settings.js";
 
-const MOST_PAGES = 200;
-const MOST_ROWS = 50_000;
+const MAX_PAGES = 200;
+const MAX_ROWS = 50_000;
 const DAY_SECONDS = 86_400;
 
 /** The UTC day, as in `2026-12-31`. @param {number} seconds since 1970 */
@@ -57,9 +57,9 @@ export function realisedYield(rows) {
 /** A part of a range is never returned, because its sums would be wrong. @param {Reading} ask @param {string} route @param {Record<string, string>} range */
 async function pages(ask, route, range) {
   const all = [];
-  for (let cursor = "", rows = 0; all.length < MOST_PAGES; ) {
+  for (let cursor = "", rows = 0; all.length < MAX_PAGES; ) {
     const page = await get(ask, `${route}?${new URLSearchParams(Object.entries({ ...range, cursor }).filter(([, value]) => value))}`);
-    if ((rows += page.rows.length) > MOST_ROWS) break;
+    if ((rows += page.rows.length) > MAX_ROWS) break;
     all.push(page);
     if (page.next == null) return all;
     if (page.next === cursor) throw new Error("The history server repeats a page: choose another under Sources.");

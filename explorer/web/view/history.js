@@ -8,7 +8,7 @@ import { figures, folded } from "./parts.js";
 import { table } from "./table.js";
 
 const LENGTHS = [30, 90, 365];
-const MOST_GAPS = 10;
+const MAX_GAPS = 10;
 /** @type {Tone[]} */
 const TONES = ["info", "good", "warn", "quiet", "bad"];
 const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });
@@ -67,7 +67,7 @@ export function nodeHistory(id, estimate) {
 /** @param {Coverage} covered @param {string} since @param {string} until */
 export function gapWarnings(covered, since, until) {
   const gaps = gapsIn(covered, since, until).map((gap) => `The history has a gap from ${date(gap.from_time * 1000)} to ${date(gap.to_time * 1000)}. What happened in it is unknown.`);
-  return [gaps.slice(0, MOST_GAPS).map((gap) => h("p.warn", gap)), gaps.length > MOST_GAPS && h("p.warn", `This range has ${count(gaps.length)} gaps in all.`)];
+  return [gaps.slice(0, MAX_GAPS).map((gap) => h("p.warn", gap)), gaps.length > MAX_GAPS && h("p.warn", `This range has ${count(gaps.length)} gaps in all.`)];
 }
 
 /** @template {DayFigures} Row @param {string} subject @param {string} lack @param {(ask: Reading, all: Day<Row>[]) => Promise<Content>} show */

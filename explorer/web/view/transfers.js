@@ -8,13 +8,13 @@ import { actions, memo, outcomeBadge } from "./messages.js";
 import { cards } from "./table.js";
 import { blockTime } from "./time.js";
 
-const MOST_NAMED = 3;
+const MAX_NAMED = 3;
 /** The mixnet contract's events, in words that a node follows. */
 const STAKING = Object.entries({
-  v2_pending_delegation: "Delegated to", v2_pending_undelegation: "Asked to undelegate from", v2_undelegation: "Undelegated from",
-  v2_partial_undelegation: "Undelegated a part from", v2_pending_move: "Asked to move stake from", v2_redelegation: "Redelegated from",
+  v2_pending_delegation: "Delegated to", v2_pending_undelegation: "Requested to undelegate from", v2_undelegation: "Undelegated from",
+  v2_partial_undelegation: "Undelegated a part from", v2_pending_move: "Requested to move stake from", v2_redelegation: "Redelegated from",
   v2_withdraw_delegator_reward: "Claimed rewards from", v2_withdraw_operator_reward: "Claimed rewards from", v2_refund: "Refund of stake queued for",
-  v2_nymnode_bonding: "Bonded", v2_pending_nymnode_unbonding: "Asked to unbond", v2_nymnode_unbonding: "Unbonded",
+  v2_nymnode_bonding: "Bonded", v2_pending_nymnode_unbonding: "Requested to unbond", v2_nymnode_unbonding: "Unbonded",
   v2_pending_pledge_increase: "Increased the pledge of", v2_pledge_decrease: "Decreased the pledge of",
 });
 
@@ -47,4 +47,4 @@ function parties(tx, account) {
 
 /** @param {Content[]} list @returns {Content} */
 const some = (list) =>
-  list.length ? [list.slice(0, MOST_NAMED).map((item, at) => [at > 0 && ", ", item]), list.length > MOST_NAMED && h("span.quiet", ` and ${list.length - MOST_NAMED} more`)] : undefined;
+  list.length ? [list.slice(0, MAX_NAMED).map((item, at) => [at > 0 && ", ", item]), list.length > MAX_NAMED && h("span.quiet", ` and ${list.length - MAX_NAMED} more`)] : undefined;
