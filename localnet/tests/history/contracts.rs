@@ -1,5 +1,9 @@
 //! A mixnet and a vesting contract on any chain, whose epochs the test ends itself. `scripts/bench history` uses this file too.
 
+#[path = "../upstream/mixnet.rs"]
+#[allow(clippy::duplicate_mod, reason = "the benchmarks include both files that use it")]
+mod mixnet;
+
 use std::path::Path;
 
 use cosmwasm_std::{Coin, coin};
@@ -46,15 +50,7 @@ impl Deployed {
         };
         let vesting =
             deploy("vesting_contract.wasm", json!({"mixnet_contract_address": own, "mix_denom": "unym"})).await;
-        let message = json!({
-            "rewarding_validator_address": own, "vesting_contract_address": vesting, "rewarding_denom": "unym",
-            "epochs_in_interval": 720, "epoch_duration": {"secs": 1, "nanos": 0}, "current_nym_node_version": "1.37.0",
-            "initial_rewarding_params": {
-                "initial_reward_pool": "172000000000000", "initial_staking_supply": "90000000000000", "staking_supply_scale_factor": "0.5",
-                "sybil_resistance": "0.3", "active_set_work_factor": "10", "interval_pool_emission": "0.02",
-                "rewarded_set_params": {"entry_gateways": 40, "exit_gateways": 40, "mixnodes": 120, "standby": 40},
-            },
-        });
+        let message = mixnet::instantiate_message(own, &vesting, 1, 90_000_000 * NYM, 40);
         let mixnet = deploy("mixnet_contract.wasm", message).await;
         admin.send(&mixnet, vec![unym(172_000_000 * NYM)], "").await.unwrap();
         // Upstream's vesting contract takes no such message any more, and no stake.

@@ -1,6 +1,10 @@
 //! A quorum of processes on upstream's contracts. `NYM_UPSTREAM` names a folder with its `nym-api` and its six wasm files.
 //! `scripts/bench upstream` uses this file too.
 
+#[path = "mixnet.rs"]
+#[allow(clippy::duplicate_mod, reason = "the benchmarks include both files that use it")]
+mod mixnet;
+
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -146,15 +150,7 @@ async fn deploy(admin: &SigningClient, members: &[AccountId], network: &mut Netw
     let links = json!({"coconut_bandwidth_address": ecash, "coconut_dkg_address": dkg});
     admin.migrate(&multisig, code_id, &links, "").await.unwrap();
     let (vesting, _) = deploy("vesting_contract", json!({"mixnet_contract_address": own, "mix_denom": "unym"})).await;
-    let message = json!({
-        "rewarding_validator_address": own, "vesting_contract_address": vesting, "rewarding_denom": "unym",
-        "epochs_in_interval": 720, "epoch_duration": {"secs": 3600, "nanos": 0}, "current_nym_node_version": "1.37.0",
-        "initial_rewarding_params": {
-            "initial_reward_pool": "172000000000000", "initial_staking_supply": "3000000000000", "staking_supply_scale_factor": "0.5",
-            "sybil_resistance": "0.3", "active_set_work_factor": "10", "interval_pool_emission": "0.02",
-            "rewarded_set_params": {"entry_gateways": 2, "exit_gateways": 2, "mixnodes": 6, "standby": 2},
-        },
-    });
+    let message = mixnet::instantiate_message(own, &vesting, 3600, 3_000_000_000_000, 2);
     let (mixnet, _) = deploy("mixnet_contract", message).await;
     let known = &mut network.details.contracts;
     [
