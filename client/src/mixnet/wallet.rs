@@ -1,17 +1,19 @@
 //! What a client pays its gateway with (3.9).
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use nym_credential_storage::Purse;
+use nym_ecash::EcashDay;
 use nym_network::{Network, NymNetworkDetails};
 use nym_node_requests::GatewayMessage;
+use nym_ticketbooks::internals::{retry_check, retry_delays};
 use nym_ticketbooks::{Buyer, HttpApis};
 use nym_topology::internals::{EntryGateway, is_development};
 use nyxd_client::internals::timing_warning;
 use nyxd_client::{QueryClient, QuorumContracts, chain_time, machine_time};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::bandwidth::TicketType;
 use crate::error::{GatewayClientError, GatewayResult};
@@ -39,6 +41,7 @@ pub(super) struct Wallet {
     entry: Option<EntryGateway>,
     /// It has called a ticket unspent. A later silence, which a flood of messages can cause, then leads to no direct request.
     has_screened: AtomicBool,
+    is_retrying_check: AtomicBool,
     refusals: AtomicU32,
     in_vain: AtomicU32,
     has_dropped_ticket: AtomicBool,
@@ -59,6 +62,7 @@ impl Wallet {
             chain: chain.filter(|_| is_development(&network.details)),
             entry: None,
             has_screened: AtomicBool::new(false),
+            is_retrying_check: AtomicBool::new(false),
             quorum,
             refusals: AtomicU32::new(0),
             in_vain: AtomicU32::new(0),
@@ -83,7 +87,11 @@ impl Wallet {
     /// # Errors
     /// [`GatewayClientError::BandwidthControllerError`] without tickets, [`GatewayClientError::GatewayError`] if the gateway gives nothing for them.
     pub(super) async fn payment(self: &Arc<Self>) -> GatewayResult<Vec<u8>> {
-        self.elsewhere(async |wallet| wallet.next_payment().await).await
+        let payment = self.elsewhere(async |wallet| wallet.next_payment().await).await;
+        if self.has_screened.load(Ordering::Relaxed) && !self.is_retrying_check.swap(true, Ordering::Relaxed) {
+            tokio::spawn(Self::complete_check(Arc::downgrade(self)));
+        }
+        payment
     }
 
     /// The gateway has answered the last payment, and the client has enough now or not.
@@ -118,6 +126,32 @@ impl Wallet {
         self.has_dropped_ticket.load(Ordering::Relaxed)
     }
 
+    /// Checks a copied store with the signers, if that has failed before a payment.
+    async fn complete_check(wallet: Weak<Self>) {
+        for delay in retry_delays() {
+            sleep(delay).await;
+            let Some(wallet) = wallet.upgrade() else { return };
+            let retry = wallet.elsewhere(async |wallet| {
+                let (Some(buyer), Ok(today)) = (wallet.buyer().await?, EcashDay::containing(wallet.now().await)) else {
+                    return Ok(true);
+                };
+                Ok(Box::pin(retry_check(&buyer, today)).await.unwrap_or(false))
+            });
+            if retry.await.unwrap_or(false) {
+                return wallet.is_retrying_check.store(false, Ordering::Relaxed);
+            }
+        }
+    }
+
+    /// `None` if the network names no quorum.
+    async fn buyer(&self) -> GatewayResult<Option<Buyer<QueryClient, HttpApis>>> {
+        let (Some(QuorumContracts { ecash, dkg, .. }), Ok(apis)) = (self.quorum.clone(), HttpApis::new(PATIENCE))
+        else {
+            return Ok(None);
+        };
+        Ok(Some(Buyer::new(self.purse.store().await?.clone(), ecash, dkg, apis)))
+    }
+
     /// Packets go on while a ticket is computed and the disk is waited for.
     async fn elsewhere<T: Send + 'static>(
         self: &Arc<Self>,
@@ -150,12 +184,10 @@ impl Wallet {
             return Err(GatewayClientError::GatewayError(reason));
         }
         let now = self.now().await;
-        let (Some(QuorumContracts { ecash, dkg, .. }), Ok(apis)) = (self.quorum.clone(), HttpApis::new(PATIENCE))
-        else {
+        let Some(buyer) = self.buyer().await? else {
             // The payment then says what is missing.
             return Ok(self.purse.payment(TYPE, &self.gateway, now, async |_, _| Ok(())).await?);
         };
-        let buyer = Buyer::new(self.purse.store().await?.clone(), ecash, dkg, apis);
         let is_spent = async |serial| {
             let verdict = self.entry.as_ref()?.is_spent(serial).await;
             verdict.or(self.has_screened.fetch_or(verdict == Some(false), Ordering::Relaxed).then_some(false))

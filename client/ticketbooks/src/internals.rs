@@ -3,7 +3,10 @@
 //! Before a payment, a client queries its gateway about the ticket, and reads the signers' lists only if the store is a copy, or
 //! the gateway knows the ticket as spent or cannot tell (`docs/protocol/spent-tickets.md` §8).
 
+use std::time::Duration;
+
 use nym_ecash::{EcashDay, IssuedTicketBook, SerialNumber, TicketType};
+use nym_io::backoff::doubled;
 use nyxd_client::Ledger;
 
 use crate::spent::Checked;
@@ -44,7 +47,7 @@ pub async fn screen_book(
 }
 
 /// Skips spent tickets if the store was copied or restored, or has an imported ticketbook. No gateway is trusted with that.
-/// Returns false if the signers were needed and did not answer.
+/// Returns false if the signers were needed and did not answer. The caller then uses [`retry_check`].
 ///
 /// # Errors
 /// When the store fails.
@@ -53,8 +56,25 @@ pub async fn check_if_copied(buyer: &Buyer<impl Ledger, impl Apis>, today: Ecash
     if buyer.store.are_stamped(&books).await? {
         return Ok(true);
     }
-    // Once per run: by withholding their lists, signers could otherwise get a request before every payment.
-    Ok(!buyer.store.has_failed_checks(&books).await && buyer.skip_spent_tickets(today).await?.is_complete)
+    // Once per run: by withholding their answers, servers could otherwise get a request before every payment.
+    Ok(buyer.store.may_delay_payment(&books).await && retry_check(buyer, today).await?)
+}
+
+/// Repeats [`check_if_copied`]. Call it after each of the [`retry_delays`] until it returns true, and never because a payment is due.
+///
+/// # Errors
+/// When the store fails.
+pub async fn retry_check(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<bool> {
+    if buyer.store.are_stamped(&buyer.store.spendable(today).await?).await? {
+        return Ok(true);
+    }
+    buyer.store.allow_retry().await;
+    Ok(buyer.skip_spent_tickets(today).await?.is_complete)
+}
+
+/// They are random, and grow from at most 30 seconds to at most six hours.
+pub fn retry_delays() -> impl Iterator<Item = Duration> {
+    (0..).map(|attempt| doubled(Duration::from_secs(30), attempt, Duration::from_hours(6)).mul_f64(rand::random()))
 }
 
 /// Runs the signers' `check` unless the gateway has called the ticket unspent, and returns whether it was complete.

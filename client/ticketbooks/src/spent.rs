@@ -52,9 +52,8 @@ pub(crate) struct Checked {
     next: u64,
     /// Set if the check was incomplete.
     retry_at: Option<Instant>,
-    /// Whether the chain was unreachable, so that no signer was tried.
-    #[cfg_attr(not(feature = "internals"), allow(dead_code, reason = "only this project's clients read it"))]
-    was_offline: bool,
+    /// Whether a payment from a copy has waited for a check already.
+    has_delayed_payment: bool,
 }
 
 impl Checked {
@@ -125,7 +124,10 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             if let Some(today) = today.filter(|_| found.iter().all(Checked::is_complete)) {
                 self.store.complete_check(due.iter().map(|book| book.key).collect(), today).await?;
             }
-            checks.extend(due.iter().map(|book| book.key).zip(found));
+            for (book, found) in due.iter().zip(found) {
+                let known = checks.entry(book.key).or_default();
+                *known = Checked { has_delayed_payment: known.has_delayed_payment, ..found };
+            }
         }
         Ok(books.iter().map(|(book, end)| checks[&book_key(book, *end)]).collect())
     }
@@ -135,8 +137,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let generations = timeout(ANSWER_TIMEOUT, KeyGeneration::accepted(&self.dkg)).await;
         let generations = generations.map_err(Failure::from).and_then(|generations| Ok(generations?));
         // The machine may not be online yet. Its first payment afterwards must not go unchecked.
-        let was_offline = generations.is_err();
-        let pause = if was_offline { 2 * began.elapsed() } else { RETRY_AFTER };
+        let pause = if generations.is_err() { 2 * began.elapsed() } else { RETRY_AFTER };
         let mut generations =
             generations.inspect_err(|error| tracing::info!(%error, "cannot look up the signers")).unwrap_or_default();
         // Tickets that were spent before a change of members may be known only to the earlier ones.
@@ -155,7 +156,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             );
         }
         let retry_at = (!is_complete).then(|| Instant::now() + pause);
-        Ok(found.into_iter().map(|next| Checked { next, retry_at, was_offline }).collect())
+        Ok(found.into_iter().map(|next| Checked { next, retry_at, ..Checked::default() }).collect())
     }
 
     /// Reads a few signers, and more if those fail or disagree. Returns whether enough were read to the end.
@@ -203,12 +204,24 @@ impl Store {
         }
     }
 
-    /// Whether each of these was checked since the store was opened, and the signers left some check incomplete.
+    /// False if a check needs the signers, and a payment has waited for that check before.
     #[cfg(feature = "internals")]
-    pub(crate) async fn has_failed_checks(&self, books: &[HeldTicketbook]) -> bool {
-        let checks = self.checks.lock().await;
-        let made: Option<Vec<_>> = books.iter().map(|held| checks.get(&book_key(&held.book, held.total))).collect();
-        made.is_some_and(|made| made.iter().any(|checked| !checked.is_complete() && !checked.was_offline))
+    pub(crate) async fn may_delay_payment(&self, books: &[HeldTicketbook]) -> bool {
+        let (mut checks, mut is_first) = (self.checks.lock().await, false);
+        let due = Checked { retry_at: Some(Instant::now()), ..Checked::default() };
+        for held in books {
+            let checked = checks.entry(book_key(&held.book, held.total)).or_insert(due);
+            is_first |= !std::mem::replace(&mut checked.has_delayed_payment, true) && !checked.is_complete();
+        }
+        is_first || checks.values().all(Checked::is_complete)
+    }
+
+    /// Ends the pause after incomplete checks.
+    #[cfg(feature = "internals")]
+    pub(crate) async fn allow_retry(&self) {
+        for checked in self.checks.lock().await.values_mut() {
+            checked.retry_at = checked.retry_at.map(|_| Instant::now());
+        }
     }
 
     pub(crate) async fn spendable(&self, today: EcashDay) -> Result<Vec<HeldTicketbook>> {

@@ -10,7 +10,7 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, T
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::internals::{check_if_copied, screen};
+use nym_ticketbooks::internals::{check_if_copied, retry_check, retry_delays, screen};
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
 use nym_topology::internals::is_development;
@@ -274,6 +274,17 @@ impl Account {
     ) -> Result<bool> {
         let Some(checker) = self.checker() else { return Ok(true) };
         Ok(screen(checker, (ticket_type(kind), &gateway), self.today().await?, is_spent).await?)
+    }
+
+    /// Returns when a copied store has been checked with the signers.
+    pub(crate) async fn complete_check(&self) {
+        for delay in retry_delays() {
+            tokio::time::sleep(delay).await;
+            let (Some(checker), Ok(today)) = (self.checker(), self.today().await) else { return };
+            if retry_check(checker, today).await.unwrap_or(false) {
+                return;
+            }
+        }
     }
 
     /// What the user must know of a payment that is made now.

@@ -75,6 +75,8 @@ pub(crate) struct Client {
     pub(crate) exports: bool,
     /// A gateway was topped up.
     pub(crate) spent: Notify,
+    /// The store may be a copy that the signers' lists have not confirmed.
+    pub(crate) unchecked: Notify,
     pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
     /// The entry, if it tells whether a ticket was spent.
     pub(crate) screener: RefCell<Option<EntryGateway>>,
@@ -181,6 +183,7 @@ impl Client {
             status: watch::Sender::default(),
             exports,
             spent: Notify::new(),
+            unchecked: Notify::new(),
             topology: directory.topology.subscribe(),
             screener: RefCell::default(),
             paid: Default::default(),
@@ -200,6 +203,7 @@ impl Client {
             tokio::select! {
                 () = Box::pin(self.run(directory, wanted)) => {}
                 () = Box::pin(self.buy_ahead()) => {}
+                () = Box::pin(self.complete_checks()) => {}
             }
             self.way.send_replace(Way::Closed);
             self.leave_mixnet().await;
@@ -321,6 +325,13 @@ impl Client {
             }
         });
         result
+    }
+
+    async fn complete_checks(&self) {
+        loop {
+            self.unchecked.notified().await;
+            self.account.complete_check().await;
+        }
     }
 
     async fn buy_ahead(&self) {

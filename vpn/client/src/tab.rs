@@ -50,7 +50,9 @@ impl<'a> Tab<'a> {
         if self.gateway.vpn.demands_tickets {
             let has_screener = self.client.screener.borrow().is_some();
             // Also if no ticket is due: signers that are asked just before a top-up could link it to this address.
-            self.client.account.skip_spent(has_screener).await?;
+            if !self.client.account.skip_spent(has_screener).await? && has_screener {
+                self.client.unchecked.notify_one();
+            }
         }
         let is_due = self.gateway.vpn.demands_tickets && self.session.tickets == 0;
         if is_due && self.client.account.left(ticket_type(self.kind)).await? == 0 {
@@ -88,6 +90,9 @@ impl<'a> Tab<'a> {
                 verdict.or(Some(false))
             };
             self.session.is_unchecked = !Box::pin(account.screen(kind, key, is_spent)).await? || is_silent;
+            if self.session.is_unchecked && self.client.screener.borrow().is_some() {
+                self.client.unchecked.notify_one();
+            }
             let mut payment = account.payment(kind, key).await;
             if matches!(payment, Err(Error::NoTickets(_))) {
                 self.buy().await?;

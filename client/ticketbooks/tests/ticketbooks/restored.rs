@@ -165,22 +165,27 @@ async fn an_unreachable_quorum_is_not_asked_before_every_payment() {
 }
 
 #[tokio::test]
-async fn a_copy_is_checked_again_if_the_machine_was_offline_but_not_if_the_signers_were_silent() {
+async fn a_failed_check_of_a_copy_is_repeated_but_not_before_a_payment() {
+    use nym_ticketbooks::internals::{check_if_copied, retry_check};
     let (quorum, book) = bought(Issuers::new(4).await).await;
     list(&quorum, &ALL, [ticket(&book, 3)]).await;
-    for was_offline in [true, false] {
+    for is_chain_unreachable in [true, false] {
         let (buyer, today) = (quorum.buyer(copy(&quorum, &book, 50).await), quorum.day().await);
-        let is_checked = async || nym_ticketbooks::internals::check_if_copied(&buyer, today).await.unwrap();
-        quorum.state.lock().is_chain_unreachable = was_offline;
+        let started_offline = quorum.buyer(copy(&quorum, &book, 50).await);
+        quorum.state.lock().is_chain_unreachable = is_chain_unreachable;
         ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
-        assert!(!is_checked().await);
+        assert!(!check_if_copied(&buyer, today).await.unwrap() && !retry_check(&buyer, today).await.unwrap());
+        assert!(!started_offline.skip_spent_tickets(today).await.unwrap().is_complete);
 
         quorum.state.lock().is_chain_unreachable = false;
         quorum.state.lock().signing.clear();
+        assert!(check_if_copied(&started_offline, today).await.unwrap());
         tokio::time::pause();
         tokio::time::advance(std::time::Duration::from_secs(301)).await;
         tokio::time::resume();
-        assert_eq!(is_checked().await, was_offline);
+        assert!(!check_if_copied(&buyer, today).await.unwrap());
+        assert!(retry_check(&buyer, today).await.unwrap() && check_if_copied(&buyer, today).await.unwrap());
+        assert_eq!(buyer.store.ticketbooks().await.unwrap()[0].used, 4);
     }
 }
 
