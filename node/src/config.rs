@@ -121,6 +121,10 @@ pub struct VpnOptions {
     pub is_residential: bool,
     /// The part of its country that it stands in.
     pub region: Option<String>,
+    /// Whether an exit forwards packets through the kernel, which `deploy/systemd/nym-node-forwarding` sets up.
+    pub uses_kernel: bool,
+    /// What an exit's peers may have otherwise.
+    pub limits: nym_exits::flows::Limits,
 }
 
 impl Default for GatewayOptions {

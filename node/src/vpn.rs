@@ -21,6 +21,7 @@ use desk::{Desk, MOST_PAYING};
 use futures::future::OptionFuture;
 use listed::Listed;
 use nym_admission::Places;
+use nym_exits::internals::VPN_DEVICE;
 use nym_exits::{Counters, Link, Policy};
 use nym_io::net::TcpListener;
 use nym_node_requests::{BridgeParameters, Declaration, Digest, Kem, LewesDetails, Signed, Vpn};
@@ -79,7 +80,7 @@ impl Ports {
         }
         let (control, control_address) =
             crate::node::listen("registration with the VPN", settings.control_address).await?;
-        let (tunnels, metadata) = start_tunnels(settings, secrets)?;
+        let (tunnels, metadata) = start_tunnels(settings, &options, secrets)?;
         let (keys, authenticator) = (secrets.lp(), ExitAddresses::with(secrets).authenticator);
         let announced = Vpn {
             tunnel_port: settings.tunnel_port.unwrap_or(tunnels.address().port()),
@@ -146,16 +147,18 @@ pub(crate) fn wireguard_secret(secrets: &ServiceKeys) -> StaticSecret {
 
 fn start_tunnels(
     vpn: &config::Vpn,
+    options: &VpnOptions,
     secrets: &ServiceKeys,
 ) -> Result<(Tunnels, mpsc::Receiver<MetadataConnection>), NodeError> {
     let address = vpn.tunnel_address;
     let mut settings = Settings::new(address, wireguard_secret(secrets), vpn.policy.clone());
-    settings.counters = vpn.counters.clone();
+    (settings.counters, settings.limits) = (vpn.counters.clone(), options.limits);
     // Relays get as many as flows of datagrams.
     for limit in [&mut settings.limits.most_connections, &mut settings.limits.most_datagram_flows] {
         *limit = vpn.most_sockets.map_or(*limit, |sockets| (sockets / 3).min(*limit));
     }
-    Tunnels::start(settings).map_err(|source| NodeError::Listen { what: "WireGuard", address, source })
+    Tunnels::start_with(settings, options.uses_kernel.then(|| VPN_DEVICE.to_owned()))
+        .map_err(|source| NodeError::Listen { what: "WireGuard", address, source })
 }
 
 fn published_record(keys: &Keys, control_port: u16) -> LewesDetails {

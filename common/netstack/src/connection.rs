@@ -119,10 +119,12 @@ impl Connection {
         if self.ending {
             self.end();
         }
-        match translated {
+        let expected = self.expected;
+        let answer = match translated {
             Some(translated) => self.take(&Packet::parse_authentic(&translated).ok()?, now),
             None => self.take(packet, now),
-        }
+        }?;
+        expected.and_then(|expected| self.sender.as_ref()?.report_duplicate(packet, expected, &answer)).or(Some(answer))
     }
 
     fn take(&mut self, packet: &Packet<'_>, now: Duration) -> Option<Vec<u8>> {

@@ -1,7 +1,7 @@
 //! Names, asked through the tunnel and nowhere else (RFC 1035).
 
 mod message;
-mod query;
+pub(crate) mod query;
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};

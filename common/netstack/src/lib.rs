@@ -11,7 +11,11 @@
 
 mod connection;
 pub mod dns;
+#[cfg(feature = "internals")]
+pub mod internals;
+mod opaque;
 pub mod packet;
+mod schedule;
 mod sender;
 mod stack;
 mod tcp;

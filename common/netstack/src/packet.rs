@@ -129,7 +129,7 @@ impl<'p> Packet<'p> {
     }
 
     /// A packet between the same hosts, with a changed copy of `segment`.
-    fn altered(&self, segment: &[u8], change: impl Fn(&mut TcpPacket<&mut [u8]>)) -> Option<Vec<u8>> {
+    pub(crate) fn altered(&self, segment: &[u8], change: impl Fn(&mut TcpPacket<&mut [u8]>)) -> Option<Vec<u8>> {
         let (from, to) = (self.source.ip(), self.destination.ip());
         write(from, to, IpProtocol::Tcp, segment.len(), |room| {
             room.copy_from_slice(segment);

@@ -7,6 +7,7 @@
 mod buffer;
 mod cubic;
 mod flight;
+mod reordering;
 
 use std::ops::Range;
 use std::time::Duration;
@@ -35,6 +36,7 @@ pub(crate) struct Sender {
     receiving: (TcpSeqNumber, u16),
     peer_mss: u16,
     peer_scale: u8,
+    peer_has_sack: bool,
     /// The right edge of the peer's window.
     edge: u64,
     /// All that is not acknowledged.
@@ -43,7 +45,7 @@ pub(crate) struct Sender {
 }
 
 impl Sender {
-    pub(crate) fn new(ends: Ends, allowance: Allowance) -> Self {
+    pub(crate) fn new(ends: Ends, allowance: Allowance, is_small: bool) -> Self {
         Self {
             ends,
             first: None,
@@ -51,8 +53,9 @@ impl Sender {
             receiving: (TcpSeqNumber(0), 0),
             peer_mss: USUAL_MSS,
             peer_scale: 0,
+            peer_has_sack: false,
             edge: 0,
-            buffer: Buffer::new(allowance),
+            buffer: Buffer::new(allowance, is_small),
             flight: Flight::default(),
         }
     }
@@ -75,6 +78,7 @@ impl Sender {
         let Some(opening) = parse(packet).filter(|segment| segment.control == TcpControl::Syn) else { return };
         self.peer_mss = opening.max_seg_size.unwrap_or(USUAL_MSS).max(LEAST_MSS);
         self.peer_scale = opening.window_scale.unwrap_or(0).min(14);
+        self.peer_has_sack = opening.sack_permitted;
     }
 
     /// Reads what a segment acknowledges. Returns the packet for `smoltcp` if that has to see another one.
@@ -94,6 +98,9 @@ impl Sender {
                 let [left, right] = [left, right].map(|number| self.offset(TcpSeqNumber(number.cast_signed())));
                 Some(left?..right?)
             });
+            if let Some(duplicate) = blocks[0].as_ref().filter(|first| is_duplicate(first, acknowledged, &blocks[1])) {
+                self.flight.note_duplicate(duplicate);
+            }
             self.flight.acknowledge(acknowledged, blocks.into_iter().flatten(), now);
             self.buffer.drop_front(span(&(before..acknowledged)));
         }
@@ -102,6 +109,21 @@ impl Sender {
             let start = packet::header_len(packet.source.ip());
             TcpPacket::new_unchecked(&mut copy[start..]).set_ack_number(add(first, acknowledged.saturating_sub(sent)));
             copy
+        })
+    }
+
+    /// Adds a D-SACK block (RFC 2883) to the `answer` for data that had arrived before, so that the peer can undo its reaction to a
+    /// loss that was none. `expected` is the acknowledgement number from before the `packet`.
+    pub(crate) fn report_duplicate(&self, packet: &Packet<'_>, expected: i32, answer: &[u8]) -> Option<Vec<u8>> {
+        // A single byte is a keep-alive.
+        let segment = packet.segment().filter(|segment| self.peer_has_sack && segment.payload().len() > 1)?;
+        let (start, end) = (segment.seq_number(), segment.seq_number() + segment.payload().len());
+        let mut report = parse(&Packet::parse_authentic(answer).ok()?).filter(|_| end <= TcpSeqNumber(expected))?;
+        report.sack_ranges = [Some((start.0.cast_unsigned(), end.0.cast_unsigned())), report.sack_ranges[0], None];
+        let (from, to) = (self.ends.0.ip(), self.ends.1.ip());
+        packet::write(from, to, IpProtocol::Tcp, report.buffer_len(), |bytes| {
+            let checks = ChecksumCapabilities::default();
+            report.emit(&mut TcpPacket::new_unchecked(bytes), &from.into(), &to.into(), &checks);
         })
     }
 
@@ -174,6 +196,11 @@ impl Sender {
             segment.set_checksum(sum);
         })
     }
+}
+
+/// Whether the first block of an acknowledgement is a D-SACK.
+fn is_duplicate(first: &Range<u64>, acknowledged: u64, second: &Option<Range<u64>>) -> bool {
+    first.end <= acknowledged || second.as_ref().is_some_and(|all| all.start <= first.start && first.end <= all.end)
 }
 
 fn parse<'p>(packet: &Packet<'p>) -> Option<TcpRepr<'p>> {

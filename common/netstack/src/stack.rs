@@ -14,7 +14,9 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
 
 use crate::connection::Connection;
+use crate::opaque::parse_opaque;
 use crate::packet::{Content, Packet};
+use crate::schedule::Schedule;
 use crate::sender::Allowance;
 use crate::timer::Timers;
 use crate::udp::Port;
@@ -66,8 +68,7 @@ pub(crate) struct State {
     pub(crate) allowance: Option<Allowance>,
     pub(crate) rng: ChaCha20Rng,
     pub(crate) connections: BTreeMap<Ends, Connection>,
-    /// Every connection once, the one first that may send next.
-    pub(crate) turns: VecDeque<Ends>,
+    pub(crate) schedule: Schedule,
     pub(crate) ports: BTreeMap<u16, Port>,
     pub(crate) timers: Timers,
     queued: VecDeque<Vec<u8>>,
@@ -99,7 +100,7 @@ impl Stack {
             allowance: None,
             rng: ChaCha20Rng::from_seed(seed),
             connections: BTreeMap::new(),
-            turns: VecDeque::new(),
+            schedule: Schedule::default(),
             ports: BTreeMap::new(),
             timers: Timers::default(),
             queued: VecDeque::new(),
@@ -160,7 +161,7 @@ impl Stack {
 
     /// Takes a packet. A segment of no connection is answered with a reset; all else that no socket wants is dropped.
     pub fn receive(&self, packet: &[u8], now: Duration) {
-        if let Ok(packet) = Packet::parse(packet) {
+        if let Ok(packet) = Packet::parse(packet).or_else(|error| parse_opaque(packet, error)) {
             self.deliver(&packet, now);
         }
     }
@@ -180,7 +181,7 @@ impl Stack {
                 if let Some(answer) = answer {
                     state.queue(answer);
                 }
-                state.wake_driver();
+                state.wake((packet.destination, packet.source));
             }
             Content::Udp(data) if packet.destination.ip() == state.address_for(packet.source.ip()) => {
                 if let Some(port) = state.ports.get_mut(&packet.destination.port()) {
@@ -205,8 +206,8 @@ impl Stack {
     /// When [`Self::transmit`] has to be called even if nothing happens. It may be in the past.
     pub fn next_deadline(&self, now: Duration) -> Option<Duration> {
         let state = &mut *self.0.lock();
-        let connections = state.connections.values_mut().filter_map(|connection| connection.next_deadline(now));
-        connections.chain(state.timers.next_deadline()).min()
+        let ready = state.schedule.ready.iter().filter_map(|ends| state.connections.get_mut(ends)?.next_deadline(now));
+        ready.chain(state.schedule.next_deadline()).chain(state.timers.next_deadline()).min()
     }
 
     /// Returns when a socket was used or a segment has come since it last returned. Nothing is lost if it is dropped before.
@@ -241,6 +242,7 @@ impl Stack {
         let (Some(reset), state) = (packet.reset(), &mut *self.0.lock()) else { return };
         if let Some(connection) = state.connections.get_mut(&(packet.destination, packet.source)) {
             connection.fail();
+            state.wake((packet.destination, packet.source));
         }
         state.queue(reset);
     }
@@ -256,6 +258,7 @@ impl Stack {
         let state = &mut *self.0.lock();
         state.closed.get_or_insert_with(|| reason.to_owned());
         state.connections.values_mut().for_each(Connection::fail);
+        state.schedule.wake_all();
         state.ports.values_mut().for_each(|port| port.readers.wake());
         state.passed.iter_mut().for_each(|(_, reader)| reader.wake());
         state.wake_driver();
@@ -300,6 +303,12 @@ impl State {
         room
     }
 
+    /// This connection may have something to send.
+    pub(crate) fn wake(&mut self, ends: Ends) {
+        self.schedule.wake(ends);
+        self.wake_driver();
+    }
+
     pub(crate) fn wake_driver(&mut self) {
         self.changed = true;
         self.driver.wake();
@@ -328,17 +337,20 @@ impl State {
     }
 
     fn next_segment(&mut self, now: Duration) -> Option<Vec<u8>> {
-        (0..self.turns.len()).find_map(|_| {
-            let ends = self.turns.pop_front()?;
-            let connection = self.connections.get_mut(&ends)?;
-            let segment = connection.transmit(now);
-            if segment.is_none() && connection.is_over() {
+        self.schedule.wake_due(now);
+        while let Some(ends) = self.schedule.ready.pop_front() {
+            let Some(connection) = self.connections.get_mut(&ends) else { continue };
+            if let Some(segment) = connection.transmit(now) {
+                self.schedule.ready.push_back(ends);
+                return Some(segment);
+            }
+            if connection.is_over() {
                 self.connections.remove(&ends);
             } else {
-                self.turns.push_back(ends);
+                self.schedule.sleep(ends, connection.next_deadline(now));
             }
-            segment
-        })
+        }
+        None
     }
 }
 

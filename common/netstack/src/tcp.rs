@@ -21,6 +21,8 @@ const WINDOW: usize = (256 << 10) - 1;
 /// The same for one that this end opens, while the stack has fewer than so many: 67 Mbit/s at a round trip of 250 ms.
 const LARGE_WINDOW: usize = (2 << 20) - 1;
 const LARGE_WINDOWS: usize = 64;
+/// For an exit's connections beyond those that its memory allows in full. On a stack that is not wide, both buffers are a quarter of it.
+pub(crate) const SMALL_WINDOW: usize = (32 << 10) - 1;
 
 /// A connection. Reading gives no bytes only where the peer has ended in order; every other end is an error. What was
 /// written is still sent after it is dropped.
@@ -54,7 +56,11 @@ impl Stack {
     /// # Errors
     /// It exists, there are too many, or the stack is closed.
     pub fn tcp_accept(&self, opening: &Packet<'_>, now: Duration) -> io::Result<TcpStream> {
-        self.open(&mut self.0.lock(), (opening.destination, opening.source), WINDOW, |connection| {
+        self.accept(opening, WINDOW, now)
+    }
+
+    pub(crate) fn accept(&self, opening: &Packet<'_>, window: usize, now: Duration) -> io::Result<TcpStream> {
+        self.open(&mut self.0.lock(), (opening.destination, opening.source), window, |connection| {
             connection.socket().listen(opening.destination).map_err(io::Error::other)?;
             connection.receive(opening, now);
             Ok(())
@@ -75,11 +81,15 @@ impl Stack {
         if state.connections.contains_key(&ends) {
             return Err(ErrorKind::AddrInUse.into());
         }
-        let wide = state.allowance.clone().map(|allowance| (Sender::new(ends, allowance), window));
-        let mut connection = Connection::new(state.settings, wide, state.rng.next_u64());
+        let (mut settings, is_small) = (state.settings, window == SMALL_WINDOW);
+        if is_small {
+            settings.tcp_buffer = settings.tcp_buffer.min(8 << 10);
+        }
+        let wide = state.allowance.clone().map(|allowance| (Sender::new(ends, allowance, is_small), window));
+        let mut connection = Connection::new(settings, wide, state.rng.next_u64());
         begin(&mut connection)?;
         state.connections.insert(ends, connection);
-        state.turns.push_back(ends);
+        state.schedule.ready.push_back(ends);
         state.wake_driver();
         Ok(TcpStream { stack: self.clone(), ends })
     }
@@ -128,7 +138,7 @@ impl TcpStream {
     /// Ends the connection at once, so that the peer gets an error. Its memory is free when this returns.
     pub fn reset(self, now: Duration) {
         let state = &mut *self.stack.0.lock();
-        state.turns.retain(|ends| *ends != self.ends);
+        state.schedule.remove(self.ends);
         let Some(mut connection) = state.connections.remove(&self.ends) else { return };
         if connection.socket().is_open() {
             connection.socket().abort();
@@ -142,7 +152,7 @@ impl TcpStream {
     fn with<T>(&self, step: impl FnOnce(&mut Connection) -> Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         let state = &mut *self.stack.0.lock();
         let result = ready!(step(state.connections.get_mut(&self.ends).ok_or(ErrorKind::NotConnected)?));
-        state.wake_driver();
+        state.wake(self.ends);
         Poll::Ready(result.or_else(|error| state.check_open().and(Err(error))))
     }
 }
@@ -183,7 +193,7 @@ impl Drop for TcpStream {
         let state = &mut *self.stack.0.lock();
         if let Some(connection) = state.connections.get_mut(&self.ends) {
             connection.abandon();
-            state.wake_driver();
+            state.wake(self.ends);
         }
     }
 }

@@ -118,7 +118,7 @@ impl Path {
     /// The machine has no socket for the entry's address.
     pub fn start(entry: Hop, exit: Hop, settings: Settings) -> io::Result<Self> {
         let address = SocketAddr::new(entry.endpoint.ip().to_canonical(), entry.endpoint.port());
-        Ok(Self::on(Wire::udp(Port::towards(address)?, address, false), &entry, exit, settings))
+        Ok(Self::on(Wire::udp(Port::towards(address)?, address, false), &entry, exit, settings, None))
     }
 
     /// As [`Self::start`], with a first hop that is harder to recognise.
@@ -126,12 +126,27 @@ impl Path {
     /// # Errors
     /// The socket cannot be used.
     pub fn start_over(transport: Transport, entry: &Hop, exit: Hop, settings: Settings) -> io::Result<Self> {
-        Ok(Self::on(Wire::of(transport, entry.endpoint)?, entry, exit, settings))
+        Ok(Self::on(Wire::of(transport, entry.endpoint)?, entry, exit, settings, None))
     }
 
-    fn on(wire: Wire, entry: &Hop, mut exit: Hop, settings: Settings) -> Self {
+    /// As [`Self::start_over`], with the caller's stack for applications. That stays open when the path ends, so its connections
+    /// can continue on the next path to the same exit.
+    ///
+    /// # Errors
+    /// The socket cannot be used.
+    #[cfg(feature = "internals")]
+    pub fn start_for(
+        stack: Stack,
+        transport: Transport,
+        [entry, exit]: [Hop; 2],
+        settings: Settings,
+    ) -> io::Result<Self> {
+        Ok(Self::on(Wire::of(transport, entry.endpoint)?, &entry, exit, settings, Some(stack)))
+    }
+
+    fn on(wire: Wire, entry: &Hop, mut exit: Hop, settings: Settings, applications: Option<Stack>) -> Self {
         exit.endpoint.set_ip(exit.endpoint.ip().to_canonical());
-        let switch = Box::new(Switch::new(entry, &exit, &settings));
+        let switch = Box::new(Switch::new(entry, &exit, &settings, applications));
         let ((reports, health), stacks) = (watch::channel(switch.health()), switch.stacks.clone());
         let traffic = Arc::default();
         let driver = tokio::spawn(drive(switch, wire, reports, Arc::clone(&traffic))).abort_handle();

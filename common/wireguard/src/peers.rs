@@ -12,11 +12,15 @@ use boringtun::noise::{self};
 use door::Door;
 use meter::Meter;
 pub use meter::{Fare, Usage};
+use nym_netstack::internals::parse_routed;
 use nym_netstack::packet::Packet;
 
 use crate::port::Route;
 use crate::tunnel::{Header, Opened, Scratch, Tunnel};
 use crate::{GATEWAY_IPV4, GATEWAY_IPV6, INNER_MTU, Kind, OUTER_MTU, PublicKey, Refused, StaticSecret};
+
+/// Seconds for which an exit keeps the flows of a peer that has no tunnel.
+const MAX_ABSENCE: u32 = 600;
 
 /// What a registration has settled.
 #[derive(Clone, PartialEq, Eq)]
@@ -47,6 +51,10 @@ pub struct Peers<L> {
     by_index: HashMap<u32, PublicKey>,
     by_address: HashMap<IpAddr, PublicKey>,
     sealed: Scratch,
+    /// The links of an exit's peers between two tunnels, with the seconds for which they have waited.
+    detached: HashMap<PublicKey, (L, u32)>,
+    /// Whether it keeps those, and passes fragments on.
+    is_router: bool,
 }
 
 struct Known<L> {
@@ -85,7 +93,24 @@ impl<L> Peers<L> {
     /// Those of the gateway with this key.
     pub fn new(secret: StaticSecret) -> Self {
         let (public, (by_key, by_index, by_address, sealed)) = (PublicKey::from(&secret), Default::default());
-        Self { secret, public, door: Door::new(&public), by_key, by_index, by_address, sealed }
+        Self {
+            secret,
+            public,
+            door: Door::new(&public),
+            by_key,
+            by_index,
+            by_address,
+            sealed,
+            detached: HashMap::new(),
+            is_router: false,
+        }
+    }
+
+    /// The link of an exit's peer outlasts its tunnel by ten minutes, and fragments arrive as opaque packets.
+    #[cfg(feature = "internals")]
+    #[must_use]
+    pub fn for_router(self) -> Self {
+        Self { is_router: true, ..self }
     }
 
     /// A known key keeps its usage instead of this balance, and loses its tunnel. With that goes the time of its last
@@ -100,12 +125,18 @@ impl<L> Peers<L> {
         if let Some(taken) = peer.addresses().into_iter().find(is_taken) {
             return Err(AddressTaken(taken));
         }
+        let link = self.by_key.get_mut(&peer.key).and_then(|known| {
+            let is_same = (known.peer.kind, known.peer.addresses()) == (peer.kind, peer.addresses());
+            let link = known.awake.as_mut().and_then(|awake| Some((awake.link.take()?, 0)));
+            link.or(self.detached.remove(&peer.key)).filter(|_| self.is_router && is_same && peer.kind == Kind::Exit)
+        });
         // A known key is not heard by registering: a stranger could keep it in use, and its owner out.
         let meter = self.take_out(&peer.key).unwrap_or_else(|| {
             let mut meter = Meter::new(balance);
             meter.hear(now);
             meter
         });
+        self.detached.extend(link.map(|link| (peer.key, link)));
         self.by_address.extend(peer.addresses().map(|address| (address, peer.key)));
         self.by_key.insert(peer.key, Known { peer, meter, awake: None });
         Ok(())
@@ -141,6 +172,7 @@ impl<L> Peers<L> {
     /// Ends all tunnels.
     pub fn hang_up(&mut self) {
         self.by_index.clear();
+        self.detached.clear();
         self.by_key.values_mut().for_each(|known| known.awake = None);
     }
 
@@ -175,7 +207,8 @@ impl<L> Peers<L> {
         if bytes.is_empty() {
             return Ok(None);
         }
-        let packet = Packet::parse_authentic(bytes).map_err(|_| Refused::Unreadable);
+        let packet = if self.is_router { parse_routed(bytes) } else { Packet::parse_authentic(bytes) };
+        let packet = packet.map_err(|_| Refused::Unreadable);
         meter.receive(
             datagram.len(),
             packet.map_or(Fare::Paid, |packet| Fare::of(packet.destination, packet.content)),
@@ -198,14 +231,21 @@ impl<L> Peers<L> {
     /// To be called once a second.
     pub fn tick(&mut self, mut send: impl FnMut(Route, &[u8])) {
         self.door.begin_second();
+        self.detached.retain(|_, (_, seconds)| {
+            *seconds += 1;
+            *seconds < MAX_ABSENCE
+        });
         self.by_index.retain(|_, key| {
-            let Some(Known { awake: place, .. }) = self.by_key.get_mut(key) else { return false };
+            let Some(Known { awake: place, peer, .. }) = self.by_key.get_mut(key) else { return false };
             if let Some(awake) = place
                 && let (Some(message), Some(route)) = (awake.tunnel.tick(&mut self.sealed), awake.route)
             {
                 send(route, message);
             }
-            place.take_if(|awake| awake.tunnel.is_expired()).is_none()
+            let Some(expired) = place.take_if(|awake| awake.tunnel.is_expired()) else { return true };
+            let link = expired.link.filter(|_| self.is_router && peer.kind == Kind::Exit);
+            self.detached.extend(link.map(|link| (*key, (link, 0))));
+            false
         });
     }
 
@@ -226,7 +266,8 @@ impl<L> Peers<L> {
             // Anybody can claim a key, so the tunnel is kept only after this.
             let opened = tunnel.open(datagram, &mut self.sealed)?;
             self.by_index.insert(index, peer.key);
-            *awake = Some(Box::new(Awake { tunnel, index, route: None, link: None }));
+            let link = self.detached.remove(&peer.key).map(|(link, _)| link);
+            *awake = Some(Box::new(Awake { tunnel, index, route: None, link }));
             opened
         };
         if let Opened::Answer(response) = opened {
@@ -237,6 +278,7 @@ impl<L> Peers<L> {
 
     fn take_out(&mut self, key: &PublicKey) -> Option<Meter> {
         let Known { peer, meter, awake } = self.by_key.remove(key)?;
+        self.detached.remove(key);
         for address in peer.addresses() {
             self.by_address.remove(&address);
         }

@@ -1,5 +1,6 @@
 //! From a client's IP packets to the internet and back, without privileges: each flow ends in a network stack in this
-//! process and goes on by an ordinary socket. Servers therefore see this machine's TCP, never a client's.
+//! process and goes on by an ordinary socket. Servers therefore see this machine's TCP, never a client's. With a TUN device, the
+//! kernel forwards the packets instead.
 //!
 //! Nothing here knows how packets travel between client and exit. Whoever carries them asks [`admit`] about each, hands it to
 //! the client's [`Flows`], and drives their stack.
@@ -10,25 +11,32 @@ mod places;
 
 use std::collections::HashMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use datagrams::Datagrams;
 pub use nym_ip_packet_requests::IpPair;
+use nym_netstack::internals::{is_opaque, outgoing};
 use nym_netstack::packet::{Content, Packet, Unreadable};
 use nym_netstack::{Settings, Stack};
 use places::Places;
-use tokio::sync::oneshot;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::time::Instant;
 
+use crate::kernel::Device;
 use crate::{Counters, Policy, Refusal};
 
 /// Bytes of the longest packet in either direction. Published clients send so many whatever they are told.
 pub const MTU: u16 = 1500;
+/// Connections that get full buffers. Small ones for the rest keep an exit within its memory.
+const MAX_LARGE: usize = 2048;
+const MAX_LARGE_PER_CLIENT: usize = 256;
 
 /// What clients may have. Identities are free, so when a limit for all is reached, whoever has most gives way.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// TCP connections of all clients. Each has buffers of 136 KiB, a [wide](Outside::wide) one of 584 KiB.
+    /// TCP connections of all clients. The first 2,048, and 256 of each client, have buffers of 136 KiB, or 584 KiB if they are
+    /// [wide](Outside::wide). Further ones have 24 and 56 KiB.
     pub most_connections: usize,
     /// Those of one client; further ones are refused.
     pub most_connections_per_client: usize,
@@ -72,6 +80,8 @@ pub struct Outside {
     start: Instant,
     mtu: u16,
     is_wide: bool,
+    large: Arc<Semaphore>,
+    pub(crate) device: Option<Arc<Device>>,
 }
 
 /// The flows of one client. They end when this is dropped.
@@ -82,6 +92,7 @@ pub struct Flows {
     /// By source and destination. Each sender is closed when its connection is over.
     connections: HashMap<(SocketAddr, SocketAddr), oneshot::Sender<()>>,
     datagrams: HashMap<(SocketAddr, SocketAddr), Datagrams>,
+    large: Arc<Semaphore>,
     /// When the client would have begun all its flows if it kept to the rate.
     paid_until: Duration,
 }
@@ -102,6 +113,11 @@ pub fn admit(packet: &Packet<'_>, sender: IpPair, policy: &Policy) -> Result<(),
     if to.is_unspecified() || to.is_multicast() || to == Ipv4Addr::BROADCAST || to.to_canonical() != to {
         return Err(Dropped::Closed(packet.destination, Refusal::Local));
     }
+    let packet = outgoing(packet).ok_or(Unreadable::Unsupported)?;
+    // A later fragment has no port. The kernel's NAT reassembles datagrams, and so drops it unless the first one was admitted.
+    if is_opaque(&packet) {
+        return policy.may_reveal(to).then_some(()).ok_or(Dropped::Closed(packet.destination, Refusal::Local));
+    }
     let port = (!matches!(packet.content, Content::Echo(_))).then_some(packet.destination.port());
     policy.check(to, port).map_err(|refusal| Dropped::Closed(packet.destination, refusal))
 }
@@ -109,11 +125,11 @@ pub fn admit(packet: &Packet<'_>, sender: IpPair, policy: &Policy) -> Result<(),
 impl Default for Limits {
     fn default() -> Self {
         Self {
-            most_connections: 2048,
-            most_connections_per_client: 256,
-            most_datagram_flows: 2048,
-            most_datagram_flows_per_client: 128,
-            new_flows_per_second: 100,
+            most_connections: 16_384,
+            most_connections_per_client: 8192,
+            most_datagram_flows: 16_384,
+            most_datagram_flows_per_client: 4096,
+            new_flows_per_second: 250,
             connect_timeout: Duration::from_secs(20),
         }
     }
@@ -140,7 +156,15 @@ impl Outside {
     pub fn new(limits: Limits, counters: Counters) -> Self {
         let connections = Places::new(limits.most_connections, "connections", counters.clone());
         let datagrams = Places::new(limits.most_datagram_flows, "datagram_flows", counters.clone());
-        Self { limits, connections, datagrams, counters, start: Instant::now(), mtu: MTU, is_wide: false }
+        let (start, large) = (Instant::now(), Arc::new(Semaphore::new(MAX_LARGE)));
+        Self { limits, connections, datagrams, counters, start, mtu: MTU, is_wide: false, large, device: None }
+    }
+
+    /// With a device, the kernel forwards all packets. The caller runs [`Device::distribute`].
+    #[cfg(feature = "internals")]
+    #[must_use]
+    pub fn through(self, device: Option<Arc<Device>>) -> Self {
+        Self { device, ..self }
     }
 
     /// For clients behind a fast carrier with this MTU: their stacks are [wide](Stack::wide).
@@ -160,15 +184,20 @@ impl Outside {
             mtu: self.mtu,
             // Each question costs the client a reply block.
             keep_alive: Duration::from_secs(40),
-            timeout: Duration::from_secs(120),
+            // A VPN peer may return after an outage.
+            timeout: Duration::from_secs(if self.is_wide { 600 } else { 120 }),
             connections: self.limits.most_connections_per_client,
             ..Settings::default()
         };
         // It speaks in the name of servers only.
         let stack = Stack::new(Ipv4Addr::UNSPECIFIED, Ipv6Addr::UNSPECIFIED, settings, rand::random());
         let stack = if self.is_wide { stack.wide() } else { stack };
-        let (connections, datagrams) = Default::default();
-        Flows { client: client.ipv4, outside: self.clone(), stack, connections, datagrams, paid_until: Duration::ZERO }
+        if let Some(device) = &self.device {
+            device.attach(client, &stack);
+        }
+        let (connections, datagrams, paid_until) = Default::default();
+        let large = Arc::new(Semaphore::new(MAX_LARGE_PER_CLIENT));
+        Flows { client: client.ipv4, outside: self.clone(), stack, connections, datagrams, large, paid_until }
     }
 }
 
@@ -183,7 +212,11 @@ impl Flows {
     /// # Errors
     /// Why it was dropped.
     pub fn send(&mut self, packet: &Packet<'_>) -> Result<(), Dropped> {
+        if let Some(device) = &self.outside.device {
+            return device.send(packet, self.client, self.stack.mtu());
+        }
         match packet.content {
+            _ if is_opaque(packet) => Err(Unreadable::Unsupported.into()),
             Content::Tcp { opens: true, .. } => self.connect(packet),
             Content::Tcp { .. } => {
                 self.stack.deliver(packet, self.outside.now());
@@ -207,15 +240,18 @@ impl Flows {
 
     fn connect(&mut self, opening: &Packet<'_>) -> Result<(), Dropped> {
         let ends = (opening.source, opening.destination);
-        self.connections.retain(|_, connection| !connection.is_closed());
-        if self.connections.contains_key(&ends) {
+        if self.connections.get(&ends).is_some_and(|connection| !connection.is_closed()) {
             return Ok(());
         }
-        if self.connections.len() >= self.outside.limits.most_connections_per_client {
+        if self.outside.connections.held_by(self.client) >= self.outside.limits.most_connections_per_client {
             return Err(Dropped::TooMany);
         }
         self.count_new_flow()?;
         let place = self.outside.connections.take(self.client).ok_or(Dropped::TooMany)?;
+        if self.connections.len() == self.connections.capacity() {
+            self.connections.retain(|_, connection| !connection.is_closed());
+        }
+        let [own, shared] = [&self.large, &self.outside.large].map(|large| large.clone().try_acquire_owned().ok());
         let (wanted, unwanted) = oneshot::channel();
         self.connections.insert(ends, wanted);
         tokio::spawn(connection::serve(
@@ -223,6 +259,7 @@ impl Flows {
             self.stack.clone(),
             self.outside.clone(),
             place,
+            own.zip(shared),
             unwanted,
         ));
         Ok(())
@@ -258,5 +295,8 @@ impl Flows {
 impl Drop for Flows {
     fn drop(&mut self) {
         self.stack.close("the client has left");
+        if let Some(device) = &self.outside.device {
+            device.detach(self.client);
+        }
     }
 }

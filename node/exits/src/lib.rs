@@ -6,6 +6,7 @@
 mod counters;
 mod exit;
 pub mod flows;
+mod kernel;
 mod link;
 pub mod packet_router;
 pub mod policy;
@@ -15,3 +16,9 @@ pub use counters::{Counted, Counters};
 pub use exit::{Exit, Service};
 pub use link::{Answers, Client, Direct, DirectClient, Lane, Link};
 pub use policy::{Policy, Refusal};
+
+/// For this project's programs alone. These items may change in any release.
+#[cfg(feature = "internals")]
+pub mod internals {
+    pub use crate::kernel::{Device, ROUTER_DEVICE, VPN_DEVICE};
+}

@@ -3,7 +3,6 @@
 //! This file decides who has a tunnel. Each tunnel is a task of its own, so that no client waits for another.
 
 mod messages;
-mod tun;
 mod tunnel;
 
 use std::collections::{HashMap, VecDeque};
@@ -23,10 +22,10 @@ use rand::seq::SliceRandom;
 use tokio::sync::mpsc;
 use tokio::task::{self, JoinSet};
 use tokio::time::Instant;
-use tun::Device;
 use tunnel::Tunnel;
 
 use crate::flows::{Limits, Outside};
+use crate::kernel::Device;
 use crate::{Answers, Client, Counters, Link, Policy};
 
 /// Messages that wait for a tunnel's task.
@@ -61,12 +60,13 @@ impl Default for Settings {
 /// The TUN device cannot be used.
 pub async fn serve(link: Link, policy: Policy, settings: Settings, counters: Counters) -> io::Result<()> {
     let Link { mut requests, answers } = link;
-    let device = settings.tun.as_deref().map(Device::open).transpose()?;
-    let outside = Outside::new(settings.limits, counters.clone());
-    let shared = Arc::new(Shared { policy, settings, counters, outside, device });
+    let device = settings.tun.as_deref().map(Device::open).transpose()?.map(Arc::new);
+    let mut outside = Outside::new(settings.limits, counters.clone());
+    outside.device.clone_from(&device);
+    let shared = Arc::new(Shared { policy, settings, counters, outside });
     let mut router = Router::new(shared.clone(), answers);
     let mut reading = std::pin::pin!(async {
-        let Some(device) = &shared.device else { return std::future::pending().await };
+        let Some(device) = &device else { return std::future::pending().await };
         device.distribute(&shared.counters).await
     });
     loop {
@@ -89,7 +89,6 @@ struct Shared {
     settings: Settings,
     counters: Counters,
     outside: Outside,
-    device: Option<Device>,
 }
 
 struct Router {

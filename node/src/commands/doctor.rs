@@ -1,5 +1,6 @@
 //! `nym-node doctor`: why a node is not listed, has no role, or is not paid.
 
+mod forwarding;
 mod payouts;
 mod switch;
 
@@ -149,6 +150,7 @@ pub(super) async fn check_up(
     if settings.wireguard.enabled {
         check_vpn(&settings, &mut checks).await;
     }
+    forwarding::report(&settings, &mut checks);
     match earnings::read(&settings).await {
         Ok(earnings) => payouts::report(&earnings, &mut checks),
         Err(error) => checks.bad("tickets", format!("{error:#}")),

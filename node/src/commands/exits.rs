@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
+use nym_exits::flows::Limits;
+use nym_exits::internals::{Device, ROUTER_DEVICE};
 use nym_exits::policy::ExitPolicy;
 use nym_exits::{Exit, Policy, Service, packet_router, requester};
 use nym_keyfiles::empty_is_none;
@@ -30,7 +32,19 @@ pub(super) struct Providers {
     #[serde(with = "empty_is_none")]
     upstream_exit_policy_url: Option<Url>,
     network_requester: Requester,
-    ip_packet_router: Router,
+    pub(super) ip_packet_router: Router,
+    limits: FlowLimits,
+}
+
+/// For the packet router and the VPN in user space. Each has these to itself, and 0 stands for the default.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct FlowLimits {
+    max_connections: u32,
+    max_connections_per_client: u32,
+    max_udp_flows: u32,
+    max_udp_flows_per_client: u32,
+    max_new_flows_per_second: u32,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -42,9 +56,9 @@ struct Requester {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-struct Router {
+pub(super) struct Router {
     #[serde(with = "empty_is_none")]
-    tun: Option<String>,
+    pub(super) tun: Option<String>,
     allow_local_ips: bool,
 }
 
@@ -186,7 +200,14 @@ impl Providers {
             }
             Kind::IpPacketRouter => {
                 let Router { tun, allow_local_ips } = self.ip_packet_router.clone();
-                (Service::IpPacketRouter(packet_router::Settings { tun, ..Default::default() }), allow_local_ips)
+                (
+                    Service::IpPacketRouter(packet_router::Settings {
+                        tun,
+                        limits: self.limits(),
+                        ..Default::default()
+                    }),
+                    allow_local_ips,
+                )
             }
         };
         if allows_local {
@@ -194,6 +215,20 @@ impl Providers {
         }
         let policy = self.policy(service.name())?;
         Ok(Exit::new(service, policy.allowing_local(allows_local).on_machine(own)))
+    }
+
+    pub(super) fn limits(&self) -> Limits {
+        let (given, mut limits) = (&self.limits, Limits::default());
+        for (limit, given) in [
+            (&mut limits.most_connections, given.max_connections),
+            (&mut limits.most_connections_per_client, given.max_connections_per_client),
+            (&mut limits.most_datagram_flows, given.max_udp_flows),
+            (&mut limits.most_datagram_flows_per_client, given.max_udp_flows_per_client),
+        ] {
+            set(limit, (given > 0).then_some(given as usize));
+        }
+        set(&mut limits.new_flows_per_second, Some(given.max_new_flows_per_second).filter(|rate| *rate > 0));
+        limits
     }
 
     /// The one policy of all exits, for that of this name.
@@ -231,13 +266,43 @@ pub(super) fn share_of_files() -> Option<usize> {
     nym_admission::most_files(&std::fs::read_to_string("/proc/self/limits").unwrap_or_default()).map(|files| files / 4)
 }
 
+/// Whether this process can use one of the devices of `nym-node-forwarding`. Another node on the machine may have it.
+pub(super) fn has_device(name: &str) -> bool {
+    if device_packets(name).is_none() {
+        return false;
+    }
+    let opened = Device::open(name);
+    match &opened {
+        Ok(_) => tracing::info!("forwarding packets through the kernel, by the device {name}"),
+        Err(error) => {
+            tracing::warn!("forwarding packets in user space, because {name} is not usable: {}", error.kind())
+        }
+    }
+    opened.is_ok()
+}
+
+/// Packets from clients and to clients, if the device exists.
+pub(super) fn device_packets(name: &str) -> Option<(u64, u64)> {
+    let devices = std::fs::read_to_string("/proc/net/dev").ok()?;
+    let counts = devices.lines().find_map(|line| line.trim_start().strip_prefix(name)?.strip_prefix(':'))?;
+    let count = |column: usize| counts.split_whitespace().nth(column)?.parse().ok();
+    count(1).zip(count(9))
+}
+
+/// Gives a packet router that is about to serve the package's device, unless it has one.
+pub(super) fn choose_device(exit: &mut Exit) {
+    if let Service::IpPacketRouter(packet_router::Settings { tun: tun @ None, .. }) = &mut exit.service {
+        *tun = has_device(ROUTER_DEVICE).then(|| ROUTER_DEVICE.to_owned());
+    }
+}
+
 /// Fits an exit that is about to serve into this process's limit on open files.
 pub(super) fn limit_sockets(exit: &mut Exit) {
     let files = share_of_files();
     if files.is_some_and(|files| exit.service.keep_within(files)) {
         tracing::warn!(
             files,
-            "the open file limit restricts the {} to fewer connections: raise it with `ulimit -n 65536`",
+            "the open file limit restricts the {} to fewer connections: raise it with `ulimit -n 262144`",
             exit.service.name()
         );
     }

@@ -8,6 +8,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use nym_exits::internals::VPN_DEVICE;
 use nym_exits::policy::source_addresses;
 use nym_keyfiles::settings::SettingsError;
 use nym_keyfiles::{FileLock, Secret, folder_of};
@@ -20,7 +21,7 @@ use serde_json::json;
 use super::arguments::Arguments;
 use super::bonding::{Terms, bonding_json, instructions};
 use super::endpoints::Endpoints;
-use super::exits::limit_sockets;
+use super::exits::{choose_device, has_device, limit_sockets};
 use super::identity::IDENTITY_FILE;
 use super::ignored::Ignored;
 use super::network::NetworkArguments;
@@ -162,11 +163,13 @@ impl Run {
 
         // Only now, so that it is not stored.
         settings.http.access_token = access_token.or(settings.http.access_token.take());
+        exits.iter_mut().for_each(choose_device);
         exits.iter_mut().for_each(limit_sockets);
         let mut options = settings.options();
         options.waits_for_network = true;
         options.account = accounts.own;
         (options.payee, options.vpn) = (accounts.payee, settings.vpn_options()?);
+        options.vpn.uses_kernel = vpn.is_some() && settings.modes.exit && has_device(VPN_DEVICE);
         let config = Config { tickets, exits, vpn, ..settings.config()? };
         let (signal, until_stdin_ends) = (stop_signal()?, self.until_stdin_ends);
         let mut stop = pin!(async {

@@ -157,6 +157,7 @@ impl Settings {
             (bridge.enabled.then_some(bridge.bind_address), port(bridge.announced_port));
         (options.bridge_host, options.region) = (bridge.host.clone(), wireguard.region.clone());
         options.is_residential = wireguard.residential;
+        options.limits = self.service_providers.limits();
         Ok(options)
     }
 

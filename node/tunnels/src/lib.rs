@@ -1,5 +1,6 @@
 //! What a gateway does with the packets of its WireGuard peers, without privileges: as an entry it relays them to other
-//! gateways, as an exit it continues their flows by sockets. Who is a peer, and with what balance, it is told through [`Tunnels`].
+//! gateways, as an exit it continues their flows by sockets or has the kernel forward them. Who is a peer, and with what balance,
+//! it is told through [`Tunnels`].
 
 mod link;
 mod plane;
@@ -70,9 +71,25 @@ impl Tunnels {
     /// # Errors
     /// The port is taken, or the system has no thread.
     pub fn start(settings: Settings) -> io::Result<(Self, mpsc::Receiver<MetadataConnection>)> {
+        Self::open(settings, None)
+    }
+
+    /// As [`Self::start`]. With a TUN device, an exit's packets go through the kernel.
+    ///
+    /// # Errors
+    /// Also if the device cannot be used.
+    #[cfg(feature = "internals")]
+    pub fn start_with(
+        settings: Settings,
+        tun: Option<String>,
+    ) -> io::Result<(Self, mpsc::Receiver<MetadataConnection>)> {
+        Self::open(settings, tun)
+    }
+
+    fn open(settings: Settings, tun: Option<String>) -> io::Result<(Self, mpsc::Receiver<MetadataConnection>)> {
         let ((metadata, connections), (stop, mut stopped)) = (mpsc::channel(BACKLOG), watch::channel(()));
         let open = move || {
-            let plane = Arc::new(Plane::new(settings, metadata)?);
+            let plane = Arc::new(Plane::new(settings, tun.as_deref(), metadata)?);
             let (table, outside) = (plane.table.clone(), plane.outside.clone());
             io::Result::Ok((Self { table, outside, address: plane.port.address()?, stop }, plane))
         };
@@ -103,7 +120,7 @@ impl Tunnels {
         self.address
     }
 
-    /// Lets a peer shake hands. A known key keeps its usage instead of this balance, and loses its sessions and flows: so
+    /// Lets a peer shake hands. A known key keeps its usage instead of this balance, and loses its sessions but not its flows: so
     /// this is for every registration that proves its owner, and for no other.
     ///
     /// # Errors

@@ -156,25 +156,26 @@ impl Drop for Task {
     }
 }
 
-/// Carries a stack's packets to the peer. Without balance they are lost, and TCP repeats them after a top-up.
+/// Carries a stack's packets to the peer. Without a balance or a tunnel they are lost, and TCP repeats them later.
 async fn drive(plane: Arc<Plane>, key: PublicKey, stack: Stack, fare: Fare) {
     let mut alarm = pin!(sleep(Duration::ZERO));
     loop {
         let now = plane.outside.now();
         let sent = plane.turn(|table, _, output| {
-            let ((mut line, _), mut sent) = (table.peers.line(&key)?, 0);
+            let (mut line, mut sent) = (table.peers.line(&key), 0);
             while sent < TURN
                 && let Some(packet) = stack.transmit(now)
             {
                 output.packet = packet;
-                plane.send(&mut line, output, fare, now);
+                if let Some((line, _)) = &mut line {
+                    plane.send(line, output, fare, now);
+                }
                 sent += 1;
             }
-            Some(sent)
+            sent
         });
         match (sent, stack.next_deadline(now)) {
-            (None, _) => return,
-            (Some(TURN), _) => yield_now().await,
+            (TURN, _) => yield_now().await,
             (_, None) => stack.changed().await,
             (_, Some(deadline)) => {
                 let deadline = Instant::now() + deadline.saturating_sub(plane.outside.now());

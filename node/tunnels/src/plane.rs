@@ -8,6 +8,7 @@ use std::time::Duration;
 use std::{io, mem};
 
 use nym_exits::flows::Outside;
+use nym_exits::internals::Device;
 use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
 use nym_wireguard::peers::{Arrival, Fare, Line, Peers};
@@ -39,6 +40,7 @@ pub(crate) struct Plane {
     pub(crate) most_relays: usize,
     /// Each peer's places at the resolver. They outlive its link, which it can have made anew for nothing.
     pub(crate) lookups: Mutex<HashMap<PublicKey, Arc<Semaphore>>>,
+    device: Option<Arc<Device>>,
     buffers: Mutex<(Inbox, Output)>,
 }
 
@@ -58,10 +60,15 @@ pub(crate) struct Output {
 }
 
 impl Plane {
-    pub(crate) fn new(settings: Settings, metadata: mpsc::Sender<MetadataConnection>) -> io::Result<Self> {
+    pub(crate) fn new(
+        settings: Settings,
+        tun: Option<&str>,
+        metadata: mpsc::Sender<MetadataConnection>,
+    ) -> io::Result<Self> {
         let Settings { bind, secret, policy, limits, resolver, counters } = settings;
-        let table = Arc::new(Mutex::new(Table { peers: Peers::new(secret), listed: HashSet::new() }));
-        let outside = Outside::new(limits, counters.clone()).wide(INNER_MTU);
+        let table = Arc::new(Mutex::new(Table { peers: Peers::new(secret).for_router(), listed: HashSet::new() }));
+        let device = tun.filter(|_| policy.is_some()).map(Device::open).transpose()?.map(Arc::new);
+        let outside = Outside::new(limits, counters.clone()).wide(INNER_MTU).through(device.clone());
         Ok(Self {
             table,
             port: Port::bind(bind)?,
@@ -73,6 +80,7 @@ impl Plane {
             relays: Arc::new(Semaphore::new(limits.most_datagram_flows)),
             most_relays: limits.most_datagram_flows,
             lookups: Mutex::default(),
+            device,
             buffers: Mutex::default(),
         })
     }
@@ -80,6 +88,10 @@ impl Plane {
     /// Serves until `stopped` changes or closes, and then ends all tunnels.
     pub(crate) async fn serve(self: Arc<Self>, stopped: &mut watch::Receiver<()>) {
         let mut receiving = JoinSet::from_iter([self.clone().receive()]);
+        if let Some(device) = self.device.clone() {
+            let counters = self.counters.clone();
+            receiving.spawn(async move { drop(device.distribute(&counters).await) });
+        }
         tokio::select! {
             _ = receiving.join_next() => {}
             () = self.tick() => {}

@@ -6,6 +6,7 @@
 mod callers;
 mod device;
 mod firewall;
+mod links;
 mod resolver;
 mod routes;
 mod supervisor;
@@ -63,6 +64,9 @@ struct Cli {
     /// Let other programs change the firewall's table, for tools that fail on a locked one. A flush can then leak traffic briefly
     #[arg(long, global = true)]
     no_firewall_lock: bool,
+    /// Leave the system's DNS settings alone. Names then resolve only at 10.213.77.1, or at the servers of `nym-vpnc dns`
+    #[arg(long, global = true)]
+    keep_dns: bool,
     /// Log more
     #[arg(short, long, global = true, action = clap::ArgAction::Count)]
     verbose: u8,
@@ -123,6 +127,7 @@ impl Cli {
         let firewall = firewall::Firewall::new(!self.no_firewall_lock);
         let mut supervisor =
             Supervisor::new(opened.as_ref().map_or(home, |(_, home)| home.clone()), has_device, firewall)?;
+        supervisor.keeps_dns = self.keep_dns;
         if is_reset {
             supervisor.disconnect().await.and(callers::remove_socket(&self.socket))?;
             format.print("restored the firewall, routes and DNS", &json!({"state": "disconnected"}));

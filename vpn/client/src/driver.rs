@@ -1,6 +1,7 @@
 //! Does what the [`Machine`] wants: attempts, tunnels and pauses, on a thread that may wait for the disk. Packets and proxies
 //! never wait for it.
 
+mod outage;
 mod selection;
 
 use std::cell::{Cell, RefCell};
@@ -14,6 +15,7 @@ use nym_topology::Topology;
 use nym_topology::internals::EntryGateway;
 use nym_wireguard::Transport;
 use nyxd_client::machine_time;
+use outage::{Connections, MAX_OUTAGE};
 use rand::rngs::OsRng;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
@@ -30,7 +32,7 @@ use crate::sessions::Sessions;
 use crate::tab::Tab;
 use crate::upkeep::Tunnel;
 use crate::way::{Sockets, Used, Way};
-use crate::{Account, Home, Kind, Result, Settings, Status, access, mixnet, ticket_type};
+use crate::{Account, Error, Home, Kind, Result, Settings, Status, access, mixnet, ticket_type};
 
 /// With so few tickets of a type the person is warned, or more are bought.
 pub(crate) const FEW_TICKETS: u64 = 5;
@@ -89,6 +91,11 @@ pub(crate) struct Client {
     /// It has to end before its keys can be used again.
     pub(crate) last_mixnet: RefCell<Option<smolmix::Tunnel>>,
     rules: watch::Receiver<Arc<Rules>>,
+    /// Whether the daemon's device shares the tunnel.
+    has_device: bool,
+    connections: RefCell<Option<Connections>>,
+    /// The gateways of the WireGuard tunnel that is up.
+    serving: RefCell<Option<[Listed; 2]>>,
     machine: RefCell<Machine>,
     way: watch::Sender<Way>,
     began: Instant,
@@ -101,12 +108,17 @@ impl Vpn {
     /// # Errors
     /// The folder or the proxy's port cannot be used; nothing was paid.
     pub async fn start(account: Account, settings: Settings) -> Result<Self> {
+        Self::start_with(account, settings, false).await
+    }
+
+    pub(crate) async fn start_with(account: Account, settings: Settings, has_device: bool) -> Result<Self> {
         let directory = Directory::new(&account.home, &account.network.details)?;
         let (home, options) = (account.home.clone(), account.home.options()?);
         let wanted = Wanted { choice: settings.gateways.clone(), route: options.route(), reconnections: 0 };
         let (wanted, rules) = (watch::Sender::new(wanted), watch::Sender::new(Rules::new(&home, &options)?));
         let (port, settings) = (settings.proxy, watch::Sender::new(settings));
         let client = Client::new(account, settings.subscribe(), rules.subscribe(), &directory, false)?;
+        let client = Client { has_device, ..client };
         let (status, way) = (client.status.clone(), client.way.subscribe());
         let proxy = if port.enabled { Some(Proxy::start(port.listen, way.clone()).await?) } else { None };
         status.send_modify(|status| status.proxy = proxy.as_ref().map(|proxy| proxy.address));
@@ -192,6 +204,9 @@ impl Client {
             mixnet: mixnet::Spending::default(),
             last_mixnet: RefCell::default(),
             rules,
+            has_device: false,
+            connections: RefCell::default(),
+            serving: RefCell::default(),
             machine: RefCell::default(),
             way: watch::Sender::new(Way::Coming),
             began: Instant::now(),
@@ -223,6 +238,7 @@ impl Client {
             let anew = before.is_some_and(|before| before.reconnections != wanted.reconnections);
             let mut wishes = news.clone();
             self.note(Machine::begin);
+            self.serving.take();
             let error = tokio::select! {
                 Err(error) = self.serve(&mut directory, &wanted, anew) => error,
                 _ = wishes.wait_for(|now| *now != wanted) => continue,
@@ -231,8 +247,18 @@ impl Client {
             let pause = self.note(|machine, now| machine.fail(&error, now, &mut OsRng));
             // Its cover traffic costs tickets.
             self.leave_mixnet().await;
+            let is_over =
+                |kept: &mut Connections| kept.interrupted.get_or_insert_with(Instant::now).elapsed() >= MAX_OUTAGE;
+            self.connections.borrow_mut().take_if(is_over);
+            let silent = self.serving.take().filter(|_| matches!(error, Error::Gateway { kind: Kind::Entry, .. }));
+            let waiting = async {
+                sleep(pause).await;
+                if let Some(pair) = &silent {
+                    self.await_link(&directory, &wanted, pair).await;
+                }
+            };
             tokio::select! {
-                () = sleep(pause) => {}
+                () = waiting => {}
                 _ = news.changed() => self.machine.borrow_mut().retry(),
             }
         }
@@ -243,10 +269,13 @@ impl Client {
         let pair = Box::pin(self.select(directory, &wanted.choice, &wanted.route, anew)).await?;
         let pair = pair.each_ref();
         if let Some(timing) = wanted.route.mixnet {
+            self.connections.take();
             return mixnet::serve(self, directory, pair, timing).await;
         }
         let mut tunnel = self.connect(pair, wanted.route.uses_bridge).await?;
         self.open(tunnel.path.stack().clone(), tunnel.exit(), false);
+        self.serving.replace(Some(pair.map(Listed::clone)));
+        self.connections.borrow_mut().iter_mut().for_each(|kept| kept.interrupted = None);
         tunnel.keep_up().await
     }
 
@@ -280,7 +309,8 @@ impl Client {
             }
             None => Transport::Decoys(access::udp_socket(hops[0].endpoint)?),
         };
-        Box::pin(Tunnel::open([entry, exit], hops, transport, mtu)).await
+        let stack = self.stack_for(&hops[1]);
+        Box::pin(Tunnel::open([entry, exit], hops, transport, stack, mtu)).await
     }
 
     /// Lets applications use a tunnel.

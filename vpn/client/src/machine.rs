@@ -144,6 +144,16 @@ impl Machine {
         pause.unwrap_or_default().mul_f64(rng.gen_range(0.75..=1.0))
     }
 
+    pub(crate) fn blameless_until(&self) -> Duration {
+        self.blameless_until
+    }
+
+    /// The entry responds again after this machine was offline.
+    pub(crate) fn end_outage(&mut self, now: Duration) {
+        self.failed.remove(&self.entry);
+        (self.failures, self.blameless_until) = (0, now + GRACE);
+    }
+
     /// The person has changed something: pauses begin anew.
     pub fn retry(&mut self) {
         self.failures = 0;

@@ -9,6 +9,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nym_netstack::Stack;
 use nym_netstack::dns::{Family, Query, Question, Resolver};
+use nym_netstack::internals::lacks_signatures;
 use nym_wireguard::GATEWAY_IPV4;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
@@ -114,7 +115,10 @@ impl Names {
                 sleep(self.pause() * turn).await;
             }
             let response = self.ask(server, query, message).await?;
-            if rules.servers.is_empty() {
+            // An older exit strips signatures, so the next server gets its turn first.
+            if rules.servers.is_empty() && lacks_signatures(query, &response) {
+                sleep(self.pause() * 2).await;
+            } else if rules.servers.is_empty() {
                 self.preferred.get_or_init(|| server);
             }
             io::Result::Ok(response)

@@ -21,7 +21,7 @@ use crate::way::{Sockets, Used, Way};
 use crate::{Error, Result};
 
 /// Connections at a time; further ones wait.
-const MOST_CONNECTIONS: usize = 256;
+pub(crate) const MAX_CONNECTIONS: usize = 8192;
 /// Addresses of one name that are tried.
 const MOST_ADDRESSES: usize = 4;
 /// For an application's request, for a tunnel that is being made, and for each address of a server.
@@ -48,7 +48,10 @@ impl Proxy {
 }
 
 async fn accept(listener: TcpListener, tunnel: Tunnel) {
-    nym_io::accept::serve(listener, MOST_CONNECTIONS, std::future::pending(), |socket, _, _| {
+    // Half of the descriptors stay free for payments and the tunnel itself.
+    let files = rlimit::increase_nofile_limit(2 * MAX_CONNECTIONS as u64).unwrap_or(512);
+    let limit = MAX_CONNECTIONS.min(usize::try_from(files / 2).unwrap_or(usize::MAX));
+    nym_io::accept::serve(listener, limit, std::future::pending(), |socket, _, _| {
         let served = serve(socket, tunnel.clone());
         Some(async move {
             if let Err(error) = served.await {

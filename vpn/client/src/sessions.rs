@@ -136,6 +136,12 @@ impl Sessions {
         Session { tickets: unanswered.is_some().into(), unanswered, ..new }
     }
 
+    /// The gateway that has served last in this place.
+    pub(crate) fn latest(&self, kind: Kind, now: i64) -> Option<String> {
+        let served = self.living(kind, now).filter(|session| session.has_served && !session.is_exported);
+        served.last().map(|session| session.gateway.clone())
+    }
+
     fn find(&self, kind: Kind, gateway: &str, is_exported: bool, now: i64) -> Option<&Session> {
         self.living(kind, now).find(|session| session.gateway == gateway && session.is_exported == is_exported)
     }

@@ -4,6 +4,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
+use nym_netstack::Stack;
 use nym_vpn_requests::metadata;
 use nym_wireguard::{Entry, Exit, Health, Hop, Path, TcpStream, Traffic, Transport};
 use tokio::time::{Instant, sleep};
@@ -47,10 +48,16 @@ pub(crate) struct Keeper<'a> {
 
 impl<'a> Tunnel<'a> {
     /// Returns when both gateways have answered through it.
-    pub(crate) async fn open(tabs: [Tab<'a>; 2], hops: [Hop; 2], transport: Transport, mtu: u16) -> Result<Self> {
+    pub(crate) async fn open(
+        tabs: [Tab<'a>; 2],
+        hops: [Hop; 2],
+        transport: Transport,
+        stack: Stack,
+        mtu: u16,
+    ) -> Result<Self> {
         let is_bridged = matches!(transport, Transport::Bridge(_));
         let settings = nym_wireguard::Settings { mtu, ..Default::default() };
-        let path = Path::start_over(transport, &hops[0], hops[1].clone(), settings)?;
+        let path = Path::start_for(stack, transport, hops.clone(), settings)?;
         let mut tunnel = Self { keepers: tabs.map(|tab| Keeper::new(tab, path.clone())), path, hops, is_bridged };
         // The entry first: without a balance it lets nothing through to the exit.
         let outer = tunnel

@@ -8,6 +8,7 @@ mod kernel;
 mod mixnet;
 mod names;
 mod requests;
+mod routing;
 mod servers;
 mod stack;
 mod wire;

@@ -24,18 +24,21 @@ struct Pair {
     rng: StdRng,
 }
 
-/// It keeps the order, and drops what would wait for more than a round trip.
+/// It drops what would wait for more than a round trip.
 #[derive(Clone, Copy)]
 struct Line {
     round_trip: Duration,
     megabits: u32,
+    /// Each packet is delayed by up to so much more, which reorders them.
+    jitter: Duration,
     /// In each direction.
     busy_until: [Duration; 2],
 }
 
 impl Line {
     fn new(round_trip_ms: u64, megabits: u32) -> Self {
-        Self { round_trip: Duration::from_millis(round_trip_ms), megabits, busy_until: [Duration::ZERO; 2] }
+        let round_trip = Duration::from_millis(round_trip_ms);
+        Self { round_trip, megabits, jitter: Duration::ZERO, busy_until: [Duration::ZERO; 2] }
     }
 
     fn arrival(&mut self, receiver: usize, len: usize, now: Duration) -> Option<Duration> {
@@ -96,7 +99,11 @@ impl Pair {
                 let copies = if self.rng.gen_bool(self.loss) { 0 } else { 1 + u8::from(self.rng.gen_bool(self.loss)) };
                 for _ in 0..copies {
                     let arrival = match &mut self.line {
-                        Some(line) => line.arrival(receiver, packet.len(), self.now),
+                        Some(line) if line.jitter.is_zero() => line.arrival(receiver, packet.len(), self.now),
+                        Some(line) => {
+                            let delay = line.jitter.mul_f64(self.rng.r#gen());
+                            line.arrival(receiver, packet.len(), self.now).map(|at| at + delay)
+                        }
                         None => Some(self.now + Duration::from_millis(self.rng.gen_range(20..200))),
                     };
                     self.travelling.extend(arrival.map(|at| (at, receiver, packet.clone())));
@@ -174,6 +181,30 @@ fn download(line: Line, loss: f64, megabytes: u32) -> f64 {
 fn a_wide_connection_fills_a_long_line() {
     let rate = download(Line::new(250, 50), 0.0, 20);
     assert!(rate > 25.0, "{rate}");
+}
+
+#[test]
+fn reordering_is_not_taken_for_loss() {
+    for (round_trip_ms, jitter_ms) in [(34, 6), (30, 20)] {
+        let line = Line { jitter: Duration::from_millis(jitter_ms), ..Line::new(round_trip_ms, 12) };
+        let rate = download(line, 0.0, 8);
+        assert!(rate > 9.0, "{rate} with {jitter_ms} ms of jitter");
+    }
+}
+
+#[test]
+fn a_duplicate_segment_is_reported() {
+    let (mut pair, _client, mut server) = Pair::wide(Some(Line::new(30, 50)), 2);
+    pair.run(server.write_all(b"twice")).unwrap();
+    let (segment, client) = (pair.stacks[1].transmit(pair.now).unwrap(), &pair.stacks[0]);
+    let reports = [(); 2].map(|()| {
+        client.receive(&segment, pair.now);
+        let answer = client.transmit(pair.now).unwrap();
+        let answer = smoltcp::wire::TcpPacket::new_checked(&answer[20..]).unwrap();
+        let expected = answer.ack_number().0.cast_unsigned();
+        answer.selective_ack_ranges().unwrap()[0].map(|(start, end)| (expected - start, expected - end))
+    });
+    assert_eq!(reports, [None, Some((5, 0))]);
 }
 
 /// Reno's rate is 1.22 segments per round trip, divided by the root of the loss rate (Mathis et al., 1997).

@@ -12,6 +12,8 @@ const TTL_SECONDS: u32 = 60;
 const HEADER_LEN: usize = 12;
 /// How an OPT record begins (RFC 6891). The size of the datagrams that its sender takes follows.
 const OPT: [u8; 3] = [0, 0, 41];
+/// The DO flag, in the eighth byte of that record (RFC 3225).
+const DNSSEC_OK: u8 = 0x80;
 /// Datagrams to an asker: without EDNS, and the most that passes both tunnels on the narrowest path.
 const PLAIN_LEN: u16 = 512;
 const LONGEST_DATAGRAM: u16 = 1024;
@@ -28,6 +30,7 @@ pub struct Query {
     labels: Vec<String>,
     kind: DnsQueryType,
     longest_datagram: u16,
+    pub(crate) wants_signatures: bool,
 }
 
 impl Query {
@@ -52,6 +55,7 @@ impl Query {
             labels,
             kind: question.type_,
             longest_datagram: offered.clamp(PLAIN_LEN, LONGEST_DATAGRAM),
+            wants_signatures: has_dnssec_flag(rest),
         })
     }
 
@@ -74,7 +78,7 @@ impl Query {
         }
     }
 
-    /// The message that asks a name server the same, with none of the asker's options.
+    /// The message that asks a name server the same, with none of the asker's options but those for DNSSEC.
     ///
     /// # Errors
     /// The answer to a question that is not passed on: for a zone transfer, for a local zone, or for the name of an address that
@@ -87,8 +91,11 @@ impl Query {
         if is_local(&self.labels, &may_reveal) {
             return Err(self.without_records(DnsRcode::NXDomain));
         }
-        let header = [id, DnsFlags::RECURSION_DESIRED.bits(), 1, 0, 0, 1].map(u16::to_be_bytes);
-        Ok([header.as_flattened(), &self.head[HEADER_LEN..], &OPT, &LONGEST_DATAGRAM.to_be_bytes(), &[0; 6]].concat())
+        let asked = DnsPacket::new_unchecked(&self.head).flags();
+        let mut flags = DnsFlags::RECURSION_DESIRED;
+        flags.set(DnsFlags::CHECK_DISABLED, self.wants_signatures && asked.contains(DnsFlags::CHECK_DISABLED));
+        let header = [id, flags.bits(), 1, 0, 0, 1].map(u16::to_be_bytes);
+        Ok([header.as_flattened(), &self.head[HEADER_LEN..], &options(self.wants_signatures)].concat())
     }
 
     /// The answer, given a name server's response to [`Self::forwarded`]. It has that one's code, answers and authority records.
@@ -110,7 +117,9 @@ impl Query {
                     return Some(self.without_records(DnsRcode::NXDomain));
                 }
             }
-            Some(self.response(message.rcode(), counts, &records[..records.len() - rest.len()]))
+            // A validator has to learn that the name server strips signatures.
+            let query = Self { wants_signatures: self.wants_signatures && supports_dnssec(response), ..self.clone() };
+            Some(query.response(message.rcode(), counts, &records[..records.len() - rest.len()]))
         };
         relayed().unwrap_or_else(|| self.failure())
     }
@@ -168,9 +177,28 @@ impl Query {
 
     fn response(&self, code: DnsRcode, [answers, authorities]: [u16; 2], records: &[u8]) -> Vec<u8> {
         let flags = DnsFlags::RESPONSE | DnsFlags::RECURSION_DESIRED | DnsFlags::RECURSION_AVAILABLE;
-        let header = [flags.bits() | u16::from(u8::from(code)), 1, answers, authorities, 0].map(u16::to_be_bytes);
-        [&self.head[..2], header.as_flattened(), &self.head[HEADER_LEN..], records].concat()
+        let header = [flags.bits() | u16::from(u8::from(code)), 1, answers, authorities, self.wants_signatures.into()];
+        let additional = if self.wants_signatures { options(true) } else { Vec::new() };
+        [&self.head[..2], header.map(u16::to_be_bytes).as_flattened(), &self.head[HEADER_LEN..], records, &additional]
+            .concat()
     }
+}
+
+/// Whether a response has the DO flag.
+pub(crate) fn supports_dnssec(response: &[u8]) -> bool {
+    let Some(Ok((mut rest, _))) = response.get(HEADER_LEN..).map(DnsQuestion::parse) else { return false };
+    while let (false, Ok((behind, _))) = (rest.starts_with(&OPT), DnsRecord::parse(rest)) {
+        rest = behind;
+    }
+    has_dnssec_flag(rest)
+}
+
+fn has_dnssec_flag(record: &[u8]) -> bool {
+    record.starts_with(&OPT) && record.get(7).is_some_and(|flags| flags & DNSSEC_OK != 0)
+}
+
+fn options(has_dnssec: bool) -> Vec<u8> {
+    [&OPT[..], &LONGEST_DATAGRAM.to_be_bytes(), &[0, 0, if has_dnssec { DNSSEC_OK } else { 0 }, 0, 0, 0]].concat()
 }
 
 fn labels(message: &DnsPacket<&[u8]>, name: &[u8]) -> Option<Vec<String>> {

@@ -9,6 +9,8 @@ use std::sync::atomic::Ordering::Relaxed;
 /// Bytes that every connection may have, and the most: 130 Mbit/s at a round trip of 250 ms.
 const GRANTED: usize = 256 << 10;
 const MOST: usize = 4 << 20;
+/// Bytes that a small connection may always have.
+const GRANTED_IF_SMALL: usize = 16 << 10;
 /// Bytes beyond those granted, of all connections together.
 const MOST_OF_A_STACK: usize = 8 << 20;
 const MOST_OF_THE_PROCESS: usize = 256 << 20;
@@ -21,14 +23,15 @@ pub(crate) struct Allowance(Arc<AtomicUsize>);
 
 pub(super) struct Buffer {
     bytes: VecDeque<u8>,
+    granted: usize,
     /// Taken from the allowance.
     extra: usize,
     allowance: Allowance,
 }
 
 impl Buffer {
-    pub(super) fn new(allowance: Allowance) -> Self {
-        Self { bytes: VecDeque::new(), extra: 0, allowance }
+    pub(super) fn new(allowance: Allowance, is_small: bool) -> Self {
+        Self { bytes: VecDeque::new(), granted: if is_small { GRANTED_IF_SMALL } else { GRANTED }, extra: 0, allowance }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -37,11 +40,11 @@ impl Buffer {
 
     /// Returns how many bytes it has taken.
     pub(super) fn push(&mut self, data: &[u8]) -> usize {
-        let (len, limit) = (self.len(), GRANTED + self.extra);
+        let (len, limit) = (self.len(), self.granted + self.extra);
         if len + data.len() > limit && limit < MOST && self.allowance.take(limit) {
             self.extra += limit;
         }
-        let taken = data.len().min(GRANTED + self.extra - len);
+        let taken = data.len().min(self.granted + self.extra - len);
         if len + taken > self.bytes.capacity() {
             self.bytes.reserve_exact((len + taken).next_power_of_two() - len);
         }
@@ -51,8 +54,8 @@ impl Buffer {
 
     pub(super) fn drop_front(&mut self, len: usize) {
         self.bytes.drain(..len);
-        if self.extra > 0 && self.len() <= GRANTED / 4 {
-            self.bytes.shrink_to(GRANTED);
+        if self.extra > 0 && self.len() <= self.granted / 4 {
+            self.bytes.shrink_to(self.granted);
             self.allowance.give_back(std::mem::take(&mut self.extra));
         }
     }

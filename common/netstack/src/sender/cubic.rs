@@ -9,6 +9,7 @@ const C: f64 = 0.4;
 /// Segments per round trip with which it is as fast as Reno on average.
 const ALPHA: f64 = 3.0 * (1.0 - BETA) / (1.0 + BETA);
 
+#[derive(Clone)]
 pub(super) struct Cubic {
     window: f64,
     threshold: f64,
@@ -52,6 +53,13 @@ impl Cubic {
         self.window = LEAST.max(self.window * BETA);
         (self.threshold, self.reno) = (self.window, self.window);
         self.position = ((self.window - self.plateau) / C).cbrt();
+    }
+
+    /// Returns to the state from before a loss that was none (RFC 9438, 4.9).
+    pub(super) fn undo(&mut self, before: Self) {
+        if before.window > self.window {
+            *self = before;
+        }
     }
 
     /// Nothing gets through.

@@ -1,13 +1,15 @@
 //! Which segments are on their way, which are lost, and which is next.
 //!
-//! A segment is lost when one that left three places later has arrived, or any later one and its own time is up (RFC 8985, with
-//! the thresholds of RFC 9002). In silence the last segment is repeated as a probe. If that is not answered, all count as lost.
+//! A segment is lost when a later one has arrived and its own time is up (RFC 8985). Until the path has reordered any, it is also lost
+//! when one has arrived that left three places later. In silence the last segment is repeated as a probe. If that is not answered,
+//! all count as lost.
 
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Duration;
 
 use super::cubic::Cubic;
+use super::reordering::Reordering;
 
 const REORDERING: u64 = 3;
 /// An acknowledgement may look at all of them, and the peer chooses their size.
@@ -32,6 +34,7 @@ pub(super) struct Flight {
     delivered: u64,
     reduced: u64,
     cubic: Cubic,
+    reordering: Reordering,
     /// Whether the congestion window has held the sender back, and not the writer or the peer.
     is_limited: bool,
     /// One segment may leave whatever the congestion window says.
@@ -100,7 +103,8 @@ impl Flight {
         for block in blocks.chain(std::iter::once(0..acknowledged)) {
             let first = self.segments.partition_point(|segment| segment.range.start < block.start);
             for segment in self.segments.range_mut(first..).take_while(|segment| segment.range.end <= block.end) {
-                match std::mem::replace(&mut segment.state, State::Delivered) {
+                let state = std::mem::replace(&mut segment.state, State::Delivered);
+                match state {
                     State::Flying => self.flying -= 1,
                     State::Lost => self.lost -= 1,
                     State::Delivered => continue,
@@ -109,6 +113,11 @@ impl Flight {
                 arrived += u32::from(segment.transmission > self.reduced);
                 // An answer that is too early for the copy is to the original.
                 let took = now.saturating_sub(segment.left);
+                self.reordering.is_seen |= !segment.is_repeated && segment.transmission < before;
+                let was_late = if segment.is_repeated { took < least * 3 / 4 } else { state == State::Lost };
+                if was_late {
+                    self.reordering.note_late(&segment.range, before..self.transmissions, &mut self.cubic);
+                }
                 if segment.transmission > self.delivered && !(segment.is_repeated && took < least) {
                     (self.delivered, sample) = (segment.transmission, (!segment.is_repeated).then_some(took));
                 }
@@ -127,6 +136,11 @@ impl Flight {
         if self.delivered > before {
             self.find_losses(now);
         }
+    }
+
+    /// The peer has received these bytes twice.
+    pub(super) fn note_duplicate(&mut self, bytes: &Range<u64>) {
+        self.reordering.note_late(bytes, self.delivered..self.transmissions, &mut self.cubic);
     }
 
     /// The bytes to send now, of those before `written` and the `edge` of the peer's window. An empty range asks for that edge.
@@ -213,8 +227,9 @@ impl Flight {
     }
 
     fn find_losses(&mut self, now: Duration) {
-        let usual = self.round_trip.as_ref().map_or(FIRST_TIMEOUT, |known| known.smoothed.max(known.latest));
-        let (patience, mut latest_lost) = (usual * 9 / 8 + Duration::from_millis(1), 0);
+        let timeout = self.round_trip.as_ref().map_or(FIRST_TIMEOUT, |known| {
+            known.smoothed.max(known.latest) + self.reordering.window(known.least, known.smoothed)
+        });
         self.overtaken = None;
         for segment in self.segments.iter_mut().filter(|segment| segment.state == State::Flying) {
             if segment.transmission > self.delivered {
@@ -224,18 +239,19 @@ impl Flight {
                 }
                 break;
             }
-            let due = segment.left + patience;
-            if segment.transmission + REORDERING <= self.delivered || due <= now {
+            let due = segment.left + timeout + Duration::from_millis(1);
+            if !self.reordering.is_seen && segment.transmission + REORDERING <= self.delivered || due <= now {
                 segment.state = State::Lost;
                 (self.flying, self.lost) = (self.flying - 1, self.lost + 1);
-                latest_lost = latest_lost.max(segment.transmission);
+                if segment.transmission > self.reduced {
+                    self.reordering.begin_recovery(self.cubic.clone());
+                    self.cubic.lose();
+                    (self.reduced, self.is_urgent) = (self.transmissions, true);
+                }
+                self.reordering.note_loss(segment.range.start);
             } else {
                 self.overtaken = Some(self.overtaken.map_or(due, |earlier| earlier.min(due)));
             }
-        }
-        if latest_lost > self.reduced {
-            self.cubic.lose();
-            (self.reduced, self.is_urgent) = (self.transmissions, true);
         }
     }
 
@@ -252,6 +268,7 @@ impl Flight {
             self.cubic.lose();
         }
         self.cubic.collapse();
+        self.reordering.forbid_undo();
         // Also those that the peer has reported: it may have dropped them since.
         self.segments.iter_mut().for_each(|segment| segment.state = State::Lost);
         (self.flying, self.lost) = (0, u32::try_from(self.segments.len()).expect("a few thousand"));

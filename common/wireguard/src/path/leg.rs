@@ -4,6 +4,7 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use nym_netstack::internals::parse_routed;
 use nym_netstack::packet::{Echo, Packet};
 
 use super::{Hop, Traffic};
@@ -62,7 +63,7 @@ impl Leg {
         send: &mut impl FnMut(&[u8]),
     ) -> Option<Packet<'s>> {
         let packet = match self.tunnel.open(message, scratch).ok()? {
-            Opened::Data(packet) => Packet::parse_authentic(packet).ok(),
+            Opened::Data(packet) => parse_routed(packet).ok(),
             Opened::Answer(answer) => {
                 send(answer);
                 // An initiation may be an old one.

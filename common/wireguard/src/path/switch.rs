@@ -23,6 +23,7 @@ pub(super) struct Switch {
     inner: Leg,
     search: Search,
     pub(super) stacks: Stacks,
+    owns_applications: bool,
     packet: Vec<u8>,
     opened: [Scratch; 2],
     next_tick: Duration,
@@ -37,7 +38,7 @@ struct Outer {
 }
 
 impl Switch {
-    pub(super) fn new(entry: &Hop, exit: &Hop, settings: &Settings) -> Self {
+    pub(super) fn new(entry: &Hop, exit: &Hop, settings: &Settings, applications: Option<Stack>) -> Self {
         let mtu = settings.mtu.clamp(SMALLEST, INNER_MTU);
         let stack = |hop: &Hop| {
             Stack::new(hop.ipv4, hop.ipv6, nym_netstack::Settings { mtu, ..Default::default() }, rand::random())
@@ -49,7 +50,11 @@ impl Switch {
             outer: Outer { leg, own, exit: exit.endpoint, packet: Vec::new() },
             inner: Leg::new(exit, mtu, settings.patience),
             search: Search::new(mtu),
-            stacks: Stacks { metadata: [entry, exit].map(stack), applications: stack(exit).wide() },
+            owns_applications: applications.is_none(),
+            stacks: Stacks {
+                metadata: [entry, exit].map(stack),
+                applications: applications.inspect(|given| given.set_mtu(mtu)).unwrap_or_else(|| stack(exit).wide()),
+            },
             packet: Vec::new(),
             opened: Default::default(),
             next_tick: TICK,
@@ -150,7 +155,7 @@ impl Drop for Switch {
         self.stacks
             .metadata
             .iter()
-            .chain([&self.stacks.applications])
+            .chain(self.owns_applications.then_some(&self.stacks.applications))
             .for_each(|stack| stack.close("the tunnel was closed"));
     }
 }

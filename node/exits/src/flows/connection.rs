@@ -8,11 +8,12 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::FusedFuture;
 use nym_netstack::Stack;
+use nym_netstack::internals::tcp_accept_small;
 use nym_netstack::packet::Packet;
 use socket2::SockRef;
-use tokio::io::{AsyncWriteExt, BufReader, copy_buf};
+use tokio::io::{AsyncBufRead, AsyncWrite, AsyncWriteExt, BufReader, copy_buf};
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::sync::oneshot;
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::timeout;
 
 use super::Outside;
@@ -34,16 +35,18 @@ pub(super) async fn serve(
     stack: Stack,
     outside: Outside,
     place: Place,
+    large: Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>,
     mut unwanted: oneshot::Receiver<()>,
 ) {
     let Ok(opening) = Packet::parse_authentic(&opening) else { return };
-    let is_wide = outside.is_wide;
+    let is_wide = outside.is_wide && large.is_some();
+    let accept = if large.is_some() { Stack::tcp_accept } else { tcp_accept_small };
     let server = tokio::select! {
         server = timeout(outside.limits.connect_timeout, dial(opening.destination, is_wide)) => server.ok().and_then(Result::ok),
         () = place.lost() => None,
         _ = &mut unwanted => return,
     };
-    let both = server.and_then(|server| Some((stack.tcp_accept(&opening, outside.now()).ok()?, server)));
+    let both = server.and_then(|server| Some((accept(&stack, &opening, outside.now()).ok()?, server)));
     let Some((mut client, server)) = both else {
         outside.counters.drop("unreachable");
         stack.refuse(&opening);
@@ -79,15 +82,11 @@ async fn relay(client: &mut nym_netstack::TcpStream, mut server: TcpStream, chun
         let ((from_client, mut to_client), (from_server, mut to_server)) =
             (tokio::io::split(&mut *client), server.split());
         let up = async {
-            copy_buf(&mut BufReader::with_capacity(chunk, from_client), &mut to_server).await?;
-            to_server.shutdown().await?;
+            pour(&mut BufReader::with_capacity(chunk, from_client), &mut to_server).await?;
             SockRef::from(to_server.as_ref()).set_linger(None)
         };
         let (mut up, mut from_server) = (pin!(up.fuse()), BufReader::with_capacity(chunk, from_server));
-        let down = async {
-            copy_buf(&mut from_server, &mut to_client).await?;
-            to_client.shutdown().await
-        };
+        let down = pour(&mut from_server, &mut to_client);
         let complete = tokio::select! {
             result = futures::future::try_join(&mut up, down) => result.is_ok(),
             () = &mut gone => false,
@@ -106,4 +105,9 @@ async fn relay(client: &mut nym_netstack::TcpStream, mut server: TcpStream, chun
         // What a server says before it resets is often the reason.
         let _ = timeout(GRACE, client.acknowledged()).await;
     }
+}
+
+async fn pour(from: &mut (impl AsyncBufRead + Unpin), to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+    copy_buf(from, to).await?;
+    to.shutdown().await
 }

@@ -8,6 +8,7 @@ use nym_ip_packet_requests::codec::{Bundler, unbundle};
 use nym_ip_packet_requests::order::Order;
 use nym_ip_packet_requests::v8::request::IpPacketRequestData;
 use nym_ip_packet_requests::v8::response::{DataResponse, IpPacketResponseData, UnrequestedDisconnectReason};
+use nym_netstack::internals::parse_opaque;
 use nym_netstack::packet::{Packet, Unreadable};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
@@ -44,9 +45,6 @@ pub(super) struct Tunnel {
 impl Tunnel {
     pub(super) fn new(shared: Arc<Shared>, lane: Lane, ips: IpPair, first: &Asked) -> Self {
         let flows = shared.outside.flows(ips);
-        if let Some(device) = &shared.device {
-            device.attach(ips, flows.stack());
-        }
         let (incoming, bundler, next_notice) = (Order::new(first.sequence), Bundler::default(), Duration::ZERO);
         Self {
             shared,
@@ -144,11 +142,8 @@ impl Tunnel {
     }
 
     fn forward(&mut self, bytes: &[u8]) -> Result<(), Dropped> {
-        let packet = Packet::parse(bytes)?;
-        let sent = admit(&packet, self.ips, &self.shared.policy).and_then(|()| match &self.shared.device {
-            Some(device) => device.send(&packet),
-            None => self.flows.send(&packet),
-        });
+        let packet = Packet::parse(bytes).or_else(|error| parse_opaque(bytes, error))?;
+        let sent = admit(&packet, self.ips, &self.shared.policy).and_then(|()| self.flows.send(&packet));
         sent.inspect_err(|dropped| self.flows.refuse(&packet, *dropped))
     }
 
@@ -191,13 +186,5 @@ impl Tunnel {
 
     fn now(&self) -> Duration {
         self.shared.outside.now()
-    }
-}
-
-impl Drop for Tunnel {
-    fn drop(&mut self) {
-        if let Some(device) = &self.shared.device {
-            device.detach(self.ips);
-        }
     }
 }

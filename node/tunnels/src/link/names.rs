@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_netstack::dns::{Query, read_message, write_message};
+use nym_netstack::internals::wants_signatures;
 use nym_netstack::packet::{Content, Packet, datagram};
 use nym_netstack::{Stack, TcpStream};
 use nym_wireguard::RESOLVER;
@@ -102,11 +103,11 @@ impl Lookups {
         })
     }
 
-    /// Addresses come from the system, as for the exit's other clients. It does not say why it finds none.
+    /// Addresses come from the system, as for the exit's other clients. It gives no signatures, and does not say why it finds none.
     async fn look_up(&self, query: &Query) -> Option<Vec<u8>> {
         let Plane { resolver, policy, .. } = &*self.plane;
         let may_reveal = |address: IpAddr| policy.as_ref().is_some_and(|policy| policy.may_reveal(address));
-        if let Some(host) = query.host() {
+        if let Some(host) = query.host().filter(|_| !wants_signatures(query)) {
             let mut addresses = resolver.resolve_in_turn(host, self.places.clone()).await;
             if !addresses.is_empty() {
                 addresses.retain(|address| may_reveal(*address));

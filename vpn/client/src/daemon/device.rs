@@ -1,7 +1,6 @@
 //! The TUN device. It lasts from one tunnel to the next, so applications have no other way out in between.
 
 mod dns;
-mod translation;
 mod usage;
 
 use std::io::{self, ErrorKind};
@@ -9,6 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use dns::Service;
+use nym_netstack::internals::{End, fit, is_opaque, outgoing, parse_routed, replace_address};
 use nym_netstack::packet::{Content, Packet};
 use nym_program::Exit;
 use nym_wireguard::INNER_MTU;
@@ -17,7 +17,6 @@ use tokio::io::unix::AsyncFd;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::task::coop::consume_budget;
-use translation::{End, replace_address};
 use tun_rs::{DeviceBuilder, GROTable, IDEAL_BATCH_SIZE, SyncDevice, VIRTIO_NET_HDR_LEN};
 use usage::Usage;
 
@@ -130,7 +129,7 @@ async fn inwards(tun: Arc<Tun>, mut way: watch::Receiver<Way>, usage: Arc<Usage>
             let assigned = sockets.stack.addresses();
             while let Ok(mut packets) = sockets.stack.passed().await {
                 packets.retain_mut(|bytes| {
-                    let Ok(packet) = Packet::parse_authentic(bytes) else { return false };
+                    let Ok(packet) = parse_routed(bytes) else { return false };
                     let (source, destination) = (packet.source.ip(), packet.destination.ip());
                     // An exit must not pose as this machine or as its resolver.
                     if destination != alike(assigned, destination)
@@ -155,7 +154,12 @@ async fn inwards(tun: Arc<Tun>, mut way: watch::Receiver<Way>, usage: Arc<Usage>
 }
 
 /// From applications to the tunnel. While that is slower, the device is not read, and the kernel's queue fills.
-async fn outwards(tun: Arc<Tun>, way: watch::Receiver<Way>, usage: Arc<Usage>, mut service: Service) -> io::Result<()> {
+async fn outwards(
+    tun: Arc<Tun>,
+    mut way: watch::Receiver<Way>,
+    usage: Arc<Usage>,
+    mut service: Service,
+) -> io::Result<()> {
     let (mut burst, mut lengths) = (vec![0; LONGEST_BURST], [0; IDEAL_BATCH_SIZE]);
     let mut buffers = vec![vec![0; INNER_MTU.into()]; IDEAL_BATCH_SIZE];
     loop {
@@ -166,10 +170,10 @@ async fn outwards(tun: Arc<Tun>, way: watch::Receiver<Way>, usage: Arc<Usage>, m
             Err(error) if error.raw_os_error().is_none() || error.kind() == ErrorKind::Interrupted => 0,
             Err(error) => return Err(error),
         };
-        let current = way.borrow().clone();
+        let current = way.borrow_and_update().clone();
         for bytes in buffers.iter().zip(lengths).take(count).map(|(buffer, length)| &buffer[..length]) {
             // Gateways carry nothing else.
-            let Ok(packet) = Packet::parse_authentic(bytes) else { continue };
+            let Some(packet) = parse_routed(bytes).ok().as_ref().and_then(outgoing) else { continue };
             let (source, router) = (packet.source.ip(), alike(PEER, packet.source.ip()));
             match &current {
                 _ if source != alike(OWN, source) || is_on_link(&packet) => {}
@@ -181,16 +185,33 @@ async fn outwards(tun: Arc<Tun>, way: watch::Receiver<Way>, usage: Arc<Usage>, m
                         && !is_link_local(packet.destination.ip())
                         && sockets.check(packet.destination).is_ok() =>
                 {
-                    let mtu = sockets.stack.mtu();
-                    if bytes.len() > mtu.into() {
-                        tun.answer(packet.too_big(router, mtu));
-                        continue;
-                    }
+                    let (mtu, assigned) = (sockets.stack.mtu(), alike(sockets.stack.addresses(), source));
+                    let send = |mut bytes: Vec<u8>| {
+                        replace_address(&mut bytes, End::Source, assigned);
+                        sockets.stack.send_packet(bytes)
+                    };
                     sockets.used.add(usage.sent(&packet));
-                    let mut bytes = bytes.to_vec();
-                    replace_address(&mut bytes, End::Source, alike(sockets.stack.addresses(), source));
-                    sockets.stack.send_packet(bytes).await;
+                    let sending = async {
+                        if bytes.len() <= mtu.into() {
+                            return send(bytes.to_vec()).await;
+                        }
+                        let parts = fit(&packet, mtu);
+                        if parts.is_none() || matches!(packet.content, Content::Tcp { .. }) {
+                            tun.answer(packet.too_big(router, mtu));
+                        }
+                        for part in parts.unwrap_or_default() {
+                            send(part).await;
+                        }
+                    };
+                    // Between two tunnels, nobody empties the stack's queue.
+                    tokio::select! {
+                        biased;
+                        () = sending => {}
+                        _ = way.changed() => break,
+                    }
                 }
+                // Open connections wait for the next tunnel.
+                Way::Closed if matches!(packet.content, Content::Tcp { opens: false, .. }) => {}
                 _ if matches!(packet.content, Content::Tcp { .. }) => tun.answer(packet.reset()),
                 _ => tun.answer(packet.prohibited(router)),
             }
@@ -209,8 +230,8 @@ fn is_on_link(packet: &Packet<'_>) -> bool {
     let (address, port) = (packet.destination.ip(), packet.destination.port());
     // Public servers use some of these ports for other things.
     let is_discovery = || {
-        DISCOVERY_PORTS.contains(&packet.source.port())
-            || DISCOVERY_PORTS.contains(&port) && nym_topology::is_private(address)
+        let [from, to] = [packet.source.port(), port].map(|port| DISCOVERY_PORTS.contains(&port));
+        from && to || (from || to || is_opaque(packet)) && nym_topology::is_private(address)
     };
     address.is_multicast()
         || address == std::net::Ipv4Addr::BROADCAST

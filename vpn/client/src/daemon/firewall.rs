@@ -16,6 +16,7 @@ use nftables::stmt::{Mangle, Match, NAT, NATFamily, Operator, Reject, RejectType
 use nftables::types::{NfChainPolicy, NfChainType, NfFamily, NfHook};
 pub(super) use table::Firewall;
 
+use super::links::Links;
 use super::{DEVICE, GROUP, MARK, OWN, PEER};
 use crate::names::{default_servers, is_local};
 use crate::options::Options;
@@ -26,30 +27,28 @@ const FIRST_USER: u32 = 1000;
 const DHCP: [(&str, &str, &str, &str); 2] =
     [("ip", "255.255.255.255", "68", "67"), ("ip6", "ff02::1:2 ff05::1:3 fe80::/10", "546", "547")];
 /// By version of IP: local networks, and local broadcast and multicast.
-const LAN: [(&str, &str, &str); 2] = [
+pub(super) const LAN: [(&str, &str, &str); 2] = [
     ("ip", "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 169.254.0.0/16", "255.255.255.255 224.0.0.0/24 239.0.0.0/8"),
     ("ip6", "fe80::/10 fc00::/7", "ff01::/16 ff02::/16 ff03::/16 ff04::/16 ff05::/16"),
 ];
+/// The kinds of interfaces that lead to containers and virtual machines.
+const GUESTS: &str = "bridge veth tun";
 
 type Statements = Vec<Statement<'static>>;
 
 /// What the user's options let through.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Openings {
-    lan: bool,
+    pub(super) lan: bool,
     dns_servers: Vec<IpAddr>,
-    uplinks: BTreeSet<String>,
+    pub(super) links: Links,
 }
 
 impl Openings {
-    pub(super) fn of(options: &Options) -> Self {
+    pub(super) fn of(options: &Options, links: Links) -> Self {
         let dns_servers =
             if options.custom_dns { options.dns_servers.clone() } else { default_servers(!options.two_hop) };
-        Self { lan: options.allow_lan, dns_servers, uplinks: uplinks() }
-    }
-
-    pub(super) fn has_other_uplinks(&self) -> bool {
-        self.uplinks != uplinks()
+        Self { lan: options.allow_lan, dns_servers, links }
     }
 
     fn output(&self) -> Vec<Statements> {
@@ -73,10 +72,18 @@ impl Openings {
         rules.push(vec![is_own(), ACCEPT]);
         // Connections from before have another source, and are reset.
         rules.extend(own_addresses().map(|own| vec![meta(MetaKey::Oifname, DEVICE), address("saddr", own), ACCEPT]));
-        if self.lan {
-            rules.extend(to_lan().map(|to| vec![negated(meta(MetaKey::Oifname, DEVICE)), to, ACCEPT]));
-            rules.push(vec![field("udp", "sport", "67"), field("udp", "dport", "68"), ACCEPT]);
+        if let Some(local) = self.local(MetaKey::Oifname) {
+            rules.extend(to_lan().map(|to| vec![local.clone(), to, ACCEPT]));
+            rules.push(vec![local, field("udp", "sport", "67"), field("udp", "dport", "68"), ACCEPT]);
         }
+        // Guests without a bridge have to learn of the tunnel's MTU too.
+        let mut errors = Vec::from_iter(among(MetaKey::Oifname, &self.links.uplinks).map(negated));
+        errors.extend([
+            meta(MetaKey::Oifkind, GUESTS),
+            meta(MetaKey::L4proto, "1 58"),
+            is(conntrack("state"), "related"),
+        ]);
+        rules.extend(to_lan().map(|to| [&errors[..], &[to, ACCEPT]].concat()));
         // Connections through the tunnel wait while its routes are missing.
         rules.extend(own_addresses().map(|own| vec![address("saddr", own), Statement::Drop(None)]));
         rules.extend(rejections(&[]));
@@ -85,14 +92,12 @@ impl Openings {
 
     /// For containers and virtual machines. Neighbours who name this machine as their router must not spend its tickets.
     fn forward(&self) -> Vec<Statements> {
-        let from = |name: &String| {
-            let (left, right) = (meta_key(MetaKey::Iifname), Expression::String(name.clone().into()));
-            Statement::Match(Match { left, right, op: Operator::EQ })
-        };
         let to_device = meta(MetaKey::Oifname, DEVICE);
-        let mut rules: Vec<_> =
-            self.uplinks.iter().map(|name| vec![from(name), to_device.clone(), Statement::Drop(None)]).collect();
-        let from_guest = Vec::from_iter((!self.lan).then(|| meta(MetaKey::Iifkind, "bridge veth tun")));
+        let from_uplink = among(MetaKey::Iifname, &self.links.uplinks);
+        let mut rules = Vec::from_iter(from_uplink.map(|from| vec![from, to_device.clone(), Statement::Drop(None)]));
+        let [from, to] = [MetaKey::Iifname, MetaKey::Oifname].map(|key| among(key, &self.links.local_bridges));
+        rules.extend(from.zip(to).map(|(from, to)| vec![from, to, ACCEPT]));
+        let from_guest = Vec::from_iter((!self.lan).then(|| meta(MetaKey::Iifkind, GUESTS)));
         let to_tunnel = self.dns().into_iter().chain([vec![to_device, ACCEPT]]);
         rules.extend(to_tunnel.map(|rule| [from_guest.clone(), rule].concat()));
         rules.push(vec![meta(MetaKey::Iifname, DEVICE), is_answer(), ACCEPT]);
@@ -122,11 +127,16 @@ impl Openings {
             vec![field("ip6", "saddr", "fe80::/10"), field("icmpv6", "type", "130 134 137"), ACCEPT],
             vec![field("icmpv6", "type", "135 136"), field("ip6", "hoplimit", "255"), ACCEPT],
         ];
-        if self.lan {
-            rules.extend(LAN.map(|(ip, lan, _)| vec![field(ip, "saddr", lan), ACCEPT]));
-            rules.push(vec![field("udp", "sport", "68"), field("udp", "dport", "67"), ACCEPT]);
+        if let Some(local) = self.local(MetaKey::Iifname) {
+            rules.extend(LAN.map(|(ip, lan, _)| vec![local.clone(), field(ip, "saddr", lan), ACCEPT]));
+            rules.push(vec![local, field("udp", "sport", "68"), field("udp", "dport", "67"), ACCEPT]);
         }
         rules
+    }
+
+    /// Matches the interfaces on which local traffic is allowed.
+    fn local(&self, key: MetaKey) -> Option<Statement<'static>> {
+        if self.lan { Some(negated(meta(key, DEVICE))) } else { among(key, &self.links.local_bridges) }
     }
 
     /// Port 53 leads to the daemon's resolver, and through the tunnel to the chosen servers. It stands before all that opens more.
@@ -199,20 +209,11 @@ fn add_chains(batch: &mut Batch<'static>, table: &'static str, openings: &Openin
 
 const ACCEPT: Statement<'static> = Statement::Accept(None);
 
-/// The interfaces that have a default route.
-fn uplinks() -> BTreeSet<String> {
-    // The columns of the name, and of the mask or the prefix's length.
-    let tables = [("/proc/net/route", 0, 7), ("/proc/net/ipv6_route", 9, 1)];
-    let mut names = BTreeSet::new();
-    for (file, name, mask) in tables {
-        for line in std::fs::read_to_string(file).unwrap_or_default().lines() {
-            let columns: Vec<_> = line.split_whitespace().collect();
-            let is_default = columns.get(mask).is_some_and(|mask| mask.bytes().all(|digit| digit == b'0'));
-            let name = columns.get(name).filter(|name| is_default && !["lo", DEVICE].contains(name));
-            names.extend(name.map(ToString::to_string));
-        }
-    }
-    names
+/// Matches any of these interfaces. `None` if there are none.
+fn among(key: MetaKey, names: &BTreeSet<String>) -> Option<Statement<'static>> {
+    let set = names.iter().map(|name| SetItem::Element(Expression::String(name.clone().into()))).collect();
+    let (left, right) = (meta_key(key), Expression::Named(NamedExpression::Set(set)));
+    (!names.is_empty()).then_some(Statement::Match(Match { left, right, op: Operator::EQ }))
 }
 
 fn own_addresses() -> [IpAddr; 2] {

@@ -1,14 +1,15 @@
-//! Points the system's resolver at the daemon: through systemd-resolved if that is in use, and otherwise in `/etc/resolv.conf`.
+//! Points the system's resolver at the daemon: through systemd-resolved if that runs, and in `/etc/resolv.conf` unless it leads there.
 
+mod resolved;
+
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
-use std::path::Path;
-use std::process::{Command, Stdio};
 
 use nym_keyfiles::{failed, read, wipe, write_private};
 use nym_program::Exit;
 
-use super::{DEVICE, PEER};
+use super::PEER;
 use crate::{Error, Home, Result};
 
 const FILE: &str = "/etc/resolv.conf";
@@ -21,38 +22,39 @@ pub(super) fn is_intact() -> bool {
     fs::read(FILE).is_ok_and(|content| content == own() || is_of_resolved(&content))
 }
 
-/// systemd-resolved is only told if the device `is_new`, or if it has forgotten that.
-pub(super) fn set(home: &Home, is_new: bool) -> Result<()> {
+/// `is_new` says whether the device is.
+pub(super) fn set(home: &Home, is_new: bool, local_bridges: &BTreeSet<String>) -> Result<()> {
+    // The file comes first, because systemd-resolved may add the daemon to it.
+    let written = set_file(home);
+    if resolved::is_running() { resolved::set(is_new, local_bridges).and(written) } else { written }
+}
+
+pub(super) fn restore(home: &Home) -> Result<()> {
+    restore_file(home).and(resolved::restore())
+}
+
+fn set_file(home: &Home) -> Result<()> {
     let content = current()?;
-    if is_of_resolved(&content) {
-        let peer = PEER.0.to_string();
-        if is_new || !resolvectl(&["dns", DEVICE])?.contains(&peer) {
-            // `~.` takes all names. The settings go with the device.
-            for arguments in [["dns", DEVICE, &peer], ["domain", DEVICE, "~."], ["dnsovertls", DEVICE, "no"]] {
-                resolvectl(&arguments)?;
-            }
-            resolvectl(&["flush-caches"])?;
-        }
-    } else if content != own() {
+    if content != own() && !is_of_resolved(&content) {
         // An empty file may be one that was being written.
         let is_torn = content.is_empty() && home.path(BACKUP).exists();
         if !is_own(&content) && !is_torn {
             write_private(&home.path(BACKUP), &content)?;
         }
-        write(&own())?;
+        write(&own()).or_else(|error| if names_first(&content, &PEER.0.to_string()) { Ok(()) } else { Err(error) })?;
     }
     Ok(())
 }
 
 /// What another program has written since is newer than the backup, and stays.
-pub(super) fn restore(home: &Home) -> Result<()> {
+fn restore_file(home: &Home) -> Result<()> {
     let (backup, content) = (read(&home.path(BACKUP))?, current()?);
     let Some(backup) = backup else {
         let advice = "pass the daemon's --folder, or reconnect to your network to have the file written again";
         let lost = Error::because(Exit::Other, format_args!("there is no backup of {FILE}, so DNS fails: {advice}"));
         return if is_own(&content) { Err(lost) } else { Ok(()) };
     };
-    if is_own(&content) || content.is_empty() {
+    if is_own(&content) || content.is_empty() && !backup.is_empty() {
         write(&backup)?;
     }
     Ok(wipe(&home.path(BACKUP))?)
@@ -68,9 +70,13 @@ fn is_own(content: &[u8]) -> bool {
 }
 
 fn is_of_resolved(content: &[u8]) -> bool {
+    names_first(content, "127.0.0.53") && resolved::is_running()
+}
+
+fn names_first(content: &[u8], server: &str) -> bool {
     let text = String::from_utf8_lossy(content);
     let mut servers = text.lines().filter_map(|line| line.strip_prefix("nameserver")).map(str::trim);
-    servers.next() == Some("127.0.0.53") && Path::new("/run/systemd/resolve/io.systemd.Resolve").exists()
+    servers.next() == Some(server)
 }
 
 fn current() -> Result<Vec<u8>> {
@@ -83,16 +89,6 @@ fn current() -> Result<Vec<u8>> {
 /// In place: the file may be a link or a mount point.
 fn write(content: &[u8]) -> Result<()> {
     let written = fs::write(FILE, content).and_then(|()| fs::File::open(FILE)?.sync_all());
-    written.map_err(|error| Error::because(Exit::Other, format_args!("cannot set DNS: make {FILE} writable ({error})")))
-}
-
-fn resolvectl(arguments: &[&str]) -> Result<String> {
-    let output =
-        Command::new("resolvectl").args(arguments).env("SYSTEMD_BUS_TIMEOUT", "5").stdin(Stdio::null()).output();
-    let cause = match output {
-        Ok(output) if output.status.success() => return Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
-        Err(error) => error.to_string(),
-    };
-    Err(Error::because(Exit::Other, format_args!("cannot set DNS: check that `resolvectl status` works ({cause})")))
+    let advice = format!("make {FILE} writable, or put `nameserver {}` first in it", PEER.0);
+    written.map_err(|error| Error::because(Exit::Other, format_args!("cannot set DNS: {advice} ({error})")))
 }

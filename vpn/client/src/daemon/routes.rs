@@ -14,6 +14,7 @@ use rtnetlink::packet_route::rule::{RuleAction, RuleAttribute, RuleFlags, RuleMe
 use rtnetlink::{Handle, RouteMessageBuilder};
 
 use super::device::Device;
+use super::firewall::LAN;
 use super::{MARK, OWN, PEER};
 use crate::{Error, Home, Result};
 
@@ -35,7 +36,7 @@ impl Routes {
     }
 
     /// Adds what is missing.
-    pub(super) async fn add(&self, device: &Device) -> Result<()> {
+    pub(super) async fn add(&self, device: &Device, allows_lan: bool) -> Result<()> {
         if fs::read(VALID_MARK).is_ok_and(|value| value.starts_with(b"0")) {
             write_private(&self.changed, b"")?;
             // A container may have it read-only, and needs it only with a strict filter.
@@ -53,16 +54,14 @@ impl Routes {
         if let Err(error) = self.add_family(index, OWN.1.into(), vec![ipv6]).await {
             tracing::debug!(%error, "the device has no IPv6");
         }
-        Ok(())
+        if allows_lan { self.add_rules(lan_rules()).await } else { self.remove_rules(lan_rules()).await }
     }
 
     /// Addresses and routes go with the device.
     pub(super) async fn remove(&self) -> Result<()> {
         // Twice, because the rules of an earlier release stand beside these after an upgrade.
-        for rule in [AddressFamily::Inet, AddressFamily::Inet6].repeat(2).into_iter().flat_map(rules) {
-            let absent = [Errno::ENOENT, Errno::EAFNOSUPPORT, Errno::EOPNOTSUPP];
-            check(self.netlink.rule().del(rule).execute().await, &absent, "remove a routing rule")?;
-        }
+        let own = [AddressFamily::Inet, AddressFamily::Inet6].repeat(2).into_iter().flat_map(rules);
+        self.remove_rules(own.chain(lan_rules())).await?;
         if self.changed.exists() {
             if fs::read(VALID_MARK).is_ok_and(|value| value.starts_with(b"1")) {
                 fs::write(VALID_MARK, "0").map_err(failed("write", VALID_MARK.as_ref()))?;
@@ -79,27 +78,62 @@ impl Routes {
         for route in routes {
             check(self.netlink.route().add(route).execute().await, &there, "add a route")?;
         }
-        for mut rule in rules(family) {
+        self.add_rules(rules(family)).await
+    }
+
+    async fn remove_rules(&self, rules: impl IntoIterator<Item = RuleMessage>) -> Result<()> {
+        for rule in rules {
+            let absent = [Errno::ENOENT, Errno::EAFNOSUPPORT, Errno::EOPNOTSUPP];
+            check(self.netlink.rule().del(rule).execute().await, &absent, "remove a routing rule")?;
+        }
+        Ok(())
+    }
+
+    async fn add_rules(&self, rules: impl IntoIterator<Item = RuleMessage>) -> Result<()> {
+        for mut rule in rules {
             // systemd-networkd removes all other rules that it has not made.
             rule.attributes.push(RuleAttribute::Protocol(RouteProtocol::Kernel));
             let mut request = self.netlink.rule().add();
             *request.message_mut() = rule;
-            check(request.execute().await, &there, "add a routing rule")?;
+            check(request.execute().await, &[Errno::EEXIST, Errno::EAFNOSUPPORT], "add a routing rule")?;
         }
         Ok(())
     }
 }
 
-fn rules(family: AddressFamily) -> [RuleMessage; 2] {
-    use RuleAttribute::{FwMark, Priority, SuppressPrefixLen, Table};
+fn rules(family: AddressFamily) -> Vec<RuleMessage> {
+    use RuleAttribute::{FwMark, FwMask, Priority, Source, SuppressPrefixLen, Table};
     let specific = (RuleFlags::empty(), vec![Priority(MARK), Table(MAIN_TABLE), SuppressPrefixLen(0)]);
     let unmarked = (RuleFlags::Invert, vec![Priority(MARK + 1), Table(MARK), FwMark(MARK)]);
-    [specific, unmarked].map(|(flags, attributes)| {
-        let mut rule = RuleMessage::default();
-        (rule.header.family, rule.header.action, rule.header.flags) = (family, RuleAction::ToTable, flags);
-        rule.attributes = attributes;
-        rule
+    let mut rules = Vec::from([specific, unmarked].map(|(flags, attributes)| rule(family, flags, attributes)));
+    // The `fib` lookup of nftables can ignore the first rule's suppression in IPv6, and strict reverse path filters then drop replies.
+    if family == AddressFamily::Inet6 {
+        let own = vec![Priority(MARK - 1), Table(MARK), Source(OWN.1.into()), FwMark(0), FwMask(u32::MAX)];
+        rules.push(rule(family, RuleFlags::empty(), own));
+        rules[2].header.src_len = 128;
+    }
+    rules
+}
+
+/// Private networks behind a router need the main table's default route.
+fn lan_rules() -> impl Iterator<Item = RuleMessage> {
+    LAN.into_iter().flat_map(|(_, networks, _)| networks.split(' ')).filter_map(|network| {
+        use RuleAttribute::{Destination, Priority, Table};
+        let (address, prefix) = network.split_once('/')?;
+        let address: IpAddr = address.parse().ok()?;
+        let family = if address.is_ipv4() { AddressFamily::Inet } else { AddressFamily::Inet6 };
+        let mut rule =
+            rule(family, RuleFlags::empty(), vec![Priority(MARK - 1), Table(MAIN_TABLE), Destination(address)]);
+        rule.header.dst_len = prefix.parse().ok()?;
+        Some(rule)
     })
+}
+
+fn rule(family: AddressFamily, flags: RuleFlags, attributes: Vec<RuleAttribute>) -> RuleMessage {
+    let mut rule = RuleMessage::default();
+    (rule.header.family, rule.header.action, rule.header.flags) = (family, RuleAction::ToTable, flags);
+    rule.attributes = attributes;
+    rule
 }
 
 fn check(done: Result<(), rtnetlink::Error>, harmless: &[Errno], action: &str) -> Result<()> {

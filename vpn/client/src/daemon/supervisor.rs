@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use futures::future::OptionFuture;
 use nym_keyfiles::{wipe, write_private};
 use nym_program::sentence;
 use tokio::signal::unix::{SignalKind, signal};
@@ -14,6 +15,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::device::Device;
 use super::firewall::{Firewall, Openings};
+use super::links::Watcher;
 use super::resolver;
 use super::routes::Routes;
 use crate::program::context::{self, Daemon};
@@ -36,6 +38,11 @@ pub(super) struct Supervisor {
     /// `None` in proxy mode.
     routes: Option<Routes>,
     firewall: Firewall,
+    links: Option<Watcher>,
+    /// Whether the system's resolver is left alone.
+    pub(super) keeps_dns: bool,
+    /// Why names do not resolve. Other traffic passes.
+    dns_failure: Option<String>,
     /// What the firewall lets through.
     openings: Option<Openings>,
     has_firewall: Rc<Cell<bool>>,
@@ -53,6 +60,9 @@ impl Supervisor {
             routes: has_device.then(|| Routes::new(&home)).transpose()?,
             home,
             firewall,
+            links: has_device.then(Watcher::new).transpose()?,
+            keeps_dns: false,
+            dns_failure: None,
             openings: None,
             has_firewall: Rc::default(),
             vpn: None,
@@ -65,7 +75,7 @@ impl Supervisor {
     /// Closes the firewall if the last run was connected, and otherwise removes what that may have left.
     pub(super) async fn resume(&mut self, has_folder: bool) -> Result<()> {
         if self.is_wanted {
-            return self.close_firewall(true);
+            return self.close_firewall(true).await;
         }
         if has_folder && let Err(error) = self.disconnect().await {
             tracing::warn!(%error, "cannot remove all that an earlier run has left");
@@ -95,7 +105,8 @@ impl Supervisor {
                     _ = interrupted.recv() => return self.disconnect().await,
                     _ = terminated.recv() => break,
                     Ok(()) = news => self.publish(),
-                    () = self.firewall.changed() => if !self.firewall.is_intact() {
+                    () = self.firewall.changed() => self.repair().await,
+                    Some(()) = OptionFuture::from(self.links.as_mut().map(Watcher::changed)) => if self.has_other_links().await {
                         self.repair().await;
                     },
                     Some((request, answer)) = requests.recv() => {
@@ -104,7 +115,7 @@ impl Supervisor {
                         let _gone = answer.send(done);
                     }
                     _ = looks.tick(), if self.is_wanted => {
-                        let is_intact = self.device.is_none() || resolver::is_intact();
+                        let is_intact = self.device.is_none() || self.keeps_dns || self.dns_failure.is_some() || resolver::is_intact();
                         if inspected.elapsed() >= INSPECTION || !is_intact && self.failure.is_none() {
                             self.repair().await;
                             inspected = Instant::now();
@@ -123,7 +134,7 @@ impl Supervisor {
     /// Goes on after a failure, and returns the first one.
     pub(super) async fn disconnect(&mut self) -> Result<()> {
         let recorded = wipe(&self.home.path(WANTED)).map_err(Into::into);
-        (self.is_wanted, self.failure) = (false, None);
+        (self.is_wanted, self.failure, self.dns_failure) = (false, None, None);
         self.stop_tunnel().await;
         let Some(routes) = &self.routes else { return recorded };
         let (dns, routes) = (resolver::restore(&self.home), routes.remove().await);
@@ -140,7 +151,7 @@ impl Supervisor {
             Request::Disconnect => self.disconnect().await?,
             Request::Connect if !self.is_wanted => {
                 write_private(&self.home.path(WANTED), b"")?;
-                if let Err(error) = self.close_firewall(true) {
+                if let Err(error) = self.close_firewall(true).await {
                     let _unusable = self.firewall.remove();
                     wipe(&self.home.path(WANTED))?;
                     return Err(error);
@@ -163,7 +174,7 @@ impl Supervisor {
 
     async fn configure(&mut self, settings: crate::Settings) -> Result<()> {
         if self.is_wanted {
-            self.close_firewall(false)?;
+            self.close_firewall(false).await?;
         }
         match &mut self.vpn {
             Some((vpn, _)) => {
@@ -174,9 +185,7 @@ impl Supervisor {
             None if self.is_wanted => self.home.store(&settings)?,
             None => {}
         }
-        if self.failure.is_some() {
-            self.repair().await;
-        }
+        self.repair().await;
         Ok(())
     }
 
@@ -198,21 +207,21 @@ impl Supervisor {
                     "the firewall's rules were removed or changed, so traffic may have leaked: restoring them"
                 );
             }
-            self.close_firewall(true)?;
-        } else if self.openings.as_ref().is_some_and(Openings::has_other_uplinks) {
-            self.close_firewall(false)?;
+            self.close_firewall(true).await?;
+        } else if self.has_other_links().await {
+            self.close_firewall(false).await?;
         }
         let (vpn, _) = match &mut self.vpn {
             Some(running) => running,
             none => {
                 let settings = self.home.settings()?;
                 let account = Account::open(self.home.clone(), context::network(&self.home, &settings)?).await?;
-                let vpn = Vpn::start(account, settings).await?;
+                let vpn = Vpn::start_with(account, settings, self.routes.is_some()).await?;
                 let news = vpn.status();
                 none.insert((vpn, news))
             }
         };
-        let Some(routes) = &self.routes else { return Ok(()) };
+        let (Some(routes), Some(openings)) = (&self.routes, &self.openings) else { return Ok(()) };
         if let Some(broken) = self.device.take_if(|device| device.has_failed()) {
             broken.close().await;
         }
@@ -221,17 +230,25 @@ impl Supervisor {
             Some(device) => device,
             none => none.insert(Device::open(vpn.way.clone())?),
         };
-        routes.add(device).await?;
-        resolver::set(&self.home, is_new || self.failure.is_some())
+        routes.add(device, openings.lan).await?;
+        if !self.keeps_dns {
+            let set = resolver::set(&self.home, is_new || self.failure.is_some(), &openings.links.local_bridges);
+            let before = std::mem::replace(&mut self.dns_failure, set.err().map(|error| sentence(&error)));
+            self.dns_failure.iter().filter(|_| before.is_none()).for_each(|failure| tracing::warn!("{failure}"));
+        }
+        Ok(())
+    }
+
+    async fn has_other_links(&self) -> bool {
+        let (Some(links), Some(openings)) = (&self.links, &self.openings) else { return false };
+        links.read().await != openings.links
     }
 
     /// Unless it is to be written `anew`, only if the options have changed it.
-    fn close_firewall(&mut self, anew: bool) -> Result<()> {
-        if self.routes.is_none() {
-            return Ok(());
-        }
+    async fn close_firewall(&mut self, anew: bool) -> Result<()> {
+        let Some(links) = &self.links else { return Ok(()) };
         // Options that cannot be read open nothing. Starting the tunnel reports them.
-        let openings = Openings::of(&self.home.options().unwrap_or_default());
+        let openings = Openings::of(&self.home.options().unwrap_or_default(), links.read().await);
         if anew || self.openings.as_ref() != Some(&openings) {
             self.firewall.apply(&openings)?;
             self.openings = Some(openings);
@@ -255,6 +272,9 @@ impl Supervisor {
         let starting = State::Connecting { step: Step::Choosing, attempt: 1 };
         let own = self.failure.clone().or((self.is_wanted && self.vpn.is_none()).then_some(starting));
         status.state = own.unwrap_or(status.state);
+        if let (Some(exit), Some(failure)) = (&mut status.exit, &self.dns_failure) {
+            exit.warning = Some(exit.warning.iter().fold(failure.clone(), |text, other| format!("{text}; {other}")));
+        }
         self.status.send_if_modified(|known| {
             if known.state != status.state {
                 tracing::info!("{}", Status { state: status.state.clone(), ..Status::default() });

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use nyxd_client::machine_time;
 
-use super::Client;
+use super::{Client, Wanted};
 use crate::gateways::{Choice, Directory, Gateway, Listed, Standing, Wish};
 use crate::options::Route;
 use crate::{Kind, Result, mixnet};
@@ -65,9 +65,31 @@ impl Client {
         Some(self.choose(&listed, choice, route, anew).await.map_err(|error| pair.err().unwrap_or(error)))
     }
 
-    /// Gateways that have been paid come first, unless they are chosen `anew`.
+    /// One that could replace the entry of this pair.
+    pub(super) async fn other_entry(
+        &self,
+        directory: &Directory,
+        wanted: &Wanted,
+        pair: &[Listed; 2],
+    ) -> Option<Listed> {
+        let Wanted { choice, route, .. } = wanted;
+        let mut listed = directory.last_list();
+        listed.retain(|other| pair.iter().all(|used| used.gateway.key != other.gateway.key));
+        // Among all alike, so that a second dead gateway does not prolong the wait.
+        route.entry(choice, &listed, &self.standing(route, true).await.ok()?).cloned()
+    }
+
+    /// The last pair comes first, because connections may still be open at its exit, and then other gateways that have been paid.
+    /// Neither holds if they are chosen `anew`.
     async fn choose(&self, listed: &[Listed], choice: &Choice, route: &Route, anew: bool) -> Result<[Listed; 2]> {
-        Ok(route.pair(choice, listed, &self.standing(route, anew).await?)?.map(Listed::clone))
+        let standing = self.standing(route, anew).await?;
+        let latest = [Kind::Entry, Kind::Exit].map(|kind| self.sessions.borrow().latest(kind, machine_time()));
+        let if_latest = |kind: Kind, gateway: &Gateway| match standing(kind, gateway) {
+            Standing::Known if latest[kind as usize] == Some(gateway.identity()) => Standing::Known,
+            _ => Standing::Barred(String::new()),
+        };
+        let pair = route.pair(choice, listed, &if_latest).or_else(|_| route.pair(choice, listed, &standing))?;
+        Ok(pair.map(Listed::clone))
     }
 
     async fn standing(&self, route: &Route, anew: bool) -> Result<impl Fn(Kind, &Gateway) -> Standing> {

@@ -53,6 +53,12 @@ impl Directory {
         Ok(self.listed(topology, features))
     }
 
+    /// The same as they were last read.
+    pub(crate) fn last_list(&self) -> Vec<Listed> {
+        let topology = self.topology.borrow().clone();
+        topology.map(|topology| self.listed(topology, self.stored_features())).unwrap_or_default()
+    }
+
     /// The same from the folder, with its age, if an entry could prove a newer list. Nothing is sent.
     pub(crate) fn stored(&self, with_features: bool) -> Option<(Vec<Listed>, Duration)> {
         let topology = self.follower.stored()?;

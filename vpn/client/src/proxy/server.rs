@@ -12,7 +12,7 @@ use super::Used;
 
 /// How long a server may take nothing, or be silent once the application has ended its direction. It would keep its place for
 /// ever: that an application has left does not show behind what it has written.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_secs(900);
 
 pub(super) struct Server<S = nym_wireguard::TcpStream> {
     stream: S,

@@ -7,11 +7,11 @@ use axum::body::Bytes;
 use axum::extract::DefaultBodyLimit;
 use mixnet_rig::directory::Directory;
 use mixnet_rig::vpn::{Gateways, Mint, paid_gateway};
-use nym_exits::{Exit, Policy};
+use nym_exits::{Exit, Policy, Service};
 use nym_netstack::dns::Query;
 use nym_node::{Config, VpnOptions};
 use tokio::net::{TcpListener, UdpSocket};
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 
 use crate::machine::{Machine, soon};
 
@@ -21,6 +21,12 @@ pub const API: &str = "192.0.2.1";
 pub const FRONT: &str = "192.0.2.2";
 pub const WEB: &str = "192.175.48.2";
 pub const WEB6: &str = "2620:4f:8000::2";
+/// A host with `tests/vpn/server.mjs`, two routers from the exit, and one in the exit's private network.
+pub const FAR: [&str; 2] = ["192.31.196.2", "2620:4f:8000:2::2"];
+pub const PRIVATE: [&str; 2] = ["10.1.9.2", "fd00:9::2"];
+/// The exit's addresses towards them.
+pub const OUTER: [&str; 2] = ["192.52.193.1", "2620:4f:8000:1::1"];
+pub const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 const DNS_SERVERS: [&str; 3] = ["8.8.8.8", "9.9.9.9", "192.168.1.1"];
 
 pub struct Internet {
@@ -32,6 +38,58 @@ impl Internet {
     /// With a machine that has so many tickets for entries, for exits and for the mixnet.
     pub async fn start(ticket_bytes: Option<u64>, tickets: [u64; 3]) -> (Self, Machine) {
         check_isolation().await;
+        Self::start_with(ticket_bytes, tickets, |_, _, _| {}).await
+    }
+
+    /// With an exit that accepts everything but port 25, and a second entry. Also returns the servers.
+    pub async fn with_far_hosts(uses_kernel: bool) -> (Self, Machine, [Child; 3]) {
+        check_isolation().await;
+        let ([far, far6], [private, private6], [outer, outer6]) = (FAR, PRIVATE, OUTER);
+        here(&format!(
+            "sysctl -qw net.ipv6.conf.default.accept_dad=0
+            for host in router far; do
+                ip netns add $host; ip netns exec $host sysctl -qw net.ipv6.conf.default.accept_dad=0
+            done
+            ip link add wan up type veth peer name exit netns router; ip -n router link set exit up
+            ip -n router link add far up type veth peer name wan netns far; ip -n far link set wan up
+            for ip in {outer}/24 {outer6}/64 10.1.9.1/24 fd00:9::1/64; do ip address add $ip dev wan; done
+            for ip in 192.52.193.2/24 2620:4f:8000:1::2/64 {private}/24 {private6}/64; do ip -n router address add $ip dev exit; done
+            for ip in 192.31.196.1/24 2620:4f:8000:2::1/64; do ip -n router address add $ip dev far; done
+            for ip in {far}/24 {far6}/64; do ip -n far address add $ip dev wan; done
+            ip route add default via 192.52.193.2; ip route add 2620:4f:8000::/48 via 2620:4f:8000:1::2
+            for router in 192.31.196.1 2620:4f:8000:2::1; do ip -n far route add default via $router; done
+            ip netns exec router sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
+            ip address add 198.52.100.1 dev lo; mkdir /run/bin; ln -s $(command -v node) /run/bin
+            if {uses_kernel}; then {REPOSITORY}/deploy/systemd/nym-node-forwarding start root; fi"
+        ))
+        .await;
+        let servers = ["ip netns exec far", "ip netns exec router", ""].map(|place| {
+            let script = format!("exec {place} node {REPOSITORY}/tests/vpn/server.mjs");
+            Command::new("sh").args(["-c", &script]).kill_on_drop(true).spawn().unwrap()
+        });
+        for host in [FAR, PRIVATE, OUTER].concat() {
+            here(&format!("until bash -c ': </dev/tcp/{host}/7000'; do sleep 0.1; done 2>&1")).await;
+        }
+        let (internet, machine) = Self::start_with(None, [5, 5, 5], |mint, configs, options| {
+            let policy = Policy::new("ExitPolicy reject *:25\nExitPolicy accept *:*".parse().unwrap());
+            let policy = policy.on_machine(&OUTER.map(|address| address.parse().unwrap()));
+            configs.push(gateway(mint, "CH", "198.52.100.1", None));
+            configs.iter_mut().for_each(|config| config.vpn.as_mut().unwrap().policy = None);
+            configs[1].vpn.as_mut().unwrap().policy = Some(policy.clone());
+            let tun = uses_kernel.then(|| "nymexit0".to_owned());
+            let router = nym_exits::packet_router::Settings { tun, ..Default::default() };
+            configs[1].exits = vec![Exit::new(Service::IpPacketRouter(router), policy)];
+            options.uses_kernel = uses_kernel;
+        })
+        .await;
+        (internet, machine, servers)
+    }
+
+    async fn start_with(
+        ticket_bytes: Option<u64>,
+        tickets: [u64; 3],
+        change: impl FnOnce(&Mint, &mut Vec<Config>, &mut VpnOptions),
+    ) -> (Self, Machine) {
         here(&format!(
             "for ip in {ENTRY} {EXIT} {API} {FRONT} {WEB} {WEB6} 8.8.8.8 9.9.9.9; do ip address add $ip dev lo; done
             sysctl -qw net.ipv4.ping_group_range='0 0'
@@ -41,9 +99,11 @@ impl Internet {
         .await;
         let (mint, mut options) = (Mint::default(), VpnOptions::default());
         let configs = [("CH", ENTRY), ("JP", EXIT)].map(|(country, ip)| gateway(&mint, country, ip, ticket_bytes));
+        let mut configs = Vec::from(configs);
+        change(&mint, &mut configs, &mut options);
         options.bridge_address = Some(([0; 4], 4443).into());
         let directory = Directory::at(([0; 4], 8000).into(), 30).await;
-        let gateways = soon(Gateways::start_with(configs.into(), directory, options)).await;
+        let gateways = soon(Gateways::start_with(configs, directory, options)).await;
         let machine = Machine::new(ticket_bytes).await;
         machine.give(&mint, tickets).await;
 

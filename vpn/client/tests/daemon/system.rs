@@ -3,7 +3,7 @@
 use nym_netstack::dns::Query;
 use tokio::net::UdpSocket;
 
-use crate::internet::{Internet, WEB, WEB6};
+use crate::internet::{Internet, WEB, WEB6, here};
 use crate::machine::{Machine, soon};
 
 async fn connected() -> (Internet, Machine) {
@@ -65,6 +65,10 @@ async fn a_dhcp_renewal_takes_the_uplink_and_never_the_tunnel() {
     machine.output(&format!("{dig} -b 0.0.0.0#5353 mdns.example || {dig} dns.example")).await;
     let length = soon(socket.recv(&mut buffer)).await.unwrap();
     assert_eq!(Query::parse(&buffer[..length]).unwrap().host(), Some("dns.example"));
+    let socket = UdpSocket::bind((WEB, 4000)).await.unwrap();
+    machine.output(&format!("dig +tries=1 +time=1 -b 0.0.0.0#1900 -p 4000 @{WEB} game.example")).await;
+    soon(socket.recv(&mut buffer)).await.unwrap();
+    machine.fails("curl -s -m 20 169.254.7.7", 7).await;
     assert!(server.try_recv(&mut buffer).is_err(), "an ordinary user reaches that port on neither way");
 }
 
@@ -110,4 +114,60 @@ async fn a_connection_outlasts_the_loss_of_the_routing_rules() {
     assert_eq!(machine.run(&script).await, "HTTP/1.0 200 OK");
     assert_eq!(machine.run("ip -details rule | grep -c '^33[34]:.*proto kernel'").await, "2");
     assert_eq!(capture.leaks().await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn guests_reach_each_other_and_the_host_unless_their_bridge_leads_outside() {
+    let (_internet, machine) = connected().await;
+    let guests = "sysctl -qw net.ipv4.ip_forward=1; ip link add guests up type bridge nf_call_iptables 1
+        ip address add 172.17.0.1/24 dev guests
+        for n in 2 3; do
+            ip netns add guest$n; ip link add port$n master guests up type veth peer name eth0 netns guest$n
+            ip -n guest$n link set eth0 up; ip -n guest$n address add 172.17.0.$n/24 dev eth0
+            ip -n guest$n route add default via 172.17.0.1
+        done";
+    machine.run(guests).await;
+    let capture = machine.capture().await;
+    machine.run("until ping -c 1 -W 1 172.17.0.2; do sleep 0.1; done 2>&1").await;
+    for host in ["172.17.0.1", "172.17.0.3", WEB] {
+        machine.run(&format!("ip netns exec guest2 ping -c 1 -w 30 {host}")).await;
+    }
+    let long = machine.run(&format!("ip netns exec guest2 ping -c 1 -w 30 -M do -s 1400 {WEB} || true")).await;
+    assert!(long.contains("mtu = 1340"), "{long}");
+    // libvirt's resolver would listen there. The firewall would have dropped the query.
+    let unserved = machine.run("ip netns exec guest2 dig +tries=1 @172.17.0.1 example.com || true").await;
+    assert!(unserved.contains("connection refused"), "{unserved}");
+    machine.fails("ping -c 1 -W 1 192.168.1.1", 1).await;
+    assert_eq!(capture.leaks().await, "");
+
+    machine.run("ip link add outside link wire-2 master guests type macvlan").await;
+    machine.run("while ping -c 1 -W 1 172.17.0.2; do sleep 0.1; done 2>&1").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn it_works_with_a_routed_lan_a_strict_filter_and_a_read_only_resolver() {
+    let (_internet, mut machine) = connected().await;
+    here("ip address add 172.20.0.1 dev lo").await;
+    machine.run("nym-vpnc lan set allow; curl -sf -m 20 172.20.0.1; nym-vpnc lan set block").await;
+    machine.fails("curl -sf -m 20 172.20.0.1", 7).await;
+
+    // As firewalld has it.
+    let strict = "add table ip6 strict; add chain ip6 strict in { type filter hook prerouting priority 10; }; \
+                  add rule ip6 strict in fib saddr . mark . iif oif missing drop";
+    machine.run(&format!("nft '{strict}'; curl -sf -m 20 [{WEB6}]")).await;
+
+    machine.run("nym-vpnc disconnect; mount -o remount,bind,ro /etc/resolv.conf").await;
+    let status = machine.run("nym-vpnc connect --wait; nym-vpnc status").await;
+    assert!(status.contains("cannot set DNS") && !status.contains("blocked"), "{status}");
+    machine.run(&format!("curl -sf -m 20 {WEB}; echo 'nameserver 10.213.77.1' >resolv.machine")).await;
+    machine.run("while nym-vpnc status | grep -q 'cannot set DNS'; do sleep 0.1; done").await;
+    machine.gets_through().await;
+
+    machine.run("nym-vpnc disconnect; mount -o remount,bind,rw /etc/resolv.conf").await;
+    machine.kill_daemon().await;
+    machine.start_daemon_with("--keep-dns").await;
+    machine.vpnc("connect --wait").await;
+    assert_eq!(machine.run("cat /etc/resolv.conf").await, "nameserver 10.213.77.1");
 }

@@ -1,7 +1,8 @@
-//! Creating and owning tables through netlink. Only a socket can own a table, so `nft` cannot do that for the daemon.
+//! Creating, owning and watching tables through netlink. Only a socket can own a table, so `nft` cannot do that for the daemon.
 
 use std::io::{self, ErrorKind};
 
+use rtnetlink::packet_core::{NLM_F_DUMP, NLM_F_REQUEST};
 use rtnetlink::sys::protocols::NETLINK_NETFILTER;
 use rtnetlink::sys::{AsyncSocket as _, AsyncSocketExt as _, Socket, TokioSocket};
 
@@ -17,6 +18,9 @@ const BATCH_BEGIN: u16 = 16;
 const BATCH_END: u16 = 17;
 const NEW_TABLE: u16 = SUBSYSTEM << 8;
 const DELETE_TABLE: u16 = NEW_TABLE + 2;
+const NEW_RULE: u16 = NEW_TABLE + 6;
+const GET_RULE: u16 = NEW_TABLE + 7;
+/// The table's name, also in messages about its chains and rules.
 const ATTRIBUTE_NAME: u16 = 1;
 const ATTRIBUTE_FLAGS: u16 = 2;
 const HEADER_LENGTH: usize = 16;
@@ -52,7 +56,7 @@ impl Tables {
     fn commit(&self, name: &str, requests: &[(u16, Option<u32>)]) -> io::Result<()> {
         let mut batch = message(BATCH_BEGIN, &[])?;
         for (kind, flags) in requests {
-            let mut attributes = attribute(ATTRIBUTE_NAME, format!("{name}\0").as_bytes())?;
+            let mut attributes = table_name(name)?;
             if let Some(flags) = flags {
                 attributes.extend(attribute(ATTRIBUTE_FLAGS, &flags.to_be_bytes())?);
             }
@@ -81,16 +85,39 @@ impl Events {
         Ok(Self(socket))
     }
 
-    /// Waits for a change, and discards the reports of further ones. An error means that reports were lost.
-    pub(super) async fn next(&self) {
-        let _lost = self.0.recv_from_full().await;
-        while self.0.socket_ref().recv_from_full().is_ok() {}
+    /// Waits for a change of this table.
+    pub(super) async fn changed(&self, name: &str) {
+        let expected = table_name(name).unwrap_or_default();
+        loop {
+            let Ok((reports, _)) = self.0.recv_from_full().await else {
+                // Reports were lost. The kernel sends no more until the queue is empty.
+                while self.0.socket_ref().recv_from_full().is_ok() {}
+                if has_rules(name).unwrap_or(false) {
+                    continue;
+                }
+                return;
+            };
+            if reports.windows(expected.len()).any(|bytes| bytes == expected) {
+                return;
+            }
+        }
     }
+}
+
+/// Whether the table exists and has any rule.
+pub(super) fn has_rules(name: &str) -> io::Result<bool> {
+    let Tables(socket) = Tables::open()?;
+    socket.send(&message(GET_RULE, &table_name(name)?)?, 0)?;
+    Ok(socket.recv_from_full()?.0.get(4..6) == Some(&NEW_RULE.to_ne_bytes()))
+}
+
+fn table_name(name: &str) -> io::Result<Vec<u8>> {
+    attribute(ATTRIBUTE_NAME, format!("{name}\0").as_bytes())
 }
 
 fn message(kind: u16, attributes: &[u8]) -> io::Result<Vec<u8>> {
     let length = u32::try_from(HEADER_LENGTH + 4 + attributes.len()).map_err(io::Error::other)?;
-    let flags = rtnetlink::packet_core::NLM_F_REQUEST;
+    let flags = if kind == GET_RULE { NLM_F_REQUEST | NLM_F_DUMP } else { NLM_F_REQUEST };
     let header = [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), &flags.to_ne_bytes(), &[0; 8]].concat();
     Ok([&header[..], &[FAMILY_INET, 0], &SUBSYSTEM.to_be_bytes(), attributes].concat())
 }

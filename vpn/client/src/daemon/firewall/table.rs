@@ -2,7 +2,6 @@
 
 use std::fmt::Display;
 use std::io;
-use std::process::Command;
 
 use nftables::batch::Batch;
 use nftables::helper::{self, NftablesError};
@@ -10,7 +9,7 @@ use nftables::schema::{NfListObject, Table};
 use nftables::types::NfFamily;
 use nym_program::Exit;
 
-use super::netlink::{Events, OWNER, PERSIST, Tables};
+use super::netlink::{Events, OWNER, PERSIST, Tables, has_rules};
 use super::{Openings, add_chains};
 use crate::{Error, Result};
 
@@ -22,14 +21,18 @@ const MAX_ATTEMPTS: usize = 3;
 
 pub(in crate::daemon) struct Firewall {
     may_lock: bool,
-    owner: Option<Tables>,
-    /// Only for a table without an owner.
-    events: Option<Events>,
+    /// `None` if the rules are not in place.
+    guard: Option<Guard>,
+}
+
+enum Guard {
+    Locked(Tables),
+    Watched(Events),
 }
 
 impl Firewall {
     pub(in crate::daemon) fn new(may_lock: bool) -> Self {
-        Self { may_lock, owner: None, events: None }
+        Self { may_lock, guard: None }
     }
 
     pub(in crate::daemon) fn apply(&mut self, openings: &Openings) -> Result<()> {
@@ -43,11 +46,11 @@ impl Firewall {
     /// Leaves an ordinary table behind, because older versions of `nft` fail on one whose owner is gone.
     pub(in crate::daemon) fn unlock(&mut self, openings: &Openings) -> Result<()> {
         self.may_lock = false;
-        if self.owner.is_some() || !self.is_intact() { self.apply(openings) } else { Ok(()) }
+        self.apply(openings)
     }
 
     pub(in crate::daemon) fn remove(&mut self) -> Result<()> {
-        (self.owner, self.events) = (None, None);
+        self.guard = None;
         Tables::open()
             .and_then(|tables| tables.delete(TABLE).and(tables.delete(TEMPORARY_TABLE)))
             .map_err(failed("open"))
@@ -55,15 +58,14 @@ impl Firewall {
 
     /// False after another program has flushed the rules.
     pub(in crate::daemon) fn is_intact(&self) -> bool {
-        self.owner.is_some() || self.events.is_some() && has_rules()
+        self.guard.is_some()
     }
 
-    /// Returns when another program may have done that.
-    pub(in crate::daemon) async fn changed(&self) {
-        match &self.events {
-            Some(events) => events.next().await,
-            None => std::future::pending().await,
-        }
+    /// Returns when another program has done that.
+    pub(in crate::daemon) async fn changed(&mut self) {
+        let Some(Guard::Watched(events)) = &self.guard else { return std::future::pending().await };
+        events.changed(TABLE).await;
+        self.guard = None;
     }
 
     fn install(&mut self, openings: &Openings) -> io::Result<()> {
@@ -80,30 +82,24 @@ impl Firewall {
         add_chains(&mut second, TABLE, openings);
 
         commit(first)?;
-        let tables = self.owner.take().map_or_else(Tables::open, Ok)?;
-        self.events = None;
+        let tables = if let Some(Guard::Locked(owner)) = self.guard.take() { owner } else { Tables::open()? };
         let is_locked = self.may_lock && tables.create(TABLE, PERSIST).is_ok();
         if !is_locked {
             tables.create(TABLE, 0)?;
         }
         commit(second)?;
-        let events = (!is_locked).then(Events::subscribe).transpose()?;
-        if is_locked {
+        let guard = if is_locked {
             tables.set_flags(TABLE, OWNER | PERSIST)?;
-        }
-        if !has_rules() {
+            Guard::Locked(tables)
+        } else {
+            Guard::Watched(Events::subscribe()?)
+        };
+        if !has_rules(TABLE)? {
             return Err(io::Error::other("another program keeps removing its rules"));
         }
-        (self.owner, self.events) = (is_locked.then_some(tables), events);
+        self.guard = Some(guard);
         Ok(())
     }
-}
-
-/// It reads the text form, because the JSON of older versions of `nft` fails on some flags.
-fn has_rules() -> bool {
-    let listed = Command::new(program()).args(["list", "table", "inet", TABLE]).output();
-    let listed = listed.map(|listed| String::from_utf8_lossy(&listed.stdout).into_owned()).unwrap_or_default();
-    listed.contains("skgid") && listed.matches("policy drop").count() == 3 && !listed.contains("flags dormant")
 }
 
 fn commit(batch: Batch<'_>) -> io::Result<()> {

@@ -1,0 +1,57 @@
+//! What a router changes in packets. `vpn/client/tests/daemon` has the kernel judge the results.
+
+use std::net::IpAddr;
+
+use nym_netstack::internals::{End, clamp_mss, fit, outgoing, parse_opaque, replace_address};
+use nym_netstack::packet::{Echo, Packet, Unreadable, datagram};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+
+fn addresses(rng: &mut StdRng) -> [IpAddr; 3] {
+    let is_ipv4 = rng.r#gen();
+    [(); 3].map(|()| if is_ipv4 { rng.r#gen::<[u8; 4]>().into() } else { rng.r#gen::<[u8; 16]>().into() })
+}
+
+#[test]
+fn checksums_hold_for_any_addresses() {
+    let rng = &mut StdRng::seed_from_u64(1);
+    for _ in 0..20_000 {
+        let [from, to, new] = addresses(rng);
+        let echo = Echo { reply: false, identifier: 7, number: 8, data: b"odd" };
+        for mut packet in
+            [datagram((from, 1).into(), (to, 2).into(), b"odd").unwrap(), echo.to_packet(from, to).unwrap()]
+        {
+            let mut error = Packet::parse(&packet).unwrap().prohibited(to).unwrap();
+            replace_address(&mut packet, End::Source, new);
+            replace_address(&mut error, End::Destination, new);
+            assert_eq!(Packet::parse(&packet).unwrap().prohibited(to).unwrap(), error);
+            replace_address(&mut packet, End::Destination, from);
+            let packet = Packet::parse(&packet).unwrap();
+            assert_eq!((packet.source.ip(), packet.destination.ip()), (new, from));
+        }
+    }
+}
+
+#[test]
+fn damaged_fragments_and_errors_cause_no_panic() {
+    let (rng, mut accepted) = (&mut StdRng::seed_from_u64(2), 0);
+    for _ in 0..50_000 {
+        let [from, to, new] = addresses(rng);
+        let mut bytes = datagram((from, 1).into(), (to, 2).into(), &[0; 700]).unwrap();
+        match (rng.r#gen(), from.is_ipv4()) {
+            (true, _) => bytes = Packet::parse(&bytes).unwrap().prohibited(to).unwrap(),
+            (_, true) => bytes[6] = 0x20,
+            (_, false) => (bytes[6], bytes[40]) = (44, 17),
+        }
+        for _ in 0..3 {
+            bytes[rng.gen_range(1..100)] = rng.r#gen();
+        }
+        bytes.truncate(if rng.r#gen() { rng.gen_range(0..120) } else { 1500 });
+        let Ok(packet) = parse_opaque(&bytes, Unreadable::Unsupported) else { continue };
+        accepted += usize::from(outgoing(&packet).is_some());
+        assert!(fit(&packet, 576).unwrap_or_default().iter().all(|part| part.len() <= 576));
+        clamp_mss(&mut bytes, 576);
+        replace_address(&mut bytes, End::Destination, new);
+    }
+    assert!(accepted > 5000, "{accepted}");
+}

@@ -1,0 +1,183 @@
+//! Packets through the kernel, for the packet router and the VPN (`docs/protocol/dvpn.md` §1.6). Root makes the device and gives it
+//! to the node's user, so the node needs no privilege.
+
+use std::collections::HashMap;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
+
+use nym_ip_packet_requests::IpPair;
+use nym_netstack::Stack;
+use nym_netstack::internals::{End, clamp_mss, fit, parse_routed, replace_address};
+use nym_netstack::packet::Packet;
+use parking_lot::Mutex;
+use system::Interface;
+use tokio::task::yield_now;
+
+use crate::flows::{Dropped, MTU};
+use crate::{Counters, Refusal};
+
+/// The device that `deploy/systemd/nym-node-forwarding` makes for the packet router.
+pub const ROUTER_DEVICE: &str = "nymexit0";
+/// The one for the VPN.
+pub const VPN_DEVICE: &str = "nymexit1";
+/// Packets that are read before the clients' queues, which hold 64, are emptied.
+const BATCH: usize = 47;
+
+/// A TUN device. The last 16 bits of a client's IPv4 address are its number in the device's networks.
+pub struct Device {
+    interface: Interface,
+    /// The device's own addresses have the number 1.
+    networks: IpPair,
+    /// Of their stacks only the queues and the MTU are used.
+    clients: Mutex<HashMap<u16, (IpPair, Stack)>>,
+}
+
+impl Device {
+    /// Opens an existing device in the current runtime.
+    ///
+    /// # Errors
+    /// It is missing, in use, or another user's.
+    pub fn open(name: &str) -> io::Result<Self> {
+        // Hosting providers often use the clients' own networks, 10.0/16 and 10.1/16.
+        let networks = match name {
+            ROUTER_DEVICE => IpPair::new([198, 18, 0, 0].into(), [0xfd6e, 0x796d, 0x18, 0, 0, 0, 0, 0].into()),
+            VPN_DEVICE => IpPair::new([198, 19, 0, 0].into(), [0xfd6e, 0x796d, 0x19, 0, 0, 0, 0, 0].into()),
+            _ => IpPair::new([10, 0, 0, 0].into(), [0xfc00, 0, 0, 0, 0, 0, 0, 0].into()),
+        };
+        let IpPair { ipv4, ipv6 } = addresses(networks, 1);
+        // For root the kernel would make up a device without addresses, which swallows every packet.
+        let interface = UdpSocket::bind((ipv4, 0)).and_then(|_| Interface::open(name)).map_err(|error| {
+            let advice = format!(
+                "the TUN device {name} cannot be used ({error}): do without one, or make it with `ip tuntap add {name} mode tun \
+                 user USER; ip address add {ipv4}/16 dev {name}; ip address add {ipv6}/112 dev {name}; ip link set {name} up`"
+            );
+            io::Error::new(error.kind(), advice)
+        })?;
+        Ok(Self { interface, networks, clients: Mutex::default() })
+    }
+
+    pub(crate) fn attach(&self, client: IpPair, stack: &Stack) {
+        self.clients.lock().insert(number(client.ipv4.into()), (client, stack.clone()));
+    }
+
+    pub(crate) fn detach(&self, client: Ipv4Addr) {
+        self.clients.lock().remove(&number(client.into()));
+    }
+
+    pub(crate) fn send(&self, packet: &Packet<'_>, client: Ipv4Addr, mtu: u16) -> Result<(), Dropped> {
+        let to = packet.destination.ip();
+        // No policy opens clients to each other.
+        if self.client_at(to).is_some() {
+            return Err(Dropped::Closed(packet.destination, Refusal::Local));
+        }
+        let mut bytes = packet.bytes.to_vec();
+        clamp_mss(&mut bytes, mtu);
+        replace_address(&mut bytes, End::Source, like(addresses(self.networks, number(client.into())), to));
+        self.interface.send(&bytes).map(drop).map_err(|_| Dropped::Unsendable)
+    }
+
+    /// Hands every packet to its client, until the device fails.
+    ///
+    /// # Errors
+    /// The device was deleted.
+    pub async fn distribute(&self, counters: &Counters) -> io::Result<()> {
+        let mut buffer = vec![0; MTU.into()];
+        loop {
+            for _ in 0..BATCH {
+                let len = self.interface.receive(&mut buffer).await?;
+                self.deliver(buffer.get(..len).unwrap_or_default()).unwrap_or_else(|reason| counters.drop(reason));
+            }
+            yield_now().await;
+        }
+    }
+
+    fn deliver(&self, bytes: &[u8]) -> Result<(), &'static str> {
+        let packet = parse_routed(bytes).map_err(|error| Dropped::from(error).name())?;
+        let (to, clients) = (packet.destination.ip(), self.clients.lock());
+        let (client, stack) = self.client_at(to).and_then(|number| clients.get(&number)).ok_or("no_such_client")?;
+        let mtu = stack.mtu();
+        let queue = |mut bytes: Vec<u8>| {
+            clamp_mss(&mut bytes, mtu);
+            replace_address(&mut bytes, End::Destination, like(*client, to));
+            stack.try_send_packet(bytes).then_some(()).ok_or("slow_client")
+        };
+        if bytes.len() <= mtu.into() {
+            return queue(bytes.to_vec());
+        }
+        let Some(parts) = fit(&packet, mtu) else {
+            let _lost = packet.too_big(to, mtu).map(|error| self.interface.send(&error));
+            return Err(Dropped::TooLong.name());
+        };
+        parts.into_iter().try_for_each(queue)
+    }
+
+    fn client_at(&self, address: IpAddr) -> Option<u16> {
+        Some(number(address))
+            .filter(|number| *number > 1 && like(addresses(self.networks, *number), address) == address)
+    }
+}
+
+fn addresses(IpPair { ipv4, ipv6 }: IpPair, number: u16) -> IpPair {
+    IpPair::new(ipv4 | Ipv4Addr::from_bits(number.into()), ipv6 | Ipv6Addr::from_bits(number.into()))
+}
+
+fn number(address: IpAddr) -> u16 {
+    match address {
+        IpAddr::V4(address) => address.to_ipv6_mapped().segments()[7],
+        IpAddr::V6(address) => address.segments()[7],
+    }
+}
+
+/// The one of the same version as `other`.
+fn like(pair: IpPair, other: IpAddr) -> IpAddr {
+    if other.is_ipv4() { pair.ipv4.into() } else { pair.ipv6.into() }
+}
+
+#[cfg(target_os = "linux")]
+mod system {
+    use std::io;
+
+    use tokio::io::Interest;
+    use tokio::io::unix::AsyncFd;
+    use tun_rs::{DeviceBuilder, SyncDevice};
+
+    pub(super) struct Interface(AsyncFd<SyncDevice>);
+
+    impl Interface {
+        pub(super) fn open(name: &str) -> io::Result<Self> {
+            let interface = DeviceBuilder::new().name(name).inherit_enable_state().build_sync()?;
+            interface.set_nonblocking(true)?;
+            #[allow(deprecated, reason = "its successor is unsafe for descriptors that can change; this one is owned")]
+            AsyncFd::new(interface).map(Self)
+        }
+
+        pub(super) fn send(&self, packet: &[u8]) -> io::Result<usize> {
+            self.0.get_ref().send(packet)
+        }
+
+        pub(super) async fn receive(&self, buffer: &mut [u8]) -> io::Result<usize> {
+            self.0.async_io(Interest::READABLE | Interest::ERROR, |interface| interface.recv(buffer)).await
+        }
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+mod system {
+    use std::io;
+
+    pub(super) enum Interface {}
+
+    impl Interface {
+        pub(super) fn open(_: &str) -> io::Result<Self> {
+            Err(io::Error::new(io::ErrorKind::Unsupported, "that needs Linux"))
+        }
+
+        pub(super) fn send(&self, _: &[u8]) -> io::Result<usize> {
+            match *self {}
+        }
+
+        pub(super) async fn receive(&self, _: &mut [u8]) -> io::Result<usize> {
+            match *self {}
+        }
+    }
+}

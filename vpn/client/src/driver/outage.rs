@@ -1,0 +1,92 @@
+//! Keeping connections from one tunnel to the next (`docs/protocol/dvpn.md` §1.7).
+
+use std::io::ErrorKind;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+use nym_io::net::TcpStream;
+use nym_netstack::{Settings, Stack};
+use nym_wireguard::{Hop, PublicKey};
+use tokio::time::{Instant, sleep_until, timeout};
+
+use super::{Client, Wanted};
+use crate::gateways::{Directory, Listed};
+use crate::proxy::MAX_CONNECTIONS;
+use crate::{Kind, registration};
+
+/// An exit keeps connections for at least so long.
+pub(super) const MAX_OUTAGE: Duration = Duration::from_secs(600);
+/// For a gateway's response, and between probes.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Between probes of other entries. The one that is under way when the link returns shows a second gateway this machine's address.
+const WITNESS_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The applications' connections under one key at one exit. They fail when this is dropped.
+pub(super) struct Connections {
+    stack: Stack,
+    owner: (PublicKey, Ipv4Addr),
+    /// When their last tunnel failed, unless another has come up since.
+    pub(super) interrupted: Option<Instant>,
+}
+
+impl Client {
+    /// The stack of the last tunnel if that had the same registration, and otherwise a new one.
+    pub(super) fn stack_for(&self, exit: &Hop) -> Stack {
+        let (mut kept, owner) = (self.connections.borrow_mut(), (PublicKey::from(&exit.secret), exit.ipv4));
+        kept.take_if(|kept| kept.owner != owner);
+        let kept = kept.get_or_insert_with(|| {
+            // Those that the proxy has closed count until their data has arrived.
+            let settings = Settings { timeout: MAX_OUTAGE, connections: 2 * MAX_CONNECTIONS, ..Settings::default() };
+            let stack = Stack::new(exit.ipv4, exit.ipv6, settings, rand::random()).wide();
+            // From the start, or it would reset the kernel's connections that a server resumes.
+            if self.has_device {
+                stack.share();
+            }
+            Connections { stack, owner, interrupted: None }
+        });
+        kept.stack.clone()
+    }
+
+    /// Waits after the entry of a working tunnel has fallen silent. While no other entry responds either, this machine is offline,
+    /// and a change of gateways would only cost tickets and connections.
+    pub(super) async fn await_link(&self, directory: &Directory, wanted: &Wanted, pair: &[Listed; 2]) {
+        let (began, by_bridge) = (Instant::now(), wanted.route.uses_bridge);
+        // Legacy registration is for networks that block the probed port.
+        if self.settings.borrow().legacy || responds(&pair[0], by_bridge).await {
+            return;
+        }
+        let (mut next_witness, mut is_online) = (self.began + self.machine.borrow().blameless_until(), false);
+        while began.elapsed() < MAX_OUTAGE {
+            let next = Instant::now() + PROBE_TIMEOUT;
+            if responds(&pair[0], by_bridge).await {
+                return self.machine.borrow_mut().end_outage(self.began.elapsed());
+            } else if is_online {
+                return;
+            } else if Instant::now() >= next_witness {
+                next_witness = Instant::now() + WITNESS_INTERVAL;
+                if let Some(witness) = self.other_entry(directory, wanted, pair).await {
+                    is_online = responds(&witness, by_bridge).await;
+                }
+            }
+            sleep_until(next).await;
+        }
+    }
+}
+
+impl Drop for Connections {
+    fn drop(&mut self) {
+        self.stack.close("the tunnel was closed");
+    }
+}
+
+/// A refusal is a response too.
+async fn responds(entry: &Listed, by_bridge: bool) -> bool {
+    let probe = async {
+        if by_bridge {
+            return registration::bridge(entry).await.is_ok();
+        }
+        let connected = TcpStream::connect(entry.gateway.at(Kind::Entry, entry.gateway.vpn.control_port)).await;
+        connected.err().is_none_or(|error| error.kind() == ErrorKind::ConnectionRefused)
+    };
+    timeout(PROBE_TIMEOUT, probe).await.unwrap_or(false)
+}

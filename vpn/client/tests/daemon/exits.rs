@@ -1,0 +1,124 @@
+//! Daily use through an exit that forwards in the kernel, and through one in user space.
+
+use std::process::Stdio;
+
+use tokio::process::Child;
+
+use crate::internet::{FAR, Internet, OUTER, PRIVATE, REPOSITORY, here};
+use crate::machine::{Machine, soon};
+
+fn client(host: &str, line: &str) -> String {
+    format!("exec node {REPOSITORY}/tests/vpn/client.mjs {host} {line}")
+}
+
+async fn open_session(machine: &Machine, host: &str, name: &str, proxy: &str) -> Child {
+    let session = machine.command(&client(host, &format!("session {name} {proxy}"))).stdout(Stdio::null()).spawn();
+    machine.run(&format!("until [ -e {name}.open ]; do sleep 0.05; done")).await;
+    session.unwrap()
+}
+
+async fn assert_alive(machine: &Machine, name: &str, mut session: Child) {
+    machine.run(&format!("touch {name}.stop")).await;
+    assert!(soon(session.wait()).await.unwrap().success(), "{name}");
+}
+
+async fn daily_use(uses_kernel: bool) {
+    let (internet, mut machine, _servers) = Internet::with_far_hosts(uses_kernel).await;
+    machine.start_daemon().await;
+    let entry = machine.vpnc("connect --wait").await["entry"]["identity"].clone();
+    let peers = [["10.1.0.7", "fc01::7"], ["198.19.0.7", "fd6e:796d:19::7"], ["198.19.0.1", "fd6e:796d:19::1"]];
+    for host in [PRIVATE, OUTER].iter().chain(&peers).flatten() {
+        let before = internet.gateways.counters(1).dropped("local_destination");
+        assert!(machine.fails(&format!("bash -c ': </dev/tcp/{host}/7000'"), 1).await.contains("refused"));
+        assert!(internet.gateways.counters(1).dropped("local_destination") > before, "{host}");
+    }
+    // The exit has no route there.
+    assert!(machine.fails("bash -c ': </dev/tcp/2620:4f:9000::1/7000'", 1).await.contains("refused"));
+
+    let direct = [open_session(&machine, FAR[0], "four", "").await, open_session(&machine, FAR[1], "six", "").await];
+    let proxied = open_session(&machine, FAR[0], "proxied", "1080").await;
+    assert_eq!(internet.gateways.counters(1).get("connections"), if uses_kernel { 0 } else { 3 });
+    here("ip route add blackhole 192.168.1.2").await;
+    // Until it has given up the tunnel, and has tried the other entry too.
+    let probes = ["198.51.100.1", "198.52.100.1"]
+        .map(|entry| format!("tcpdump -Z root -i line-1 -nc 1 --immediate-mode dst host {entry} and port 21264 2>&1"));
+    tokio::join!(here(&probes[0]), here(&probes[1]));
+    here("ip route delete blackhole 192.168.1.2").await;
+    assert_alive(&machine, "proxied", proxied).await;
+    machine.kill_daemon().await;
+    machine.start_daemon().await;
+    assert_eq!(machine.vpnc("connect --wait").await["entry"]["identity"], entry);
+    for (name, session) in ["four", "six"].into_iter().zip(direct) {
+        assert_alive(&machine, name, session).await;
+    }
+    assert_eq!(machine.left().await, [4, 4, 5]);
+    assert_eq!(machine.run(&client(FAR[0], "hold 5000")).await, "5000");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn a_dead_entry_is_replaced_and_connections_continue_at_the_same_exit() {
+    let (_internet, mut machine, _servers) = Internet::with_far_hosts(true).await;
+    machine.start_daemon().await;
+    let entry = machine.vpnc("connect --wait").await["entry"]["identity"].clone();
+    let session = open_session(&machine, FAR[0], "session", "").await;
+    let address = here("tcpdump -Z root -i line-1 -ntqc 1 --immediate-mode src port 21822 | cut -c 4-15").await;
+    here(&format!("ip rule add from {address} to 192.168.1.2 blackhole")).await;
+    let entry = entry.as_str().unwrap();
+    machine.run(&format!("until nym-vpnc status | grep ^entry | grep -qv {entry}; do sleep 0.1; done")).await;
+    assert_alive(&machine, "session", session).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn a_kernel_exit_isolates_and_keeps_thousands_of_connections_through_an_outage() {
+    daily_use(true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn a_user_space_exit_isolates_and_keeps_thousands_of_connections_through_an_outage() {
+    daily_use(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn a_kernel_exit_carries_errors_and_fragments_and_maps_a_socket_to_one_port() {
+    let (internet, mut machine, _servers) = Internet::with_far_hosts(true).await;
+    machine.start_daemon().await;
+    for settings in ["--mtu 1340", "--mtu 1104", "--two-hop off --message-sending-delay 5"] {
+        machine.run(&format!("nym-vpnc disconnect; nym-vpnc tunnel set {settings}; nym-vpnc connect --wait")).await;
+        for (host, outer) in FAR.into_iter().zip(OUTER) {
+            let hops =
+                machine.run(&format!("traceroute -n -q 1 -N 1 -w 30,0,0 -m 4 {host} | awk '{{ print $2 }}'")).await;
+            assert_eq!(hops.lines().skip(3).collect::<Vec<_>>(), [host], "{settings}: {hops}");
+            assert!(!hops.contains('*'), "{settings}: {hops}");
+            let seen = machine.run(&client(host, "udp 4000")).await;
+            let (first, second) = seen.split_once('\n').unwrap();
+            assert!(first == second && first.starts_with(outer) && first.ends_with(" 4000"), "{settings}: {seen}");
+            machine.run(&format!("ping -c 1 -w 30 -s 3000 -M dont {host} || ping -c 1 -w 30 -s 3000 {host}")).await;
+            let echo = format!("exec 3<>/dev/tcp/{host}/7000; cat sent >&3 & head -c 100000 <&3 | cmp - sent");
+            machine.run(&format!("seq 99999 | head -c 100000 >sent; bash -ec '{echo}'")).await;
+        }
+    }
+
+    machine.run("nym-vpnc tunnel set --two-hop on; nym-vpnc connect --wait").await;
+    let counting = "add table inet seen; add chain inet seen in { type filter hook prerouting priority -500; }; \
+                    add rule inet seen in meta length > 500 counter";
+    here(&format!("ip netns exec router nft '{counting}'")).await;
+    let before = internet.gateways.counters(1).dropped("exit_policy");
+    for host in FAR {
+        machine.run(&format!("bash -c 'head -c 4000 /dev/zero >/dev/udp/{host}/25'; ping -c 1 -w 30 {host}")).await;
+    }
+    assert_eq!(internet.gateways.counters(1).dropped("exit_policy"), before + 2);
+    assert!(here("ip netns exec router nft list table inet seen").await.contains("packets 0"));
+    // The policy does not know this address of the exit.
+    machine.fails("curl -s 9.9.9.9", 7).await;
+
+    here(&format!("MAX_FLOWS=300 {REPOSITORY}/deploy/systemd/nym-node-forwarding start root")).await;
+    for host in FAR {
+        assert!(machine.fails(&client(host, "hold 500"), 1).await.contains("ECONNREFUSED"));
+    }
+    here(&format!("{REPOSITORY}/deploy/systemd/nym-node-forwarding stop")).await;
+    assert_eq!(here("nft list ruleset | grep -c nymexit || true").await, "0");
+}
