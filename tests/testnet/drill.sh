@@ -193,6 +193,8 @@ drill() {
     stage "a credential proxy beside a node" proxy_beside_node
     stage "a second start of nym-client" second_client_start
     stage "a second start of nym-vpnc" second_vpn_start
+    stage "the VPN daemon, with an exit in user space" vpn_in_user_space
+    stage "the VPN daemon, with an exit in the kernel" vpn_in_the_kernel
     stage "files for wallets" wallet_files
     stage "the chain is upgraded" upgrade_chain
     stage "nothing is lost" nothing_is_lost

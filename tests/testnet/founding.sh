@@ -45,6 +45,7 @@ build_packages() {
     for package in nym-node nym-api nym-cli nym-clients nym-credential-proxy; do
         deploy/debian/build --package "$package" "$built/${package%s}" "$shared/packages"
     done
+    deploy/debian/build --package nym-vpnd "$built/nym-vpnd" "$shared/daemon"
     deploy/debian/build --package nyxd "$(scripts/nyxd build)" "$shared/packages"
 } >/dev/null
 
@@ -72,7 +73,8 @@ start_authority() {
 # What all hosts share: the packages, each other's names, and trust in the certificate authority.
 make_hosts() {
     local base host
-    base=$(debian_root bookworm systemd systemd-sysv dbus nginx certbot pebble sudo curl jq iproute2 ca-certificates openssl procps)
+    base=$(debian_root bookworm systemd systemd-sysv dbus nginx certbot pebble sudo curl jq iproute2 ca-certificates openssl procps \
+        nftables ufw systemd-resolved knot dnsutils isc-dhcp-client)
     start_switch
     create ca "$base" && boot ca
     start_authority
@@ -84,6 +86,7 @@ make_hosts() {
     echo "server = https://ca.test:14000/dir" | on image tee -a /etc/letsencrypt/cli.ini >/dev/null
     # All hosts share one limit on inotify instances, and nobody logs in.
     on image systemctl mask --quiet systemd-logind.service console-getty.service systemd-ask-password-{console,wall}.path
+    on image systemctl disable --quiet systemd-resolved knot
     halt image RTMIN+4
     on_switch umount "$lab/image/root"
 

@@ -16,17 +16,20 @@ outdate() {
     echo "$epoch"
 }
 
+# start_capture HOST [FILTER]: by default, all that it sends.
 start_capture() {
     # shellcheck disable=SC2016
-    on_switch setsid --fork sh -c 'echo $$ >"$0" && exec tcpdump -i "$1" -nlqt --immediate-mode "ip and src host $2"' \
-        "$lab/$1/capture.pid" "$1" "$(address_of "$1")" </dev/null >"$lab/$1/capture" 2>&1
+    on_switch setsid --fork sh -c 'echo $$ >"$0" && exec tcpdump -i "$1" -nlqt --immediate-mode "$2"' \
+        "$lab/$1/capture.pid" "$1" "${2:-ip and src host $(address_of "$1")}" </dev/null >"$lab/$1/capture" 2>&1
     eventually 30 "the capture" grep -q listening "$lab/$1/capture"
 }
+
+stop_capture() { on_switch kill "$(cat "$lab/$1/capture.pid")"; }
 
 # has_contacted_only HOST GATEWAY
 has_contacted_only() {
     local contacted
-    on_switch kill "$(cat "$lab/$1/capture.pid")"
+    stop_capture "$1"
     contacted=$(awk '$1 == "IP" { print $4 }' "$lab/$1/capture" | tr -d : | cut -d. -f1-4 | sort -u | paste -sd' ')
     [ "$contacted" = "$(address_of "$2")" ] || fail "$1 has contacted $contacted, and its gateway is $(address_of "$2")"
 }

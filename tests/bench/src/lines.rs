@@ -1,9 +1,10 @@
 //! Messages, SOCKS and the VPN for a user behind a line with delay, loss and limited rates. Nodes and the web server are in this
-//! network namespace, the user's programs in one of their own. Every download is compared byte for byte.
+//! network namespace, the user's programs in one of their own.
 
 pub mod daemon;
 mod line;
 mod network;
+mod stream;
 mod web;
 
 use std::path::Path;
@@ -11,7 +12,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use line::{Addressing, Line, User};
-use network::Network;
+use network::{KERNEL_EXIT, Network, USER_SPACE_EXIT};
+use stream::Route;
 use tokio::time::sleep;
 use web::WebServer;
 
@@ -21,6 +23,7 @@ use crate::row::{Goal, Row};
 const HOME: Line = Line {
     name: "home",
     round_trip_ms: 30,
+    jitter_ms: 0,
     loss: 0.001,
     mtu: 1500,
     megabits: [50.0, 10.0],
@@ -28,10 +31,11 @@ const HOME: Line = Line {
 };
 const FAR: Line = Line { name: "far", round_trip_ms: 250, loss: 0.0, ..HOME };
 /// The far one is first: later the gateways store messages for clients that have left.
-const LINES: [Line; 5] = [
+const LINES: [Line; 6] = [
     FAR,
     HOME,
     Line { name: "mobile", round_trip_ms: 80, loss: 0.01, mtu: 1380, megabits: [20.0, 0.7], ..HOME },
+    Line { name: "reordering", round_trip_ms: 40, jitter_ms: 3, loss: 0.0, megabits: [12.0, 12.0], ..HOME },
     Line { name: "ipv6", loss: 0.0, addressing: Addressing::Ipv6Only, ..HOME },
     Line { name: "nat", loss: 0.0, addressing: Addressing::Nat, ..HOME },
 ];
@@ -57,12 +61,14 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let network = Network::start(&options.programs).await?;
     let (web, mut rows) = (WebServer::start().await?, Vec::new());
     for line in lines {
+        tracing::info!("measuring the line {}", line.name);
         let bench = Bench { options, network: &network, web: &web, line, user: line.connect().await? };
         let measured = async {
             if line.name == FAR.name {
                 rows.push(bench.idle_writes().await?);
             }
-            rows.extend([bench.vpn().await?, bench.socks().await?, bench.message().await?]);
+            rows.extend(bench.vpn().await?);
+            rows.extend([bench.socks().await?, bench.message().await?]);
             anyhow::Ok(())
         };
         measured.await.with_context(|| format!("on the line {}", line.name))?;
@@ -71,24 +77,27 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
 }
 
 impl Bench<'_> {
-    async fn vpn(&self) -> Result<Row> {
-        let folder = tempfile::tempdir()?;
-        self.network.prepare(folder.path(), self.line, VPN_PROXY.parse()?)?;
-        let arguments = ["connect", "--foreground", "--folder", &folder.path().to_string_lossy()].map(str::to_owned);
-        let mut client = self.user.start(&self.options.programs.join("nym-vpnc"), &arguments)?;
-        while !client.line().await?.contains("connected in") {}
-
-        let (proxy, bytes) =
-            (format!("socks5://{VPN_PROXY}"), if self.line.loss < 0.01 { 15_000_000 } else { 2_000_000 });
-        // Meanwhile it finds the MTU.
-        self.web.fetch(&self.user, Some(&proxy), 100_000).await?;
-        let (mut ours, mut kernel) = (0.0, 0.0);
-        for _ in 0..ROUNDS {
-            ours += self.web.fetch(&self.user, Some(&proxy), bytes).await?;
-            kernel += self.web.fetch(&self.user, None, bytes).await?;
+    async fn vpn(&self) -> Result<Vec<Row>> {
+        let (folder, mut rows) = (tempfile::tempdir()?, Vec::new());
+        let direct = stream::rates(&self.user, self.line, Route::Direct).await?;
+        self.network.prepare(&folder.path().join("daemon"), self.line, KERNEL_EXIT, VPN_PROXY.parse()?)?;
+        let daemon = daemon::Bench { options: self.options, web: self.web, user: &self.user, folder: folder.path() };
+        let _running = daemon.start().await?;
+        for (work, exit, route, goal) in [
+            ("daemon, kernel exit", KERNEL_EXIT, Route::Device, 0.8),
+            ("proxy, kernel exit", KERNEL_EXIT, Route::Proxy(VPN_PROXY), 0.6),
+            ("proxy, user-space exit", USER_SPACE_EXIT, Route::Proxy(VPN_PROXY), 0.6),
+        ] {
+            daemon.run(&format!("nym-vpnc gateway set --exit-country {exit}")).await?;
+            daemon.connect("off").await?;
+            let ours = stream::rates(&self.user, self.line, route).await?;
+            for ((direction, ours), direct) in ["download", "upload"].into_iter().zip(ours).zip(direct) {
+                let work = format!("{direction}, {work}; peer: direct");
+                rows.push(self.row(&work, ours, "Mbit/s", Some(direct)).at_least_times(goal));
+            }
         }
-        let [ours, kernel] = [ours, kernel].map(|seconds| megabits(ROUNDS * bytes, seconds));
-        Ok(self.row("VPN download; peer: kernel CUBIC", ours, "Mbit/s", Some(kernel)).at_least_times(0.7))
+        daemon.run("nym-vpnc disconnect").await?;
+        Ok(rows)
     }
 
     /// Without pacing, which would hold both to the same rate.

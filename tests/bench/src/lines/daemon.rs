@@ -8,8 +8,8 @@ use anyhow::{Context, Result, ensure};
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 
-use super::line::{Line, User, shell};
-use super::network::Network;
+use super::line::{Line, Program, User, shell};
+use super::network::{KERNEL_EXIT, Network};
 use super::web::WebServer;
 use super::{HOME, ROUNDS, megabits};
 use crate::Options;
@@ -21,11 +21,11 @@ const WIRE: Line = Line { name: "wire", round_trip_ms: 0, loss: 0.0, megabits: [
 const DOWNLOADS: [(Line, u32); 2] = [(WIRE, 200_000_000), (HOME, 15_000_000)];
 const BEFORE_CHANGE: usize = 2_000_000;
 
-struct Bench<'b> {
-    options: &'b Options,
-    web: &'b WebServer,
-    user: User,
-    folder: &'b Path,
+pub(super) struct Bench<'b> {
+    pub options: &'b Options,
+    pub web: &'b WebServer,
+    pub user: &'b User,
+    pub folder: &'b Path,
 }
 
 pub async fn measure(options: &Options) -> Result<Vec<Row>> {
@@ -34,22 +34,27 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     for (line, bytes) in DOWNLOADS {
         let folder = tempfile::tempdir()?;
         for name in ["daemon", "export"] {
-            network.prepare(&folder.path().join(name), &line, ([127, 0, 0, 1], 0).into())?;
+            network.prepare(&folder.path().join(name), &line, KERNEL_EXIT, ([127, 0, 0, 1], 0).into())?;
         }
-        let bench = Bench { options, web: &web, user: line.connect().await?, folder: folder.path() };
+        let bench = Bench { options, web: &web, user: &line.connect().await?, folder: folder.path() };
         rows.extend(bench.all(&line, bytes).await.with_context(|| format!("on the line {}", line.name))?);
     }
     Ok(rows)
 }
 
 impl Bench<'_> {
-    async fn all(&self, line: &Line, bytes: u32) -> Result<Vec<Row>> {
-        // The daemon writes its resolver into a file of its own.
+    pub async fn start(&self) -> Result<Program> {
+        // The daemon gets a resolver's file of its own.
         let script = self.script(
             "touch resolv.conf; mount --bind resolv.conf /etc/resolv.conf; exec nym-vpnd --log error --folder daemon",
         );
         let daemon = self.user.start("unshare".as_ref(), &["--mount", "sh", "-ec", &script].map(str::to_owned))?;
-        self.run("until nym-vpnc status 2>&1; do sleep 0.1; done").await?;
+        self.run("until [ -S socket ] && nym-vpnc status 2>&1; do sleep 0.1; done").await?;
+        Ok(daemon)
+    }
+
+    async fn all(&self, line: &Line, bytes: u32) -> Result<Vec<Row>> {
+        let daemon = self.start().await?;
         self.run("nym-vpnc --folder export tunnel export . 2>&1; sed -i /^DNS/d nym-exit.conf").await?;
 
         let [mut plain, mut quic, mut peer] = [const { Vec::new() }; 3];
@@ -88,8 +93,9 @@ impl Bench<'_> {
         Ok(rows)
     }
 
-    async fn connect(&self, quic: &str) -> Result<()> {
-        self.run(&format!("nym-vpnc tunnel set --ct {quic}; nym-vpnc connect --wait")).await.map(drop)
+    pub async fn connect(&self, quic: &str) -> Result<()> {
+        let cubic = "ip route replace 128.0.0.0/1 dev nym0 table 333 congctl cubic";
+        self.run(&format!("nym-vpnc tunnel set --ct {quic}; nym-vpnc connect --wait; {cubic}")).await.map(drop)
     }
 
     /// In Mbit/s, from the first byte to the last.
@@ -118,7 +124,7 @@ impl Bench<'_> {
         Ok(longest.as_secs_f64())
     }
 
-    async fn run(&self, script: &str) -> Result<String> {
+    pub async fn run(&self, script: &str) -> Result<String> {
         let output = self.user.command("sh".as_ref()).args(["-ec", &self.script(script)]).output().await?;
         ensure!(output.status.success(), "{script}: {output:?}");
         Ok(String::from_utf8(output.stdout)?)

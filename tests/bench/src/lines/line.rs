@@ -1,9 +1,12 @@
 //! A user's network namespace, and the line to it: two TUN devices with a relay between them, because not every kernel has netem.
 //! TCP on it uses CUBIC, whatever the machine's default.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::path::Path;
 use std::process::Stdio;
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -22,6 +25,8 @@ const PATIENCE: Duration = Duration::from_secs(120);
 pub struct Line {
     pub name: &'static str,
     pub round_trip_ms: u64,
+    /// A packet arrives up to so much earlier or later, and so may overtake others.
+    pub jitter_ms: u64,
     /// In each direction.
     pub loss: f64,
     /// The user's device has it. Longer packets towards the user are dropped without ICMP.
@@ -99,6 +104,7 @@ impl Line {
     /// One direction. Its threads end when the device is deleted.
     fn relay(&self, from: Arc<SyncDevice>, to: Arc<SyncDevice>, megabits: f64) {
         let (round_trip, loss, mtu) = (Duration::from_millis(self.round_trip_ms), self.loss, self.mtu);
+        let jitter = Duration::from_millis(self.jitter_ms);
         let (travelling, arriving) = mpsc::channel::<(Instant, Vec<u8>)>();
         thread::spawn(move || {
             let (mut packet, mut busy_until, mut rng) =
@@ -107,14 +113,20 @@ impl Line {
                 let now = Instant::now();
                 if len <= mtu && busy_until <= now + QUEUE.max(round_trip) && !rng.gen_bool(loss) {
                     busy_until = busy_until.max(now) + Duration::from_micros(8 * len as u64).div_f64(megabits);
-                    let _ = travelling.send((busy_until + round_trip / 2, packet[..len].to_vec()));
+                    let delay = round_trip / 2 - jitter + jitter.mul_f64(rng.gen_range(0.0..2.0));
+                    let _ = travelling.send((busy_until + delay, packet[..len].to_vec()));
                 }
             }
         });
         thread::spawn(move || {
-            for (due, packet) in arriving {
-                thread::sleep(due.saturating_duration_since(Instant::now()));
-                let _ = to.send(&packet);
+            let mut waiting = BinaryHeap::<Reverse<(Instant, Vec<u8>)>>::new();
+            loop {
+                let pause = waiting.peek().map(|Reverse((due, _))| due.saturating_duration_since(Instant::now()));
+                match arriving.recv_timeout(pause.unwrap_or(Duration::MAX)) {
+                    Ok(packet) => waiting.push(Reverse(packet)),
+                    Err(RecvTimeoutError::Timeout) => drop(waiting.pop().map(|Reverse((_, packet))| to.send(&packet))),
+                    Err(RecvTimeoutError::Disconnected) => return,
+                }
             }
         });
     }

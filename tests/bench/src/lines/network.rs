@@ -1,4 +1,4 @@
-//! Three mixnodes and two gateways with addresses of both versions, each a process. They charge nothing.
+//! Three mixnodes, an entry and two exits with addresses of both versions, each a process. They charge nothing.
 
 use std::io::Write;
 use std::net::SocketAddr;
@@ -14,8 +14,11 @@ use tokio::process::Command;
 use super::line::{Addressing, Line, shell};
 use crate::nym_node::Node;
 
-/// Of the entry, and of the exit.
-const COUNTRIES: [&str; 2] = ["CH", "JP"];
+/// The gateways' countries.
+const ENTRY: &str = "CH";
+pub const KERNEL_EXIT: &str = "JP";
+pub const USER_SPACE_EXIT: &str = "NZ";
+const FORWARDING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/systemd/nym-node-forwarding");
 /// Of all servers.
 pub const IPV4: &str = "203.0.113.1";
 pub const IPV6: &str = "2001:db8:1::1";
@@ -42,12 +45,17 @@ impl Network {
         let (url, mut nodes) = (format!("http://{IPV4}:{DIRECTORY_PORT}/"), Vec::new());
         let gateway = "--wireguard-enabled --wireguard-free --entry-bind-address=[::]:0 --wireguard-bind-address=[::]:0 \
                        --lp-control-bind-address=[::]:0 --bridge-enabled --bridge-bind-address=[::]:0";
-        let [entry, exit] = COUNTRIES.map(|country| format!("{gateway} --location={country}"));
-        let (entry, exit) = (
-            format!("entry-gateway {entry}"),
-            format!("exit-gateway {exit} --exit-policy={}", policy.path().display()),
+        let entry = format!("entry-gateway {gateway} --location={ENTRY}");
+        let [first, second] = [KERNEL_EXIT, USER_SPACE_EXIT].map(|country| {
+            format!("exit-gateway {gateway} --location={country} --exit-policy={}", policy.path().display())
+        });
+        // The first exit takes the devices. The web server is on its machine, which the shipped rules close.
+        let forwarding = format!(
+            "'{FORWARDING}' start root 2>/dev/null; nft delete chain inet nym_exit input; \
+             ip route replace 198.19.0.0/16 dev nymexit1 congctl cubic"
         );
-        for mode in [&entry, &exit, "mixnode", "mixnode", "mixnode"] {
+        shell(Command::new("sh"), &forwarding).await?;
+        for mode in [&entry, &first, &second, "mixnode", "mixnode", "mixnode"] {
             let line = format!(
                 "--log=error --public-ips={IPV4},{IPV6} --mixnet-bind-address=[::]:0 --http-bind-address=[::]:0 --mode={mode}"
             );
@@ -68,10 +76,10 @@ impl Network {
     }
 
     /// Makes this the folder of a VPN user on that line.
-    pub fn prepare(&self, folder: &Path, line: &Line, listen: SocketAddr) -> Result<()> {
+    pub fn prepare(&self, folder: &Path, line: &Line, exit: &str, listen: SocketAddr) -> Result<()> {
         let (home, env_file) = (Home::open(folder)?, folder.join("bench.env"));
         self.description(line)?.write_env_file(&env_file)?;
-        let [entry, exit] = COUNTRIES.map(|country| Wish::Country(country.to_owned()));
+        let [entry, exit] = [ENTRY, exit].map(|country| Wish::Country(country.to_owned()));
         let (gateways, proxy) = (Choice { entry, exit, allow_related: true }, ProxySettings { enabled: true, listen });
         Ok(home.store(&Settings { env_file: Some(env_file), gateways, proxy, ..Settings::default() })?)
     }
@@ -82,6 +90,6 @@ impl Network {
     }
 
     pub fn written_by_gateways(&self) -> Result<Vec<f64>> {
-        self.nodes[..2].iter().map(|node| Ok(written_bytes(node.pid()?)?)).collect()
+        self.nodes[..3].iter().map(|node| Ok(written_bytes(node.pid()?)?)).collect()
     }
 }

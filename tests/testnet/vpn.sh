@@ -1,0 +1,150 @@
+# nym-vpnd on a laptop with systemd-networkd and systemd-resolved, through the exit n6 on both of its paths. Sourced by scripts/testnet.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # hosts.sh sets the variables
+
+# Addresses of the host `web`. Exits refuse the ranges for documentation, so the public ones are of AS112.
+far=(192.31.196.2 2620:4f:8000:2::2) private=(10.1.9.2 fd00:9::2)
+exit_ipv6=2620:4f:8000:1::6
+
+traffic() { on_switch ip netns exec laptop timeout 200 "$(command -v node)" "$repo/tests/vpn/client.mjs" "$@"; }
+connects() { on "$1" timeout 5 bash -c ": </dev/tcp/$2/7000"; }
+exit_doctor() { on n6 sudo -u nym-node nym-node -c /etc/nym/network.env doctor --folder /var/lib/nym-node | grep forwarding || true; }
+exit_says() { exit_doctor | grep "$1"; }
+
+# It is also the router of the laptop and the exit, and the name server of a signed root zone.
+start_web() {
+    local address
+    for address in "${far[@]}" "${private[0]}/24" "${private[1]}/64" 2620:4f:8000:1::2/64; do
+        on web ip address replace "$address" dev eth0
+    done
+    printf '%s\n' '. 60 SOA web. root. 1 60 60 60 60' '. 60 NS web.' "web. 60 A ${far[0]}" "web.example.com. 60 A ${far[0]}" |
+        on web tee /var/lib/knot/root.zone >/dev/null
+    printf '%s\n' server: "  listen: $(address_of web)" zone: '  - domain: .' '    file: root.zone' '    dnssec-signing: on' |
+        on web tee /etc/knot/knot.conf >/dev/null
+    on web systemctl restart knot
+    background web server "$(command -v node)" "$repo/tests/vpn/server.mjs"
+}
+
+prepare_exit() {
+    local address host
+    for address in 10.1.9.6/24 fd00:9::6/64 "$exit_ipv6/64"; do on n6 ip address replace "$address" dev eth0; done
+    for address in "$(address_of web)" 2620:4f:8000:1::2; do on n6 ip route replace default via "$address"; done
+    echo "nameserver $(address_of web)" | on n6 tee /etc/resolv.conf >/dev/null
+    {
+        for host in "${signers[@]}" s5; do echo "ExitPolicy accept $(address_of "$host"):*"; done
+        echo 'ExitPolicy accept *:*'
+    } | on n6 tee /etc/nym/policy.txt >/dev/null
+    background n6 server "$(command -v node)" "$repo/tests/vpn/server.mjs"
+    for address in "${far[@]}" "${private[@]}" "$exit_ipv6"; do eventually 30 "the server at $address" connects n6 "$address"; done
+    # As on many servers, it drops forwarded packets.
+    on n6 sh -ec 'ufw default allow incoming; ufw --force enable; systemctl restart nym-node' >/dev/null
+}
+
+connect_laptop() {
+    printf '%s\n' '[Match]' Name=eth0 '[Network]' "Address=$(address_of laptop)/24" {Gateway,DNS}="$(address_of web)" Domains=provider.example |
+        on laptop tee /etc/systemd/network/eth0.network >/dev/null
+    on laptop sh -ec 'systemctl enable --quiet --now systemd-networkd systemd-resolved; ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf'
+    on laptop apt-get install -y "$shared"/daemon/*.deb >"$lab/laptop/apt.log" 2>&1 || fail "$(cat "$lab/laptop/apt.log")"
+    eventually 30 "the laptop's network" connects laptop "${far[0]}"
+    on laptop nym-vpnc network set "$(home user)/network.env"
+    mnemonic_of user | on laptop nym-vpnc account set
+    on laptop nym-vpnc account obtain-ticketbooks --type wireguard
+    on laptop nym-vpnc gateway set --entry-id "$(identity_of n5)" --exit-id "$(identity_of n6)" --allow-related on
+    on laptop nym-vpnc connect --wait
+} >/dev/null
+
+# resolves_promptly: a name that exists, and two that do not. A query to the blocked router would take ten seconds to fail.
+resolves_promptly() {
+    local name status
+    eventually 30 "a name to resolve" on laptop resolvectl query --cache=no web.example.com
+    for name in missing.example.com printer.provider.example; do
+        on laptop timeout 8 getent hosts $name && status=0 || status=$?
+        [ $status = 2 ] || fail "the lookup of $name ends with status $status"
+    done
+}
+
+names_resolve() {
+    resolves_promptly
+    ! on laptop grep provider /etc/resolv.conf || fail "programs would send the search domain to the exit"
+    on web dig +short "@$(address_of web)" . DNSKEY | awk '$1 == 257 { print ". IN DNSKEY", $1, $2, $3, $4 $5 }' |
+        on laptop install -D -m 644 /dev/stdin /etc/dnssec-trust-anchors.d/root.positive
+    on laptop sh -ec 'echo DNSSEC=yes >>/etc/systemd/resolved.conf; systemctl restart systemd-resolved'
+    resolves_promptly
+    on laptop resolvectl query web.example.com | grep 'authenticated: yes' >/dev/null || fail "DNSSEC is not validated"
+    on laptop sh -ec 'nym-vpnc disconnect; ln -sf /run/systemd/resolve/resolv.conf /etc/resolv.conf; nym-vpnc connect --wait' >/dev/null
+    resolves_promptly
+    on laptop nym-vpnc disconnect >/dev/null
+    eventually 10 "the search domain to return" on laptop grep -x 'search provider.example' /etc/resolv.conf
+    ! on laptop grep 10.213.77.1 /etc/resolv.conf || fail "the daemon's resolver stays in resolv.conf"
+    on laptop sh -ec 'ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; nym-vpnc connect --wait' >/dev/null
+}
+
+nothing_leaks() {
+    start_capture n6 "port 67 or (ip and host $(address_of laptop) and not broadcast)"
+    start_capture web "src host $(address_of laptop) and dst host ${far[0]} and port 67"
+    # Nobody answers its broadcasts, so it takes this lease, which is due for renewal.
+    echo "lease { interface \"eth0\"; fixed-address $(address_of laptop); option dhcp-server-identifier ${far[0]};
+        renew epoch 1; rebind never; expire never; }" >"$(home laptop)/lease"
+    echo "reboot 1; timeout 1; initial-interval 1;" >"$(home laptop)/dhclient.conf"
+    on laptop systemd-run --quiet --same-dir --unit renewal dhclient -d --no-pid -sf /bin/true -cf dhclient.conf -lf lease eth0
+    eventually 60 "the renewal" grep -q ^IP "$lab/web/capture"
+    on laptop systemctl stop renewal
+    stop_capture web && stop_capture n6
+    ! grep ^IP "$lab/n6/capture" | grep -v 255.255.255.255 || fail "the exit has seen the laptop's address or its renewal"
+
+    printf '%s\n' 6.9 "$(uname -r)" | sort -CV || { say "this kernel cannot lock the firewall" && return; }
+    start_capture laptop
+    ! on laptop sh -c "nft flush ruleset; systemctl restart nftables; curl -s -m 2 --interface eth0 ${far[0]}:7000;
+        dig +tries=1 @$(address_of web) example.com" >/dev/null || fail "DNS passes beside the tunnel"
+    connects laptop "${far[0]}"
+    has_contacted_only laptop n5
+}
+
+daily_use() {
+    local address
+    eventually 120 "the tunnel" connects laptop "${far[1]}"
+    for address in "${private[@]}" "$(address_of n6)" $exit_ipv6 10.1.0.7 fc01::7 198.19.0.{1,7} fd6e:796d:19::{1,7}; do
+        [[ $(connects laptop "$address" 2>&1) = *refused* ]] || fail "the exit does not refuse $address"
+    done
+    [ "$(traffic "${far[0]}" hold 5000)" = 5000 ] || fail "5,000 connections are not open at once"
+    rm -f "$(home laptop)"/session.*
+    background laptop session "$(command -v node)" "$repo/tests/vpn/client.mjs" "${far[0]}" session session
+    eventually 30 "the session" test -e "$(home laptop)/session.open"
+    on_switch ip link set laptop down
+    sleep 120
+    on_switch ip link set laptop up
+    eventually 60 "the tunnel after the outage" connects laptop "${far[0]}"
+    on laptop systemctl restart nym-vpnd
+    eventually 60 "the tunnel after the restart" connects laptop "${far[0]}"
+    on laptop sh -c 'systemctl restart systemd-networkd; networkctl reconfigure eth0; ip rule | grep -c ^33[34]:' | grep -qx 2 ||
+        fail "systemd-networkd has removed the routing rules"
+    touch "$(home laptop)/session.stop"
+    eventually 200 "the session's last key ($lab/laptop/session.log)" grep -q alive "$lab/laptop/session.log"
+}
+
+vpn_in_user_space() {
+    start_web
+    prepare_exit
+    connect_laptop
+    exit_says "VPN forwards in user space" >&2
+    names_resolve
+    nothing_leaks
+    daily_use
+}
+
+vpn_in_the_kernel() {
+    local address
+    type_block n6 "node server: forward through the kernel"
+    eventually 120 "the exit to use its device" exit_says "^ok.*VPN forwards through the kernel"
+    daily_use
+    for address in "${far[@]}"; do
+        [ "$(traffic "$address" udp 4000 | uniq | wc -l)" = 1 ] || fail "one UDP socket has several outer ports"
+    done
+    on n6 sh -ec 'ufw reload; systemctl start nftables; systemctl reload nftables' >/dev/null
+    eventually 60 "the exit after a flush of its firewall" connects laptop "${far[0]}"
+    on n6 sysctl -qw net.ipv4.ip_forward=0
+    exit_says "IP forwarding is off" >&2
+    on n6 systemctl disable --quiet --now nym-node-forwarding
+    eventually 120 "the exit to return to user space" connects laptop "${far[0]}"
+    halt laptop
+}
