@@ -84,8 +84,9 @@ boot() {
     rm -f "$folder"/{pid,nspawn}
     # shellcheck disable=SC2016 # the inner shell expands it
     on_switch setsid --fork sh -ec 'mkdir -p "/sys/fs/cgroup/$0"; echo $$ | tee "$1" >"/sys/fs/cgroup/$0/cgroup.procs"; shift; exec "$@"' \
-        "$1" "$folder/nspawn" env SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 systemd-nspawn --directory "$folder/root" --machine "$1" \
-        --register=no --keep-unit --system-call-filter=bpf --capability=CAP_BPF --network-namespace-path "/run/netns/$1" \
+        "$1" "$folder/nspawn" env SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 SYSTEMD_NSPAWN_API_VFS_WRITABLE=network \
+        systemd-nspawn --directory "$folder/root" --machine "$1" \
+        --register=no --keep-unit --system-call-filter=bpf --capability=CAP_BPF,CAP_NET_ADMIN --network-namespace-path "/run/netns/$1" \
         --resolv-conf=off --link-journal=no --console=passive --bind "$shared" "${first[@]}" </dev/null >"$folder/boot.log" 2>&1
     eventually 60 "the host $1 to start ($folder/boot.log)" on_switch pgrep --pidfile "$folder/nspawn" --exact systemd-nspawn
     eventually 60 "the first process of $1 ($folder/boot.log)" on_switch pgrep --parent "$(cat "$folder/nspawn")" --exact $init

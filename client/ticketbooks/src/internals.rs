@@ -10,6 +10,7 @@ use nym_io::backoff::doubled;
 use nyxd_client::Ledger;
 
 use crate::spent::Checked;
+use crate::store::{HeldTicketbook, book_key};
 use crate::{Apis, Buyer, Result, Store, TicketbookError};
 
 /// Queries a gateway about the ticket that the next [`Store::payment`] would reveal for the first time, and skips spent tickets if
@@ -52,12 +53,16 @@ pub async fn screen_book(
 /// # Errors
 /// When the store fails.
 pub async fn check_if_copied(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<bool> {
-    let books = buyer.store.spendable(today).await?;
-    if buyer.store.are_stamped(&books).await? {
-        return Ok(true);
-    }
+    let (books, mut unchecked) = (buyer.store.spendable(today).await?, buyer.store.unchecked.lock().await);
     // Once per run: by withholding their answers, servers could otherwise get a request before every payment.
-    Ok(buyer.store.may_delay_payment(&books).await && retry_check(buyer, today).await?)
+    let key = |held: &HeldTicketbook| book_key(&held.book, held.total);
+    let (failed, others): (Vec<_>, Vec<_>) = books.into_iter().partition(|held| unchecked.contains(&key(held)));
+    if buyer.store.are_stamped(&others).await? {
+        return Ok(failed.is_empty() || buyer.store.are_stamped(&failed).await?);
+    }
+    let is_complete = retry_check(buyer, today).await?;
+    unchecked.extend(others.iter().map(key).filter(|_| !is_complete));
+    Ok(is_complete)
 }
 
 /// Repeats [`check_if_copied`]. Call it after each of the [`retry_delays`] until it returns true, and never because a payment is due.

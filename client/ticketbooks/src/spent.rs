@@ -52,8 +52,6 @@ pub(crate) struct Checked {
     next: u64,
     /// Set if the check was incomplete.
     retry_at: Option<Instant>,
-    /// Whether a payment from a copy has waited for a check already.
-    has_delayed_payment: bool,
 }
 
 impl Checked {
@@ -124,10 +122,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             if let Some(today) = today.filter(|_| found.iter().all(Checked::is_complete)) {
                 self.store.complete_check(due.iter().map(|book| book.key).collect(), today).await?;
             }
-            for (book, found) in due.iter().zip(found) {
-                let known = checks.entry(book.key).or_default();
-                *known = Checked { has_delayed_payment: known.has_delayed_payment, ..found };
-            }
+            checks.extend(due.iter().map(|book| book.key).zip(found));
         }
         Ok(books.iter().map(|(book, end)| checks[&book_key(book, *end)]).collect())
     }
@@ -156,7 +151,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             );
         }
         let retry_at = (!is_complete).then(|| Instant::now() + pause);
-        Ok(found.into_iter().map(|next| Checked { next, retry_at, ..Checked::default() }).collect())
+        Ok(found.into_iter().map(|next| Checked { next, retry_at }).collect())
     }
 
     /// Reads a few signers, and more if those fail or disagree. Returns whether enough were read to the end.
@@ -202,18 +197,6 @@ impl Store {
         if let Err(error) = self.add_stamps(&[(book, TICKETBOOK_SIZE)]).await {
             tracing::debug!(%error, "the new ticketbook will be checked with the signers");
         }
-    }
-
-    /// False if a check needs the signers, and a payment has waited for that check before.
-    #[cfg(feature = "internals")]
-    pub(crate) async fn may_delay_payment(&self, books: &[HeldTicketbook]) -> bool {
-        let (mut checks, mut is_first) = (self.checks.lock().await, false);
-        let due = Checked { retry_at: Some(Instant::now()), ..Checked::default() };
-        for held in books {
-            let checked = checks.entry(book_key(&held.book, held.total)).or_insert(due);
-            is_first |= !std::mem::replace(&mut checked.has_delayed_payment, true) && !checked.is_complete();
-        }
-        is_first || checks.values().all(Checked::is_complete)
     }
 
     /// Ends the pause after incomplete checks.

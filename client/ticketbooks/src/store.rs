@@ -160,6 +160,9 @@ pub struct Store {
     /// What was used last of each epoch. Decoding it costs more than a payment, and what is verified never changes.
     pub(crate) decoded: Arc<Mutex<HashMap<u64, Arc<PublicData>>>>,
     pub(crate) checks: Arc<tokio::sync::Mutex<Checks>>,
+    /// The ticketbooks whose check has failed while a payment waited for it.
+    #[cfg_attr(not(feature = "internals"), allow(dead_code, reason = "only this project's clients use it"))]
+    pub(crate) unchecked: Arc<tokio::sync::Mutex<Vec<BookKey>>>,
     /// None for a store in memory.
     stamp_file: Option<PathBuf>,
 }
@@ -201,7 +204,14 @@ impl Store {
             .map_err(TicketbookError::database("open"))?;
         let stamp_file =
             Some(companion(path, "-stamp").map_err(|reason| TicketbookError::File { path: path.into(), reason })?);
-        let store = Self { pool, stamp_file, _anchor: None, decoded: Arc::default(), checks: Arc::default() };
+        let store = Self {
+            pool,
+            stamp_file,
+            _anchor: None,
+            decoded: Arc::default(),
+            checks: Arc::default(),
+            unchecked: Arc::default(),
+        };
         store.prepare_tables(may_take_over).await?;
         Ok(store)
     }
@@ -228,6 +238,7 @@ impl Store {
             _anchor: Some(Arc::new(Mutex::new(anchor))),
             decoded: Arc::default(),
             checks: Arc::default(),
+            unchecked: Arc::default(),
         };
         store.prepare_tables(false).await?;
         Ok(store)

@@ -2,12 +2,15 @@
 //!
 //! Most of them serve a router that passes packets between a tunnel and a kernel.
 
+mod masking;
 mod sizing;
 mod translation;
 
 use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
+pub use masking::mask_tcp;
 pub use sizing::{clamp_mss, fit};
 use smoltcp::wire::IpProtocol;
 pub use translation::{End, replace_address};
@@ -52,6 +55,11 @@ pub fn outgoing<'p>(packet: &Packet<'p>) -> Option<Packet<'p>> {
         _ => {}
     }
     Some(judged)
+}
+
+/// Of two addresses, that of the same version as `other`.
+pub fn alike((ipv4, ipv6): (Ipv4Addr, Ipv6Addr), other: IpAddr) -> IpAddr {
+    if other.is_ipv4() { ipv4.into() } else { ipv6.into() }
 }
 
 /// As [`Stack::tcp_accept`], with buffers of 48 KiB on a wide stack and of 16 KiB on another.

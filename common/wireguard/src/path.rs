@@ -130,13 +130,13 @@ impl Path {
     }
 
     /// As [`Self::start_over`], with the caller's stack for applications. That stays open when the path ends, so its connections
-    /// can continue on the next path to the same exit.
+    /// can continue on the next path to the same exit. It comes with the moment from which its time counts.
     ///
     /// # Errors
     /// The socket cannot be used.
     #[cfg(feature = "internals")]
     pub fn start_for(
-        stack: Stack,
+        stack: (Stack, Instant),
         transport: Transport,
         [entry, exit]: [Hop; 2],
         settings: Settings,
@@ -144,12 +144,15 @@ impl Path {
         Ok(Self::on(Wire::of(transport, entry.endpoint)?, &entry, exit, settings, Some(stack)))
     }
 
-    fn on(wire: Wire, entry: &Hop, mut exit: Hop, settings: Settings, applications: Option<Stack>) -> Self {
+    fn on(wire: Wire, entry: &Hop, mut exit: Hop, settings: Settings, applications: Option<(Stack, Instant)>) -> Self {
         exit.endpoint.set_ip(exit.endpoint.ip().to_canonical());
+        let (applications, start) = applications.unzip();
         let switch = Box::new(Switch::new(entry, &exit, &settings, applications));
         let ((reports, health), stacks) = (watch::channel(switch.health()), switch.stacks.clone());
         let traffic = Arc::default();
-        let driver = tokio::spawn(drive(switch, wire, reports, Arc::clone(&traffic))).abort_handle();
+        let driver =
+            tokio::spawn(drive(switch, wire, start.unwrap_or_else(Instant::now), reports, Arc::clone(&traffic)))
+                .abort_handle();
         Self(Arc::new(Running { stacks, traffic, health, resolver: settings.resolver, driver }))
     }
 
@@ -272,10 +275,10 @@ impl Drop for Running {
 async fn drive(
     mut switch: Box<Switch>,
     mut wire: Wire,
+    start: Instant,
     reports: watch::Sender<Health>,
     traffic: Arc<Mutex<[Traffic; 2]>>,
 ) {
-    let start = Instant::now();
     let mut alarm = pin!(sleep_until(start));
     loop {
         let (now, next) = wire.turn(&mut switch, start);

@@ -31,11 +31,13 @@ pub const MTU: u16 = 1500;
 /// Connections that get full buffers. Small ones for the rest keep an exit within its memory.
 const MAX_LARGE: usize = 2048;
 const MAX_LARGE_PER_CLIENT: usize = 256;
+/// A client's share once half of them are taken.
+const MIN_LARGE_PER_CLIENT: usize = 8;
 
 /// What clients may have. Identities are free, so when a limit for all is reached, whoever has most gives way.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// TCP connections of all clients. The first 2,048, and 256 of each client, have buffers of 136 KiB, or 584 KiB if they are
+    /// TCP connections of all clients. Up to 2,048, and 256 of a client, have buffers of 136 KiB, or 584 KiB if they are
     /// [wide](Outside::wide). Further ones have 24 and 56 KiB.
     pub most_connections: usize,
     /// Those of one client; further ones are refused.
@@ -251,6 +253,8 @@ impl Flows {
         if self.connections.len() == self.connections.capacity() {
             self.connections.retain(|_, connection| !connection.is_closed());
         }
+        let may_be_large = self.outside.large.available_permits() > MAX_LARGE / 2
+            || MAX_LARGE_PER_CLIENT - self.large.available_permits() < MIN_LARGE_PER_CLIENT;
         let [own, shared] = [&self.large, &self.outside.large].map(|large| large.clone().try_acquire_owned().ok());
         let (wanted, unwanted) = oneshot::channel();
         self.connections.insert(ends, wanted);
@@ -259,7 +263,7 @@ impl Flows {
             self.stack.clone(),
             self.outside.clone(),
             place,
-            own.zip(shared),
+            own.zip(shared).filter(|_| may_be_large),
             unwanted,
         ));
         Ok(())

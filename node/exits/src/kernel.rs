@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
 use nym_ip_packet_requests::IpPair;
 use nym_netstack::Stack;
-use nym_netstack::internals::{End, clamp_mss, fit, parse_routed, replace_address};
+use nym_netstack::internals::{End, alike, clamp_mss, fit, parse_routed, replace_address};
 use nym_netstack::packet::Packet;
 use parking_lot::Mutex;
 use system::Interface;
@@ -44,7 +44,7 @@ impl Device {
             VPN_DEVICE => IpPair::new([198, 19, 0, 0].into(), [0xfd6e, 0x796d, 0x19, 0, 0, 0, 0, 0].into()),
             _ => IpPair::new([10, 0, 0, 0].into(), [0xfc00, 0, 0, 0, 0, 0, 0, 0].into()),
         };
-        let IpPair { ipv4, ipv6 } = addresses(networks, 1);
+        let (ipv4, ipv6) = addresses(networks, 1);
         // For root the kernel would make up a device without addresses, which swallows every packet.
         let interface = UdpSocket::bind((ipv4, 0)).and_then(|_| Interface::open(name)).map_err(|error| {
             let advice = format!(
@@ -72,7 +72,7 @@ impl Device {
         }
         let mut bytes = packet.bytes.to_vec();
         clamp_mss(&mut bytes, mtu);
-        replace_address(&mut bytes, End::Source, like(addresses(self.networks, number(client.into())), to));
+        replace_address(&mut bytes, End::Source, alike(addresses(self.networks, number(client.into())), to));
         self.interface.send(&bytes).map(drop).map_err(|_| Dropped::Unsendable)
     }
 
@@ -98,7 +98,7 @@ impl Device {
         let mtu = stack.mtu();
         let queue = |mut bytes: Vec<u8>| {
             clamp_mss(&mut bytes, mtu);
-            replace_address(&mut bytes, End::Destination, like(*client, to));
+            replace_address(&mut bytes, End::Destination, alike((client.ipv4, client.ipv6), to));
             stack.try_send_packet(bytes).then_some(()).ok_or("slow_client")
         };
         if bytes.len() <= mtu.into() {
@@ -113,12 +113,12 @@ impl Device {
 
     fn client_at(&self, address: IpAddr) -> Option<u16> {
         Some(number(address))
-            .filter(|number| *number > 1 && like(addresses(self.networks, *number), address) == address)
+            .filter(|number| *number > 1 && alike(addresses(self.networks, *number), address) == address)
     }
 }
 
-fn addresses(IpPair { ipv4, ipv6 }: IpPair, number: u16) -> IpPair {
-    IpPair::new(ipv4 | Ipv4Addr::from_bits(number.into()), ipv6 | Ipv6Addr::from_bits(number.into()))
+fn addresses(IpPair { ipv4, ipv6 }: IpPair, number: u16) -> (Ipv4Addr, Ipv6Addr) {
+    (ipv4 | Ipv4Addr::from_bits(number.into()), ipv6 | Ipv6Addr::from_bits(number.into()))
 }
 
 fn number(address: IpAddr) -> u16 {
@@ -126,11 +126,6 @@ fn number(address: IpAddr) -> u16 {
         IpAddr::V4(address) => address.to_ipv6_mapped().segments()[7],
         IpAddr::V6(address) => address.segments()[7],
     }
-}
-
-/// The one of the same version as `other`.
-fn like(pair: IpPair, other: IpAddr) -> IpAddr {
-    if other.is_ipv4() { pair.ipv4.into() } else { pair.ipv6.into() }
 }
 
 #[cfg(target_os = "linux")]

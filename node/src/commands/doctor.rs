@@ -150,7 +150,7 @@ pub(super) async fn check_up(
     if settings.wireguard.enabled {
         check_vpn(&settings, &mut checks).await;
     }
-    forwarding::report(&settings, &mut checks);
+    forwarding::report(&settings, &mut checks).await;
     match earnings::read(&settings).await {
         Ok(earnings) => payouts::report(&earnings, &mut checks),
         Err(error) => checks.bad("tickets", format!("{error:#}")),

@@ -5,6 +5,7 @@ mod outage;
 mod selection;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use nym_keyfiles::FileLock;
 use nym_netstack::Stack;
 use nym_topology::Topology;
 use nym_topology::internals::EntryGateway;
-use nym_wireguard::Transport;
+use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
 use outage::{Connections, MAX_OUTAGE};
 use rand::rngs::OsRng;
@@ -96,6 +97,8 @@ pub(crate) struct Client {
     connections: RefCell<Option<Connections>>,
     /// The gateways of the WireGuard tunnel that is up.
     serving: RefCell<Option<[Listed; 2]>>,
+    /// Gateways that have answered a probe, and so have seen this machine's address.
+    witnesses: RefCell<BTreeSet<[u8; 32]>>,
     machine: RefCell<Machine>,
     way: watch::Sender<Way>,
     began: Instant,
@@ -207,6 +210,7 @@ impl Client {
             has_device: false,
             connections: RefCell::default(),
             serving: RefCell::default(),
+            witnesses: RefCell::default(),
             machine: RefCell::default(),
             way: watch::Sender::new(Way::Coming),
             began: Instant::now(),
@@ -273,7 +277,7 @@ impl Client {
             return mixnet::serve(self, directory, pair, timing).await;
         }
         let mut tunnel = self.connect(pair, wanted.route.uses_bridge).await?;
-        self.open(tunnel.path.stack().clone(), tunnel.exit(), false);
+        self.open(tunnel.path.stack().clone(), tunnel.exit(), Some(&tunnel.hops[1].secret));
         self.serving.replace(Some(pair.map(Listed::clone)));
         self.connections.borrow_mut().iter_mut().for_each(|kept| kept.interrupted = None);
         tunnel.keep_up().await
@@ -309,14 +313,15 @@ impl Client {
             }
             None => Transport::Decoys(access::udp_socket(hops[0].endpoint)?),
         };
-        let stack = self.stack_for(&hops[1]);
+        let stack = (self.stack_for(&hops[1]), self.began);
         Box::pin(Tunnel::open([entry, exit], hops, transport, stack, mtu)).await
     }
 
-    /// Lets applications use a tunnel.
-    pub(crate) fn open(&self, stack: Stack, exit: &Gateway, is_mixnet: bool) {
-        let names = Arc::new(Names::new(stack.clone(), self.rules.clone(), is_mixnet));
-        self.way.send_replace(Way::Open(Sockets { stack, names, used: self.used.clone() }));
+    /// Lets applications use a tunnel. One through the mixnet has no `key` at its exit.
+    pub(crate) fn open(&self, stack: Stack, exit: &Gateway, key: Option<&StaticSecret>) {
+        let names = Arc::new(Names::new(stack.clone(), self.rules.clone(), key.is_none()));
+        let mask = key.map_or_else(rand::random, |key| blake3::derive_key("nym-vpnd 1 TCP offsets", key.as_bytes()));
+        self.way.send_replace(Way::Open(Sockets { stack, names, mask, used: self.used.clone() }));
         self.note(|machine, now| machine.connected(&exit.identity(), now));
     }
 

@@ -149,7 +149,7 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
     client
         .status
         .send_modify(|status| (status.entry, status.exit) = (Some(hop(&entry.gateway)), Some(hop(&exit.gateway))));
-    client.open(stack.clone(), &exit.gateway, true);
+    client.open(stack.clone(), &exit.gateway, None);
     tokio::select! {
         () = broken(client, &stack) => {}
         Err(error) = keep_stock(client, timing), if pays => return Err(error),

@@ -9,7 +9,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nym_netstack::Stack;
 use nym_netstack::dns::{Family, Query, Question, Resolver};
-use nym_netstack::internals::lacks_signatures;
+use nym_netstack::internals::{lacks_signatures, wants_signatures};
 use nym_wireguard::GATEWAY_IPV4;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
@@ -39,7 +39,8 @@ pub(crate) struct Names {
     rules: watch::Receiver<Arc<Rules>>,
     is_mixnet: bool,
     /// The first server that has answered. Upstream's exits have no resolver, and need not be waited for every time.
-    preferred: OnceLock<IpAddr>,
+    /// Queries for signatures have their own.
+    preferred: [OnceLock<IpAddr>; 2],
 }
 
 enum Socket {
@@ -67,7 +68,7 @@ pub(crate) fn is_local(server: IpAddr) -> bool {
 
 impl Names {
     pub(crate) fn new(stack: Stack, rules: watch::Receiver<Arc<Rules>>, is_mixnet: bool) -> Self {
-        Self { stack, rules, is_mixnet, preferred: OnceLock::new() }
+        Self { stack, rules, is_mixnet, preferred: Default::default() }
     }
 
     pub(crate) fn allows_ipv6(&self) -> bool {
@@ -101,10 +102,11 @@ impl Names {
         if !rules.ipv6 && query.family() == Some(Family::V6) {
             return query.no_records();
         }
+        let preferred = &self.preferred[usize::from(wants_signatures(query))];
         let mut servers = rules.servers.clone();
         if servers.is_empty() {
             servers = default_servers(self.is_mixnet);
-            servers.sort_by_key(|server| Some(server) != self.preferred.get());
+            servers.sort_by_key(|server| Some(server) != preferred.get());
             // Only the exit can answer for a local name. Refusing it in another server's turn would make that one preferred.
             if query.forwarded(0, |_| true).is_err() && servers[0] == GATEWAY_IPV4 {
                 servers.truncate(1);
@@ -119,7 +121,7 @@ impl Names {
             if rules.servers.is_empty() && lacks_signatures(query, &response) {
                 sleep(self.pause() * 2).await;
             } else if rules.servers.is_empty() {
-                self.preferred.get_or_init(|| server);
+                preferred.get_or_init(|| server);
             }
             io::Result::Ok(response)
         };

@@ -52,7 +52,7 @@ impl<'a> Tunnel<'a> {
         tabs: [Tab<'a>; 2],
         hops: [Hop; 2],
         transport: Transport,
-        stack: Stack,
+        stack: (Stack, Instant),
         mtu: u16,
     ) -> Result<Self> {
         let is_bridged = matches!(transport, Transport::Bridge(_));

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use nym_netstack::internals::{End, clamp_mss, fit, outgoing, parse_opaque, replace_address};
+use nym_netstack::internals::{End, clamp_mss, fit, mask_tcp, outgoing, parse_opaque, replace_address};
 use nym_netstack::packet::{Echo, Packet, Unreadable, datagram};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -50,8 +50,30 @@ fn damaged_fragments_and_errors_cause_no_panic() {
         let Ok(packet) = parse_opaque(&bytes, Unreadable::Unsupported) else { continue };
         accepted += usize::from(outgoing(&packet).is_some());
         assert!(fit(&packet, 576).unwrap_or_default().iter().all(|part| part.len() <= 576));
+        mask_tcp(&mut bytes, End::Destination, |_| [1, 2]);
         clamp_mss(&mut bytes, 576);
         replace_address(&mut bytes, End::Destination, new);
     }
     assert!(accepted > 5000, "{accepted}");
+}
+
+#[test]
+fn masking_keeps_the_checksum_whatever_the_options_and_restores_selective_acknowledgements() {
+    let rng = &mut StdRng::seed_from_u64(3);
+    let [from, to]: [IpAddr; 2] = ["fc00::1", "fc00::2"].map(|address| address.parse().unwrap());
+    let segment = |options: &[u8]| {
+        let mut bytes = datagram((from, 1).into(), (to, 2).into(), &[0; 52]).unwrap();
+        (bytes[6], bytes[52], bytes[53]) = (6, 0xf0, 0x10);
+        bytes[60..][..options.len()].copy_from_slice(options);
+        smoltcp::wire::TcpPacket::new_unchecked(&mut bytes[40..]).fill_checksum(&from.into(), &to.into());
+        bytes
+    };
+    for own in [End::Source, End::Destination].repeat(10_000) {
+        let mut bytes = segment(&[(); 40].map(|()| rng.gen_range(0..12)));
+        mask_tcp(&mut bytes, own, |_| rng.r#gen()).unwrap();
+        Packet::parse(&bytes).unwrap();
+    }
+    let mut bytes = segment(&[1, 5, 10, 0, 0, 0, 30, 0, 0, 0, 40, 8, 10, 0, 0, 0, 50, 0, 0, 0, 60]);
+    mask_tcp(&mut bytes, End::Destination, |_| [1, 2]);
+    assert_eq!([66, 70, 76, 80].map(|at| bytes[at]), [29, 39, 50, 58]);
 }

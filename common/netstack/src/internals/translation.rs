@@ -65,7 +65,11 @@ fn words(bytes: &[u8]) -> impl Iterator<Item = u16> {
     bytes.as_chunks().0.iter().copied().map(u16::from_be_bytes)
 }
 
-fn correct(checksum: &mut [u8], change: u32) {
+pub(super) fn sum(bytes: &[u8]) -> u32 {
+    words(bytes).map(u32::from).sum()
+}
+
+pub(super) fn correct(checksum: &mut [u8], change: u32) {
     let mut sum = change + words(checksum).map(|word| u32::from(!word)).sum::<u32>();
     while sum > 0xffff {
         sum = (sum >> 16) + (sum & 0xffff);

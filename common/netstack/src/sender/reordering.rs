@@ -47,10 +47,8 @@ impl Reordering {
     /// These bytes were only late. `round` has the transmissions that are not known to have arrived.
     pub(super) fn note_late(&mut self, bytes: &Range<u64>, round: Range<u64>, cubic: &mut Cubic) {
         let Some((_, lost)) = &mut self.undo else { return };
-        let before = lost.len();
-        lost.retain(|offset| !bytes.contains(offset));
         // A probe or a keep-alive is reported too, and says nothing about reordering.
-        if lost.len() == before {
+        if bytes.is_empty() || lost.extract_if(bytes.clone(), |_| true).count() == 0 {
             return;
         }
         if std::mem::replace(&mut self.is_seen, true) && round.start >= self.round {

@@ -40,9 +40,10 @@ pub(super) async fn serve(
 ) {
     let Ok(opening) = Packet::parse_authentic(&opening) else { return };
     let is_wide = outside.is_wide && large.is_some();
+    let buffer = if large.is_some() { KERNEL_BUFFER } else { KERNEL_BUFFER / 4 };
     let accept = if large.is_some() { Stack::tcp_accept } else { tcp_accept_small };
     let server = tokio::select! {
-        server = timeout(outside.limits.connect_timeout, dial(opening.destination, is_wide)) => server.ok().and_then(Result::ok),
+        server = timeout(outside.limits.connect_timeout, dial(opening.destination, is_wide, buffer)) => server.ok().and_then(Result::ok),
         () = place.lost() => None,
         _ = &mut unwanted => return,
     };
@@ -59,15 +60,15 @@ pub(super) async fn serve(
     client.reset(outside.now());
 }
 
-async fn dial(server: SocketAddr, is_wide: bool) -> io::Result<TcpStream> {
+async fn dial(server: SocketAddr, is_wide: bool, buffer: u32) -> io::Result<TcpStream> {
     let socket = if server.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     if is_wide {
         // The kernel widens its windows as far as bytes really flow.
         #[cfg(target_os = "linux")]
         SockRef::from(&socket).set_tcp_notsent_lowat(2 * KERNEL_BUFFER)?;
     } else {
-        socket.set_recv_buffer_size(KERNEL_BUFFER)?;
-        socket.set_send_buffer_size(KERNEL_BUFFER)?;
+        socket.set_recv_buffer_size(buffer)?;
+        socket.set_send_buffer_size(buffer)?;
     }
     socket.set_nodelay(true)?;
     socket.set_keepalive(true)?;

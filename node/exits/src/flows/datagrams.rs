@@ -41,6 +41,10 @@ impl Datagrams {
         };
         let socket = Socket::new(Domain::for_address(server), Type::DGRAM, Some(protocol))?;
         socket.set_nonblocking(true)?;
+        // It fills while a client of the mixnet reads slowly.
+        if !outside.is_wide {
+            socket.set_recv_buffer_size(16 << 10)?;
+        }
         socket.connect(&server.into())?;
         let socket = Arc::new(UdpSocket::from_std(socket.into())?);
         let (used, uses) = watch::channel(Instant::now());

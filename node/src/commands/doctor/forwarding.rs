@@ -14,16 +14,16 @@ const NAT_PORTS: std::ops::RangeInclusive<u16> = 10_240..=32_767;
 /// Clients' packets for each response. With more, a firewall probably drops them.
 const MAX_UNANSWERED: u64 = 100;
 
-pub(super) fn report(settings: &Settings, checks: &mut Checks) {
+pub(super) async fn report(settings: &Settings, checks: &mut Checks) {
     let Settings { modes, wireguard, service_providers: providers, .. } = settings;
     if providers.exits.contains(&Kind::IpPacketRouter) || modes.exit && providers.exits.is_empty() {
         match &providers.ip_packet_router.tun {
             Some(own) if device_packets(own).is_none() => checks.bad(NAME, format!("the device {own} is missing")),
-            own => report_path("the packet router", own.as_deref().unwrap_or(ROUTER_DEVICE), checks),
+            own => report_path("the packet router", own.as_deref().unwrap_or(ROUTER_DEVICE), checks).await,
         }
     }
     if modes.exit && wireguard.enabled {
-        report_path("the VPN", VPN_DEVICE, checks);
+        report_path("the VPN", VPN_DEVICE, checks).await;
     }
     let port = wireguard.bind_address.port();
     if wireguard.enabled && NAT_PORTS.contains(&port) && device_packets(VPN_DEVICE).is_some() {
@@ -32,7 +32,7 @@ pub(super) fn report(settings: &Settings, checks: &mut Checks) {
     }
 }
 
-fn report_path(service: &str, device: &str, checks: &mut Checks) {
+async fn report_path(service: &str, device: &str, checks: &mut Checks) {
     let Some((sent, received)) = device_packets(device) else {
         let advice = "`systemctl enable --now nym-node-forwarding` moves it to the kernel, which serves clients better";
         return checks.good(NAME, format!("{service} forwards in user space; {advice}"));
@@ -45,7 +45,7 @@ fn report_path(service: &str, device: &str, checks: &mut Checks) {
         checks.bad(NAME, format!("{found}, but IP forwarding is off: {RESTART}"));
     } else if number(&format!("/sys/class/net/{device}/carrier")) != Some(1) {
         checks.doubtful(NAME, format!("{service} does not use {device}: restart the node"));
-    } else if sent > MAX_UNANSWERED * (received + 1) {
+    } else if sent > MAX_UNANSWERED * (received + 1) || is_unanswered(device, (sent, received)).await {
         checks.bad(NAME, format!("{found}, but gets no responses: let your firewall forward them, and {RESTART}"));
     } else if flows.is_some_and(|(count, max)| count > max / 4 * 3) {
         checks
@@ -53,6 +53,12 @@ fn report_path(service: &str, device: &str, checks: &mut Checks) {
     } else {
         checks.good(NAME, found);
     }
+}
+
+/// Whether clients get no responses now, given the counts so far.
+async fn is_unanswered(device: &str, (sent, received): (u64, u64)) -> bool {
+    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+    device_packets(device).is_some_and(|now| now.0 > sent + 10 && now.1 == received)
 }
 
 fn number(file: &str) -> Option<u64> {

@@ -152,3 +152,26 @@ async fn a_silent_exit_is_named_and_taken_up_again_when_it_is_back() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_kept_stack_repeats_on_the_next_path_what_the_last_one_has_lost() {
+    in_time(async {
+        let (pair, age) = (Pair::at(V4), Duration::from_secs(3600));
+        let stack = nym_netstack::Stack::new(pair.inner.ipv4, pair.inner.ipv6, Default::default(), [0; 32]).wide();
+        let server = tokio::net::TcpListener::bind((V4, 0)).await.unwrap();
+        let next_path = async {
+            stack.changed().await;
+            let _lost = stack.transmit(age).unwrap();
+            let transport = nym_wireguard::Transport::Decoys(std::net::UdpSocket::bind((V4, 0)).unwrap());
+            let (kept, hops) =
+                ((stack.clone(), tokio::time::Instant::now() - age), [pair.outer.clone(), pair.inner.clone()]);
+            Path::start_for(kept, transport, hops, Settings::default()).unwrap()
+        };
+        let (connected, path) = tokio::join!(stack.tcp_connect(server.local_addr().unwrap()), next_path);
+        connected.unwrap();
+        path.close();
+        path.silent().await;
+        assert!(!stack.is_closed());
+    })
+    .await;
+}

@@ -8,7 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use dns::Service;
-use nym_netstack::internals::{End, fit, is_opaque, outgoing, parse_routed, replace_address};
+use nym_netstack::internals::{End, alike, fit, is_opaque, mask_tcp, outgoing, parse_routed, replace_address};
 use nym_netstack::packet::{Content, Packet};
 use nym_program::Exit;
 use nym_wireguard::INNER_MTU;
@@ -138,7 +138,7 @@ async fn inwards(tun: Arc<Tun>, mut way: watch::Receiver<Way>, usage: Arc<Usage>
                         return false;
                     }
                     sockets.used.add(usage.received(&packet));
-                    replace_address(bytes, End::Destination, alike(OWN, destination));
+                    translate(bytes, End::Destination, alike(OWN, destination), &sockets.mask);
                     true
                 });
                 writer.write(&tun, &packets);
@@ -187,7 +187,7 @@ async fn outwards(
                 {
                     let (mtu, assigned) = (sockets.stack.mtu(), alike(sockets.stack.addresses(), source));
                     let send = |mut bytes: Vec<u8>| {
-                        replace_address(&mut bytes, End::Source, assigned);
+                        translate(&mut bytes, End::Source, assigned, &sockets.mask);
                         sockets.stack.send_packet(bytes)
                     };
                     sockets.used.add(usage.sent(&packet));
@@ -220,9 +220,12 @@ async fn outwards(
     }
 }
 
-/// Of two addresses, that of the same version as `other`.
-fn alike((ipv4, ipv6): (std::net::Ipv4Addr, std::net::Ipv6Addr), other: IpAddr) -> IpAddr {
-    if other.is_ipv4() { ipv4.into() } else { ipv6.into() }
+fn translate(packet: &mut [u8], own: End, address: IpAddr, mask: &[u8; 32]) {
+    mask_tcp(packet, own, |connection| {
+        let hash = blake3::keyed_hash(mask, connection);
+        [0, 1].map(|index| u32::from_be_bytes(hash.as_bytes().as_chunks().0[index]))
+    });
+    replace_address(packet, own, address);
 }
 
 /// DHCP and discovery protocols would tell the exit this machine's name or address.

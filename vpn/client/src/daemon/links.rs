@@ -13,7 +13,7 @@ use crate::Result;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Links {
     pub(super) uplinks: BTreeSet<String>,
-    /// Bridges without a default route whose ports are all veth or TAP devices.
+    /// Bridges without a default route that have ports, and only veth and TAP devices as ports.
     pub(super) local_bridges: BTreeSet<String>,
 }
 
@@ -40,8 +40,9 @@ impl Watcher {
         let all: Vec<LinkMessage> = self.netlink.link().get().execute().try_collect().await.unwrap_or_default();
         let is_local = |bridge: &&LinkMessage| {
             let member = LinkAttribute::Controller(bridge.header.index);
-            let mut ports = all.iter().filter(|port| port.attributes.contains(&member));
+            let mut ports = all.iter().filter(|port| port.attributes.contains(&member)).peekable();
             is_kind(bridge, InfoKind::Bridge)
+                && ports.peek().is_some()
                 && ports.all(|port| is_kind(port, InfoKind::Veth) || is_kind(port, InfoKind::Tun))
         };
         let uplinks = uplinks();

@@ -56,17 +56,24 @@ impl Client {
             return;
         }
         let (mut next_witness, mut is_online) = (self.began + self.machine.borrow().blameless_until(), false);
+        let mut has_been_offline = false;
         while began.elapsed() < MAX_OUTAGE {
             let next = Instant::now() + PROBE_TIMEOUT;
             if responds(&pair[0], by_bridge).await {
-                return self.machine.borrow_mut().end_outage(self.began.elapsed());
+                // Only with a witness, or an entry could keep its client by failing in this way.
+                if has_been_offline {
+                    self.machine.borrow_mut().end_outage(self.began.elapsed());
+                }
+                return;
             } else if is_online {
                 return;
             } else if Instant::now() >= next_witness {
                 next_witness = Instant::now() + WITNESS_INTERVAL;
                 if let Some(witness) = self.other_entry(directory, wanted, pair).await {
                     is_online = responds(&witness, by_bridge).await;
+                    self.witnesses.borrow_mut().extend(is_online.then_some(witness.gateway.key));
                 }
+                has_been_offline |= !is_online;
             }
             sleep_until(next).await;
         }

@@ -105,6 +105,8 @@ impl Client {
                 None => sessions.standing(kind, gateway, self.exports, now),
             };
             let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
+            let is_witness = kind == Kind::Exit && self.witnesses.borrow().contains(&gateway.key);
+            let failed = is_witness.then_some(Standing::Failed(Duration::MAX)).or(failed);
             failed.into_iter().chain(anew.then_some(Standing::New)).fold(stored, Standing::max)
         })
     }

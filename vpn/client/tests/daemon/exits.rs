@@ -22,6 +22,10 @@ async fn assert_alive(machine: &Machine, name: &str, mut session: Child) {
     assert!(soon(session.wait()).await.unwrap().success(), "{name}");
 }
 
+async fn entry_address() -> String {
+    here("tcpdump -Z root -i line-1 -ntqc 1 --immediate-mode src port 21822 | cut -c 4-15").await
+}
+
 async fn daily_use(uses_kernel: bool) {
     let (internet, mut machine, _servers) = Internet::with_far_hosts(uses_kernel).await;
     machine.start_daemon().await;
@@ -38,11 +42,12 @@ async fn daily_use(uses_kernel: bool) {
     let direct = [open_session(&machine, FAR[0], "four", "").await, open_session(&machine, FAR[1], "six", "").await];
     let proxied = open_session(&machine, FAR[0], "proxied", "1080").await;
     assert_eq!(internet.gateways.counters(1).get("connections"), if uses_kernel { 0 } else { 3 });
+    let address = entry_address().await;
     here("ip route add blackhole 192.168.1.2").await;
     // Until it has given up the tunnel, and has tried the other entry too.
-    let probes = ["198.51.100.1", "198.52.100.1"]
-        .map(|entry| format!("tcpdump -Z root -i line-1 -nc 1 --immediate-mode dst host {entry} and port 21264 2>&1"));
-    tokio::join!(here(&probes[0]), here(&probes[1]));
+    for host in [format!("not dst host {address}"), format!("dst host {address}")] {
+        here(&format!("tcpdump -Z root -i line-1 -nc 1 --immediate-mode dst port 21264 and {host} 2>&1")).await;
+    }
     here("ip route delete blackhole 192.168.1.2").await;
     assert_alive(&machine, "proxied", proxied).await;
     machine.kill_daemon().await;
@@ -62,7 +67,7 @@ async fn a_dead_entry_is_replaced_and_connections_continue_at_the_same_exit() {
     machine.start_daemon().await;
     let entry = machine.vpnc("connect --wait").await["entry"]["identity"].clone();
     let session = open_session(&machine, FAR[0], "session", "").await;
-    let address = here("tcpdump -Z root -i line-1 -ntqc 1 --immediate-mode src port 21822 | cut -c 4-15").await;
+    let address = entry_address().await;
     here(&format!("ip rule add from {address} to 192.168.1.2 blackhole")).await;
     let entry = entry.as_str().unwrap();
     machine.run(&format!("until nym-vpnc status | grep ^entry | grep -qv {entry}; do sleep 0.1; done")).await;
@@ -121,4 +126,30 @@ async fn a_kernel_exit_carries_errors_and_fragments_and_maps_a_socket_to_one_por
     }
     here(&format!("{REPOSITORY}/deploy/systemd/nym-node-forwarding stop")).await;
     assert_eq!(here("nft list ruleset | grep -c nymexit || true").await, "0");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn a_server_cannot_link_two_tunnels_by_the_clocks_of_tcp() {
+    let (_internet, mut machine, _servers) = Internet::with_far_hosts(true).await;
+    machine.start_daemon().await;
+    let mut offsets = Vec::new();
+    for _ in 0..2 {
+        machine.run("nym-vpnc disconnect; rm -f daemon/sessions.json; nym-vpnc connect --wait").await;
+        let script = format!(
+            "rm -f *.syn; for device in nym0 wan; do
+                place=; [ $device = nym0 ] || place='ip netns exec far'
+                $place tcpdump -Z root -i $device -nc 1 --immediate-mode 'tcp[13] = 2' >$device.syn 2>&1 &
+                until grep -qs listening $device.syn; do sleep 0.05; done
+            done
+            bash -c ': </dev/tcp/{}/7000'; wait; grep -hoP '(seq|TS val) \\K[0-9]+' *.syn",
+            FAR[0]
+        );
+        let numbers: Vec<u32> = machine.run(&script).await.lines().map(|number| number.parse().unwrap()).collect();
+        offsets.extend([0, 1].map(|index| numbers[index + 2].wrapping_sub(numbers[index])));
+    }
+    assert_eq!(std::collections::BTreeSet::from_iter(&offsets).len(), 4, "{offsets:?}");
+    // The kernel accepts an error only if it quotes a sequence number that is in flight.
+    here("ip -n router route add prohibit 192.31.197.0/24").await;
+    assert!(machine.fails("bash -c ': </dev/tcp/192.31.197.1/7000'", 1).await.contains("No route to host"));
 }

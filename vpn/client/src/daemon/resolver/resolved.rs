@@ -13,7 +13,8 @@ use nym_program::Exit;
 use crate::daemon::{DEVICE, PEER};
 use crate::{Error, Result};
 
-/// The domains that were removed, by link. Like the links' settings, it does not outlast a reboot.
+/// The domains that were removed, by link, with the name servers that identify their network. Like the links' settings, it does
+/// not outlast a reboot.
 const BACKUP: &str = "/run/nym-vpnd.domains.json";
 
 pub(super) fn is_running() -> bool {
@@ -23,17 +24,7 @@ pub(super) fn is_running() -> bool {
 /// The device's settings are only made if it `is_new`, or if they were forgotten.
 pub(super) fn set(is_new: bool, local_bridges: &BTreeSet<String>) -> Result<()> {
     let mut domains = link_domains()?;
-    let is_known = domains.remove(DEVICE).is_some();
-    domains.retain(|link, _| link != "lo" && !local_bridges.contains(link));
-    if !domains.is_empty() {
-        let mut removed = removed()?;
-        removed.extend(domains.clone());
-        write_private(BACKUP.as_ref(), &serde_json::to_vec(&removed).map_err(std::io::Error::other)?)?;
-        for link in domains.keys() {
-            resolvectl(&["domain", link, ""])?;
-        }
-    }
-    if is_new || !is_known {
+    if domains.remove(DEVICE).is_none() || is_new {
         // `~.` takes all names. The settings go with the device.
         let peer = PEER.0.to_string();
         for arguments in [["dns", DEVICE, &peer], ["dnsovertls", DEVICE, "no"], ["domain", DEVICE, "~."]] {
@@ -41,24 +32,30 @@ pub(super) fn set(is_new: bool, local_bridges: &BTreeSet<String>) -> Result<()> 
         }
         resolvectl(&["flush-caches"])?;
     }
+    for (link, domains) in domains.into_iter().filter(|(link, _)| link != "lo" && !local_bridges.contains(link)) {
+        let mut removed = removed()?;
+        removed.insert(link.clone(), (domains, resolvectl(&["dns", &link])?));
+        write_private(BACKUP.as_ref(), &serde_json::to_vec(&removed).map_err(std::io::Error::other)?)?;
+        resolvectl(&["domain", &link, ""])?;
+    }
     Ok(())
 }
 
 pub(super) fn restore() -> Result<()> {
-    for (link, domains) in removed()?.iter().filter(|_| is_running()) {
+    for (link, (domains, servers)) in removed()?.iter().filter(|_| is_running()) {
         let Ok(index) = if_nametoindex(link.as_str()) else { continue };
         // systemd-networkd would keep domains that are set here even after a new lease.
         let state = fs::read_to_string(format!("/run/systemd/netif/links/{index}")).unwrap_or_default();
         if state.lines().any(|line| line.starts_with("NETWORK_FILE=")) {
             resolvectl(&["revert", link])?;
-        } else if !link_domains()?.contains_key(link) {
+        } else if !link_domains()?.contains_key(link) && resolvectl(&["dns", link])? == *servers {
             resolvectl(&Vec::from_iter(["domain", link].into_iter().chain(domains.iter().map(String::as_str))))?;
         }
     }
     Ok(wipe(BACKUP.as_ref())?)
 }
 
-fn removed() -> Result<BTreeMap<String, Vec<String>>> {
+fn removed() -> Result<BTreeMap<String, (Vec<String>, String)>> {
     Ok(read(BACKUP.as_ref())?.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default())
 }
 
