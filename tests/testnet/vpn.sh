@@ -15,8 +15,11 @@ exit_says() { exit_doctor | grep "$1"; }
 start_web() {
     local address
     for address in "${far[@]}" "${private[0]}/24" "${private[1]}/64" 2620:4f:8000:1::2/64; do
-        on web ip address replace "$address" dev eth0
+        on web ip address replace "$address" dev eth0 nodad 2>/dev/null
     done
+    # Its UDP sockets then answer from those addresses.
+    on web ip route replace "$(address_of n6)" dev eth0 src "${far[0]}"
+    on web ip route replace $exit_ipv6 dev eth0 src "${far[1]}"
     printf '%s\n' '. 60 SOA web. root. 1 60 60 60 60' '. 60 NS web.' "web. 60 A ${far[0]}" "web.example.com. 60 A ${far[0]}" |
         on web tee /var/lib/knot/root.zone >/dev/null
     printf '%s\n' server: "  listen: $(address_of web)" zone: '  - domain: .' '    file: root.zone' '    dnssec-signing: on' |
@@ -41,9 +44,10 @@ prepare_exit() {
 }
 
 connect_laptop() {
+    on laptop ip -4 address flush dev eth0
     printf '%s\n' '[Match]' Name=eth0 '[Network]' "Address=$(address_of laptop)/24" {Gateway,DNS}="$(address_of web)" Domains=provider.example |
         on laptop tee /etc/systemd/network/eth0.network >/dev/null
-    on laptop sh -ec 'ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; systemctl enable --quiet --now systemd-networkd systemd-resolved'
+    on laptop sh -ec 'ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; systemctl restart systemd-networkd systemd-resolved'
     on laptop apt-get install -y "$shared"/daemon/*.deb >"$lab/laptop/apt.log" 2>&1 || fail "$(cat "$lab/laptop/apt.log")"
     eventually 30 "the laptop's network" connects laptop "${far[0]}"
     on laptop nym-vpnc network set "$(home user)/network.env"
@@ -66,8 +70,7 @@ resolves_promptly() {
 names_resolve() {
     resolves_promptly
     ! on laptop grep provider /etc/resolv.conf || fail "programs would send the search domain to the exit"
-    on web dig +short "@$(address_of web)" . DNSKEY | awk '$1 == 257 { print ". IN DNSKEY", $1, $2, $3, $4 $5 }' |
-        on laptop install -D -m 644 /dev/stdin /etc/dnssec-trust-anchors.d/root.positive
+    on web keymgr . ds | sed 's/DS/IN DS/' | on laptop install -D -m 644 /dev/stdin /etc/dnssec-trust-anchors.d/root.positive
     on laptop sh -ec 'echo DNSSEC=yes >>/etc/systemd/resolved.conf; systemctl restart systemd-resolved'
     resolves_promptly
     on laptop resolvectl query web.example.com | grep 'authenticated: yes' >/dev/null || fail "DNSSEC is not validated"
@@ -100,13 +103,14 @@ nothing_leaks() {
     has_contacted_only laptop n5
 }
 
+# daily_use CONNECTIONS
 daily_use() {
     local address
     eventually 120 "the tunnel" connects laptop "${far[1]}"
     for address in "${private[@]}" "$(address_of n6)" $exit_ipv6 10.1.0.7 fc01::7 198.19.0.{1,7} fd6e:796d:19::{1,7}; do
         [[ $(connects laptop "$address" 2>&1) = *refused* ]] || fail "the exit does not refuse $address"
     done
-    [ "$(traffic "${far[0]}" hold 5000)" = 5000 ] || fail "5,000 connections are not open at once"
+    [ "$(traffic "${far[0]}" hold "$1")" = "$1" ] || fail "$1 connections are not open at once"
     rm -f "$(home laptop)"/session.*
     background laptop session "$(command -v node)" "$repo/tests/vpn/client.mjs" "${far[0]}" session session
     eventually 30 "the session" test -e "$(home laptop)/session.open"
@@ -116,8 +120,10 @@ daily_use() {
     eventually 60 "the tunnel after the outage" connects laptop "${far[0]}"
     on laptop systemctl restart nym-vpnd
     eventually 60 "the tunnel after the restart" connects laptop "${far[0]}"
-    on laptop sh -c 'systemctl restart systemd-networkd; networkctl reconfigure eth0; ip rule | grep -c ^33[34]:' | grep -qx 2 ||
-        fail "systemd-networkd has removed the routing rules"
+    on laptop sh -ec 'systemctl kill --signal STOP nym-vpnd; ip rule add priority 500 table 7; systemctl restart systemd-networkd'
+    eventually 30 "systemd-networkd to remove a foreign rule" on laptop sh -c '! ip rule | grep ^500:'
+    [ "$(on laptop ip rule | grep -c '^33[34]:')" = 2 ] || fail "systemd-networkd has removed the daemon's routing rules"
+    on laptop systemctl kill --signal CONT nym-vpnd
     touch "$(home laptop)/session.stop"
     eventually 200 "the session's last key ($lab/laptop/session.log)" grep -q alive "$lab/laptop/session.log"
 }
@@ -129,14 +135,15 @@ vpn_in_user_space() {
     exit_says "VPN forwards in user space" >&2
     names_resolve
     nothing_leaks
-    daily_use
+    # These connections get a twelfth of the node's open files, which this machine may limit further than the unit does.
+    daily_use $(($(ulimit -Hn) < 65536 ? $(ulimit -Hn) / 3000 * 250 : 5000))
 }
 
 vpn_in_the_kernel() {
     local address
     type_block n6 "node server: forward through the kernel"
     eventually 120 "the exit to use its device" exit_says "^ok.*VPN forwards through the kernel"
-    daily_use
+    daily_use 5000
     for address in "${far[@]}"; do
         [ "$(traffic "$address" udp 4000 | uniq | wc -l)" = 1 ] || fail "one UDP socket has several outer ports"
     done
