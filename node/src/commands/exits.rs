@@ -298,7 +298,8 @@ pub(super) fn choose_device(exit: &mut Exit) {
 
 /// Fits an exit that is about to serve into this process's limit on open files.
 pub(super) fn limit_sockets(exit: &mut Exit) {
-    let files = share_of_files();
+    let uses_sockets = !matches!(&exit.service, Service::IpPacketRouter(settings) if settings.tun.is_some());
+    let files = share_of_files().filter(|_| uses_sockets);
     if files.is_some_and(|files| exit.service.keep_within(files)) {
         tracing::warn!(
             files,

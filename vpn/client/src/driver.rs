@@ -16,7 +16,7 @@ use nym_topology::Topology;
 use nym_topology::internals::EntryGateway;
 use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
-use outage::{Connections, MAX_OUTAGE};
+use outage::Connections;
 use rand::rngs::OsRng;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
@@ -251,9 +251,7 @@ impl Client {
             let pause = self.note(|machine, now| machine.fail(&error, now, &mut OsRng));
             // Its cover traffic costs tickets.
             self.leave_mixnet().await;
-            let is_over =
-                |kept: &mut Connections| kept.interrupted.get_or_insert_with(Instant::now).elapsed() >= MAX_OUTAGE;
-            self.connections.borrow_mut().take_if(is_over);
+            self.interrupt_connections(&error);
             let silent = self.serving.take().filter(|_| matches!(error, Error::Gateway { kind: Kind::Entry, .. }));
             let waiting = async {
                 sleep(pause).await;

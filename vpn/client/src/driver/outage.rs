@@ -6,16 +6,17 @@ use std::time::Duration;
 
 use nym_io::net::TcpStream;
 use nym_netstack::{Settings, Stack};
+use nym_program::Exit;
 use nym_wireguard::{Hop, PublicKey};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::{Client, Wanted};
 use crate::gateways::{Directory, Listed};
 use crate::proxy::MAX_CONNECTIONS;
-use crate::{Kind, registration};
+use crate::{Error, Kind, registration};
 
 /// An exit keeps connections for at least so long.
-pub(super) const MAX_OUTAGE: Duration = Duration::from_secs(600);
+const MAX_OUTAGE: Duration = Duration::from_secs(600);
 /// For a gateway's response, and between probes.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Between probes of other entries. The one that is under way when the link returns shows a second gateway this machine's address.
@@ -45,6 +46,13 @@ impl Client {
             Connections { stack, owner, interrupted: None }
         });
         kept.stack.clone()
+    }
+
+    /// The proxy's connections wait for the next tunnel, unless that needs the user or has taken too long.
+    pub(super) fn interrupt_connections(&self, error: &Error) {
+        self.connections.borrow_mut().take_if(|kept| {
+            error.exit() != Exit::Node || kept.interrupted.get_or_insert_with(Instant::now).elapsed() >= MAX_OUTAGE
+        });
     }
 
     /// Waits after the entry of a working tunnel has fallen silent. While no other entry responds either, this machine is offline,
