@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 use nym_ip_packet_requests::IpPair;
 use nym_netstack::Stack;
 use nym_netstack::internals::{End, alike, clamp_mss, fit, parse_routed, replace_address};
-use nym_netstack::packet::Packet;
+use nym_netstack::packet::{Content, Packet};
 use parking_lot::Mutex;
 use system::Interface;
 use tokio::task::yield_now;
@@ -20,8 +20,10 @@ use crate::{Counters, Refusal};
 pub const ROUTER_DEVICE: &str = "nymexit0";
 /// The one for the VPN.
 pub const VPN_DEVICE: &str = "nymexit1";
-/// Packets that are read before the clients' queues, which hold 64, are emptied.
+/// Packets that are queued before the clients' queues, which hold 64, are emptied.
 const BATCH: usize = 47;
+/// Servers are told of no smaller MTU, because they apply it to all clients of this exit. IPv6 has a higher minimum of its own.
+const MIN_REPORTED_MTU: u16 = 1104;
 
 /// A TUN device. The last 16 bits of a client's IPv4 address are its number in the device's networks.
 pub struct Device {
@@ -83,15 +85,18 @@ impl Device {
     pub async fn distribute(&self, counters: &Counters) -> io::Result<()> {
         let mut buffer = vec![0; MTU.into()];
         loop {
-            for _ in 0..BATCH {
+            let mut queued = 0;
+            while queued < BATCH {
                 let len = self.interface.receive(&mut buffer).await?;
-                self.deliver(buffer.get(..len).unwrap_or_default()).unwrap_or_else(|reason| counters.drop(reason));
+                let delivered = self.deliver(buffer.get(..len).unwrap_or_default());
+                queued += delivered.inspect_err(|reason| counters.drop(reason)).unwrap_or(1);
             }
             yield_now().await;
         }
     }
 
-    fn deliver(&self, bytes: &[u8]) -> Result<(), &'static str> {
+    /// Returns into how many packets it was split.
+    fn deliver(&self, bytes: &[u8]) -> Result<usize, &'static str> {
         let packet = parse_routed(bytes).map_err(|error| Dropped::from(error).name())?;
         let (to, clients) = (packet.destination.ip(), self.clients.lock());
         let (client, stack) = self.client_at(to).and_then(|number| clients.get(&number)).ok_or("no_such_client")?;
@@ -99,16 +104,17 @@ impl Device {
         let queue = |mut bytes: Vec<u8>| {
             clamp_mss(&mut bytes, mtu);
             replace_address(&mut bytes, End::Destination, alike((client.ipv4, client.ipv6), to));
-            stack.try_send_packet(bytes).then_some(()).ok_or("slow_client")
+            stack.try_send_packet(bytes).then_some(1).ok_or("slow_client")
         };
         if bytes.len() <= mtu.into() {
             return queue(bytes.to_vec());
         }
-        let Some(parts) = fit(&packet, mtu) else {
+        let (parts, min_reported) = (fit(&packet, mtu), if to.is_ipv4() { MIN_REPORTED_MTU } else { 1280 });
+        // Split segments arrive, but are lost twice as often.
+        if mtu >= min_reported && (parts.is_none() || matches!(packet.content, Content::Tcp { .. })) {
             let _lost = packet.too_big(to, mtu).map(|error| self.interface.send(&error));
-            return Err(Dropped::TooLong.name());
-        };
-        parts.into_iter().try_for_each(queue)
+        }
+        parts.ok_or(Dropped::TooLong.name())?.into_iter().map(queue).sum()
     }
 
     fn client_at(&self, address: IpAddr) -> Option<u16> {

@@ -78,21 +78,21 @@ impl Line {
         };
         let is_ipv6 = self.addressing == Addressing::Ipv6Only;
         let ip = if is_ipv6 { "ip -6" } else { "ip" };
-        let outer = format!(
+        let mut outer = format!(
             "ip link set user netns {pid}; ip link set {near} up; {ip} route add {seen} dev {near} congctl cubic"
         );
+        if own != seen {
+            outer += &format!(
+                "; ip route add {own} dev {near}; nft 'add table ip nat; \
+                 add chain ip nat in {{ type nat hook input priority 100; }}; add rule ip nat in iifname {near} snat to {seen} random'"
+            );
+        }
         shell(Command::new("sh"), &outer).await?;
         let user = User { is_ipv6, pid, _first: first, device: near };
-        let mut inner = format!(
+        let inner = format!(
             "ip link set lo up; ip link set user mtu {mtu} up; ip address add {own} dev user; \
              {ip} route add default dev user congctl cubic"
         );
-        if own != seen {
-            inner += &format!(
-                "; nft 'add table ip nat; add chain ip nat out {{ type nat hook postrouting priority 100; }}; \
-                 add rule ip nat out oif user snat to {seen} random'"
-            );
-        }
         shell(user.command("sh".as_ref()), &inner).await?;
         if let Some((outside, inside)) = relayed {
             self.relay(outside.clone(), inside.clone(), self.megabits[0]);

@@ -8,7 +8,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use dns::Service;
-use nym_netstack::internals::{End, alike, fit, is_opaque, mask_tcp, outgoing, parse_routed, replace_address};
+use nym_netstack::internals::{
+    End, alike, clamp_mss, fit, is_opaque, mask_tcp, outgoing, parse_routed, replace_address,
+};
 use nym_netstack::packet::{Content, Packet};
 use nym_program::Exit;
 use nym_wireguard::INNER_MTU;
@@ -187,6 +189,7 @@ async fn outwards(
                 {
                     let (mtu, assigned) = (sockets.stack.mtu(), alike(sockets.stack.addresses(), source));
                     let send = |mut bytes: Vec<u8>| {
+                        clamp_mss(&mut bytes, mtu);
                         translate(&mut bytes, End::Source, assigned, &sockets.mask);
                         sockets.stack.send_packet(bytes)
                     };

@@ -107,7 +107,16 @@ async fn a_kernel_exit_carries_errors_and_fragments_and_maps_a_socket_to_one_por
         }
     }
 
-    machine.run("nym-vpnc tunnel set --two-hop on; nym-vpnc connect --wait").await;
+    // The tunnel narrows under an open connection.
+    machine.run("nym-vpnc tunnel set --two-hop on --mtu 1340; nym-vpnc connect --wait").await;
+    let narrow = "nym-vpnc tunnel set --mtu 1200 --ct on; nym-vpnc connect --wait";
+    for (host, change) in
+        [(FAR[0], narrow), (FAR[1], "nym-vpnc tunnel set --mtu 896 --ct off; nym-vpnc connect --wait")]
+    {
+        let echo = format!("exec 3<>/dev/tcp/{host}/7000; {change}; cat sent >&3 & head -c 100000 <&3 | cmp - sent");
+        machine.run(&format!("bash -ec '{echo}'")).await;
+    }
+
     let counting = "add table inet seen; add chain inet seen in { type filter hook prerouting priority -500; }; \
                     add rule inet seen in meta length > 500 counter";
     here(&format!("ip netns exec router nft '{counting}'")).await;
