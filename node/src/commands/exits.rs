@@ -325,3 +325,16 @@ fn warn_of_mistakes(policy: &ExitPolicy) {
         tracing::warn!("the exit policy accepts nothing: start it with a rule like `ExitPolicy accept *:443`");
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_limit_that_is_set_replaces_its_default() {
+        let text = "[limits]\nmax_connections = 0\nmax_connections_per_client = 7\nmax_new_flows_per_second = 9";
+        let limits = toml::from_str::<Providers>(text).expect("it is valid").limits();
+        let found = (limits.most_connections, limits.most_connections_per_client, limits.new_flows_per_second);
+        assert_eq!(found, (16_384, 7, 9));
+    }
+}

@@ -30,3 +30,17 @@ async fn names_are_resolved_and_wrong_answers_are_not_believed() {
         assert_eq!(found.as_deref().map_err(|error| error.kind()), expected, "{name}");
     }
 }
+
+#[test]
+fn a_request_for_signatures_is_passed_on_and_confirmed_only_if_the_name_server_does() {
+    const DNSSEC: [u8; 11] = [0, 0, 41, 4, 0, 0, 0, 0x80, 0, 0, 0];
+    let question = b"\0\x07\x01\x10\0\x01\0\0\0\0\0\x01\x03org\0\0\x01\0\x01";
+    let [plain, signed] =
+        [&[][..], &DNSSEC].map(|options| nym_netstack::dns::Query::parse(&[question, options].concat()).unwrap());
+    assert_eq!(signed.forwarded(7, |_| true).unwrap(), [&question[..], &DNSSEC].concat());
+    assert!(!plain.forwarded(7, |_| true).unwrap().ends_with(&DNSSEC));
+    for (server, has_signatures) in [(plain, false), (signed.clone(), true)] {
+        let answer = signed.relay(&server.answer(&[[192, 0, 2, 1].into()]), |_| true);
+        assert_eq!((answer.ends_with(&DNSSEC), answer[7], answer[11]), (has_signatures, 1, has_signatures.into()));
+    }
+}

@@ -82,9 +82,14 @@ impl Line {
             "ip link set user netns {pid}; ip link set {near} up; {ip} route add {seen} dev {near} congctl cubic"
         );
         if own != seen {
-            outer += &format!(
-                "; ip route add {own} dev {near}; nft 'add table ip nat; \
-                 add chain ip nat in {{ type nat hook input priority 100; }}; add rule ip nat in iifname {near} snat to {seen} random'"
+            // The line ends at a router in a namespace of its own, which has the address that servers see.
+            outer = format!(
+                "ip netns add router; ip link set {near} netns router
+                ip link add {near} type veth peer name wan netns router; {outer}
+                ip netns exec router sh -ec 'ip link set {near} up; ip link set wan up; ip address add {seen} dev wan
+                    ip route add {own} dev {near}; ip route add default dev wan; echo 1 >/proc/sys/net/ipv4/ip_forward'
+                ip netns exec router nft 'add table ip nat; add chain ip nat out {{ type nat hook postrouting priority 100; }}; \
+                    add rule ip nat out oif wan masquerade random'"
             );
         }
         shell(Command::new("sh"), &outer).await?;
