@@ -1,5 +1,6 @@
 //! Taking tickets for bandwidth, and the tasks that turn them into payouts (`docs/protocol/payouts.md`).
 
+mod decoded;
 mod falls;
 mod keys;
 mod payouts;
@@ -101,6 +102,7 @@ pub(crate) struct Payments {
     pace: Pace,
     keys: Keys,
     spent: SpentTickets,
+    decoded: decoded::Decoded,
     /// Limits the requests to signers that clients cause without paying.
     lookups: RateLimit,
     /// Held during a refresh of `spent`.
@@ -190,6 +192,7 @@ impl Payments {
             clock,
             pace,
             spent: SpentTickets::default(),
+            decoded: decoded::Decoded::default(),
             lookups: screening::lookup_limit(),
             refreshing: tokio::sync::Mutex::default(),
             spent_deadline: Mutex::new(Instant::now()),
@@ -240,6 +243,7 @@ impl Payments {
         if is_suspect {
             timeout(LOOKUP_TIMEOUT, self.settle(&payment.data)).await.map_err(|_| Refusal::Unsettled)??;
         }
+        let _repeated = self.decoded.slot(&payment.bytes).set(payment.data.clone());
         payer.exchange(payment, sale, self.ledger.clone(), &self.store).await?;
         self.news.send_replace(());
         Ok(())

@@ -30,7 +30,7 @@ const DAY: u32 = 86_400;
 
 /// All rows.
 pub async fn measure(options: &Options) -> Result<Vec<Row>> {
-    let mut rows = vec![confirmation(options).await?];
+    let mut rows = vec![fan_out(options).await?, confirmation(options).await?];
     // Further signers would verify every ticket again on the gateway's cores.
     let network = start(options, 1).await?;
     let (few, many) = (options.tickets / 10, options.tickets);
@@ -50,6 +50,26 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     ]);
     network.discard().await?;
     Ok(rows)
+}
+
+/// The gateway's CPU time for taking a ticket and presenting it to ten signers, and to one.
+async fn fan_out(options: &Options) -> Result<Row> {
+    const TICKETS: u32 = 299;
+    let mut costs = Vec::new();
+    for signers in [1, 10] {
+        let network = start(options, signers).await?;
+        let (gateway, payments) = prepare(options, &network, &network.accounts.providers[0], TICKETS).await?;
+        let before = processor_seconds(gateway.pid())?;
+        pay(&gateway, &payments).await;
+        until(&gateway, 10 * POLL, |tickets| tickets.unconfirmed == 0).await?;
+        // For the signers beyond the threshold.
+        tokio::time::sleep(20 * POLL).await;
+        costs.push((processor_seconds(gateway.pid())? - before) * 1e3 / f64::from(TICKETS));
+        drop(gateway);
+        network.discard().await?;
+    }
+    let work = format!("gateway CPU a ticket: {:.1} ms with 10 signers, {:.1} ms with 1", costs[1], costs[0]);
+    Ok(Row::new(work, costs[1] / costs[0], "times", Goal::Below(1.5)))
 }
 
 /// The median time from sending a payment until the gateway's metrics show it confirmed. The stalling signer is a stopped process.

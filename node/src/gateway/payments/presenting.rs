@@ -98,8 +98,11 @@ impl Payments {
             Some(bytes) => bytes,
             None => self.store.payment(serial).await.ok_or(Failure::Ticket)?,
         };
-        let data = self.compute(move || CredentialSpendingData::from_bytes(&bytes).ok()).await;
-        let opinion = match self.provider.present(data.flatten().ok_or(Failure::Ticket)?, signer).await {
+        let slot = self.decoded.slot(&bytes);
+        let decode = async || {
+            self.compute(move || CredentialSpendingData::from_bytes(&bytes).ok()).await.flatten().ok_or(Failure::Ticket)
+        };
+        let opinion = match self.provider.present(slot.get_or_try_init(decode).await?.clone(), signer).await {
             Ok(answer) if answer.is_on_record() => Opinion::Accepted,
             Ok(answer) if answer.is_too_late() => return Err(Failure::Ticket),
             Ok(_) => Opinion::Refused,
