@@ -10,6 +10,8 @@ mod encoding;
 #[cfg(target_arch = "x86_64")]
 mod ifma;
 mod multiplication;
+#[cfg(target_arch = "x86_64")]
+mod s2n;
 
 use std::fmt;
 

@@ -16,7 +16,7 @@ use super::encoding::{CURVE, Factors, canonical, limb_of, word_of};
 pub(super) const LANES: usize = 4;
 
 /// The u-coordinate of every product, on a processor that has AVX2.
-pub(super) fn multiply_four(products: &[Factors<'_>; LANES]) -> [[u8; 32]; LANES] {
+pub(super) fn multiply_fours(products: &[[Factors<'_>; LANES]]) -> Vec<[[u8; 32]; LANES]> {
     assert!(is_x86_feature_detected!("avx2"), "callers ask first");
     #[allow(unsafe_code, reason = "the processor has the instructions, as was just checked")]
     unsafe {
@@ -25,7 +25,7 @@ pub(super) fn multiply_four(products: &[Factors<'_>; LANES]) -> [[u8; 32]; LANES
 }
 
 #[target_feature(enable = "avx2")]
-fn multiply(products: &[Factors<'_>; LANES]) -> [[u8; 32]; LANES] {
+fn ladder(products: &[Factors<'_>; LANES]) -> [Numbers; 2] {
     let half = |pair: i64, limb: usize| if limb.is_multiple_of(2) { pair & ((1 << 26) - 1) } else { pair >> 26 };
     let base: Numbers = from_fn(|limb| gather(|lane| half(limb_of(products[lane].0, limb / 2), limb)));
     let integers: [Vector; 4] = from_fn(|word| gather(|lane| word_of(products[lane].1, word)));
@@ -38,9 +38,12 @@ fn multiply(products: &[Factors<'_>; LANES]) -> [[u8; 32]; LANES] {
         step(&base, xor(is_set, was_set), &mut doubled, &mut sum);
         was_set = is_set;
     }
-    let [x, z] = from_fn(|coordinate| select(was_set, &doubled[coordinate], &sum[coordinate]));
-    let u = mul(&x, &invert(&z))
-        .map(|limb| [extract::<0>(limb), extract::<1>(limb), extract::<2>(limb), extract::<3>(limb)]);
+    from_fn(|coordinate| select(was_set, &doubled[coordinate], &sum[coordinate]))
+}
+
+#[target_feature(enable = "avx2")]
+fn to_bytes(numbers: &Numbers) -> [[u8; 32]; LANES] {
+    let u = numbers.map(|limb| [extract::<0>(limb), extract::<1>(limb), extract::<2>(limb), extract::<3>(limb)]);
     from_fn(|lane| canonical(from_fn(|pair| u[2 * pair][lane] + (u[2 * pair + 1][lane] << 26))))
 }
 
@@ -60,6 +63,7 @@ fn step(base: &Numbers, mask: Vector, [x2, z2]: &mut [Numbers; 2], [x3, z3]: &mu
 }
 
 inversion!(target_feature(enable = "avx2"));
+shared_inversion!(target_feature(enable = "avx2"));
 
 #[target_feature(enable = "avx2")]
 fn gather(of_lane: impl Fn(usize) -> i64) -> Vector {

@@ -37,8 +37,8 @@ pub(super) fn multiply_one(product: Factors<'_>) -> [u8; 32] {
     }
 }
 
-/// Eight products, where [`is_available`].
-pub(super) fn multiply_eight(products: &[Factors<'_>; LANES]) -> [[u8; 32]; LANES] {
+/// Groups of eight products, where [`is_available`].
+pub(super) fn multiply_eights(products: &[[Factors<'_>; LANES]]) -> Vec<[[u8; 32]; LANES]> {
     assert!(is_available(), "callers ask first");
     #[allow(unsafe_code, unused_unsafe, reason = "the processor has the instructions, as was just checked")]
     unsafe {

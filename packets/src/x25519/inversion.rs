@@ -27,3 +27,31 @@ macro_rules! inversion {
         }
     };
 }
+
+/// Defines `multiply` for the `ladder` and `to_bytes` of a calling module that has [`inversion`] too.
+macro_rules! shared_inversion {
+    ($target_feature:meta) => {
+        /// The u-coordinate of every product. All groups share one inversion (Montgomery's trick).
+        #[$target_feature]
+        pub(super) fn multiply(groups: &[[Factors<'_>; LANES]]) -> Vec<[[u8; 32]; LANES]> {
+            // Each x is multiplied by the product of all earlier z.
+            let (mut points, mut total) = (Vec::with_capacity(groups.len()), None);
+            for group in groups {
+                let [x, z] = ladder(group);
+                points.push((x, z, total.map_or(x, |earlier| mul(&x, &earlier))));
+                total = Some(total.map_or(z, |earlier| mul(&z, &earlier)));
+            }
+            // A point of small order would zero its whole lane. Its sender knows that, so the time reveals nothing.
+            let is_zero = |lane: &[u8; 32]| bool::from(subtle::ConstantTimeEq::ct_eq(&lane[..], &[0; 32]));
+            let Some(total) = total.filter(|total| !to_bytes(total).iter().any(is_zero)) else {
+                return points.iter().map(|(x, z, _)| to_bytes(&mul(x, &invert(z)))).collect();
+            };
+            let (mut inverse, mut products) = (invert(&total), vec![[[0; 32]; LANES]; groups.len()]);
+            for (product, (_, z, scaled)) in products.iter_mut().zip(&points).rev() {
+                *product = to_bytes(&mul(scaled, &inverse));
+                inverse = mul(&inverse, z);
+            }
+            products
+        }
+    };
+}

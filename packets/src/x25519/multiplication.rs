@@ -1,8 +1,9 @@
 //! Multiplications of points that are given and wanted as u-coordinates, one or many, as fast as the processor can.
 //!
 //! The definition is the ladder of RFC 7748, which takes any 32 bytes for a u-coordinate. Processors with AVX-512 IFMA
-//! climb it faster, and eight at once. With AVX2 alone four ladders run at once, and for fewer products the curve's Edwards
-//! form is faster, because several doublings share an addition there. The same bytes come out for every point of the curve:
+//! climb it faster, and eight at once. With AVX2 alone four ladders run at once, and single products come from s2n-bignum. For a
+//! factor or processor that it lacks, the curve's Edwards form is used, because several doublings share an addition there.
+//! The same bytes come out for every point of the curve:
 //!
 //! - Both points with a u-coordinate have an Edwards form. Which of them is taken does not matter, since u(−P) = u(P).
 //! - Its addition formulas are complete, so points of small order are no exception, and integers are not reduced unless
@@ -20,7 +21,7 @@ use curve25519_dalek::{EdwardsPoint, MontgomeryPoint, Scalar};
 use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 
 #[cfg(target_arch = "x86_64")]
-use super::{avx2, encoding::Factors, ifma};
+use super::{avx2, encoding::Factors, ifma, s2n};
 
 /// A point, which remembers its Edwards form once that was needed.
 #[derive(Clone, Debug)]
@@ -98,9 +99,9 @@ impl Engine {
     fn multiply_all(self, products: &[Product<'_>]) -> Vec<[u8; 32]> {
         match self {
             #[cfg(target_arch = "x86_64")]
-            Self::Ifma => products.chunks(ifma::LANES).flat_map(by_ifma).collect(),
+            Self::Ifma => in_lanes(products, ifma::multiply_eights, by_ifma),
             #[cfg(target_arch = "x86_64")]
-            Self::Avx2 => products.chunks(avx2::LANES).flat_map(by_avx2).collect(),
+            Self::Avx2 => in_lanes(products, avx2::multiply_fours, by_s2n),
             Self::Portable => products.iter().map(by_ladder).collect(),
         }
     }
@@ -116,41 +117,52 @@ impl Factor {
     }
 }
 
-/// Up to eight products.
 #[cfg(target_arch = "x86_64")]
-fn by_ifma(products: &[Product<'_>]) -> Vec<[u8; 32]> {
-    if products.len() <= 2 {
-        let multiply = |(point, factor): &Product<'_>| ifma::multiply_one((&point.u, &factor.integer()));
-        return products.iter().map(multiply).collect();
+fn by_ifma(product: &Product<'_>) -> [u8; 32] {
+    match product {
+        (point, Factor::Clamped(_)) if point.u == X25519_BASEPOINT.0 => by_s2n(product),
+        (point, factor) => ifma::multiply_one((&point.u, &factor.integer())),
     }
-    in_lanes(products, ifma::multiply_eight)
 }
 
-/// Up to four products.
 #[cfg(target_arch = "x86_64")]
-fn by_avx2(products: &[Product<'_>]) -> Vec<[u8; 32]> {
-    if products.len() <= 2 {
-        return products.iter().map(by_edwards_form).collect();
+fn by_s2n(product: &Product<'_>) -> [u8; 32] {
+    match product {
+        _ if !s2n::is_available() => by_edwards_form(product),
+        (point, Factor::Clamped(bytes)) if point.u == X25519_BASEPOINT.0 => s2n::multiply_base(bytes),
+        (point, Factor::Clamped(bytes)) => s2n::multiply(&point.u, bytes),
+        (_, Factor::Reduced(_)) => by_edwards_form(product),
     }
-    in_lanes(products, avx2::multiply_four)
 }
 
-/// Lanes without a product of their own repeat the first.
+/// One or two products beyond the full groups are made `singly`. With more, the last one is repeated to fill a group.
 #[cfg(target_arch = "x86_64")]
 fn in_lanes<const LANES: usize>(
     products: &[Product<'_>],
-    multiply: fn(&[Factors<'_>; LANES]) -> [[u8; 32]; LANES],
+    multiply: impl Fn(&[[Factors<'_>; LANES]]) -> Vec<[[u8; 32]; LANES]>,
+    singly: fn(&Product<'_>) -> [u8; 32],
 ) -> Vec<[u8; 32]> {
-    let of_lane = |lane: usize| products.get(lane).unwrap_or(&products[0]);
-    let integers: [_; LANES] = std::array::from_fn(|lane| of_lane(lane).1.integer());
-    multiply(&std::array::from_fn(|lane| (&of_lane(lane).0.u, &*integers[lane])))[..products.len()].to_vec()
+    let beyond = products.len() % LANES;
+    let (grouped, rest) = products.split_at(products.len() - if beyond <= 2 { beyond } else { 0 });
+    let integers: Vec<_> = grouped.iter().map(|(_, factor)| factor.integer()).collect();
+    let mut factors: Vec<_> =
+        grouped.iter().zip(&integers).map(|((point, _), integer)| (&point.u, &**integer)).collect();
+    if let Some(last) = factors.last() {
+        factors.resize(factors.len().next_multiple_of(LANES), *last);
+    }
+    let mut results = multiply(factors.as_chunks().0).into_flattened();
+    results.truncate(grouped.len());
+    results.extend(rest.iter().map(singly));
+    results
 }
 
 #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "without AVX2 the ladder is faster"))]
 fn by_edwards_form(product: &Product<'_>) -> [u8; 32] {
     let (point, factor) = product;
+    if point.u == X25519_BASEPOINT.0 {
+        return by_ladder(product);
+    }
     match (point.edwards(), factor) {
-        _ if point.u == X25519_BASEPOINT.0 => by_ladder(product),
         (Some(point), Factor::Clamped(bytes)) => point.mul_clamped(*bytes).to_montgomery().to_bytes(),
         (Some(point), Factor::Reduced(scalar)) => (point * scalar).to_montgomery().to_bytes(),
         (None, _) => by_ladder(product),
@@ -218,8 +230,9 @@ mod tests {
             MontgomeryPoint(point.u).mul_bits_be(bits).to_bytes()
         };
         let expected: Vec<_> = products.iter().map(definition).collect();
+        assert_eq!(products.iter().map(by_edwards_form).collect::<Vec<_>>(), expected);
         for engine in engines() {
-            for len in 1..=9 {
+            for len in (1..=9).chain([19, 32]) {
                 let batches = products.chunks(len);
                 assert_eq!(
                     batches.flat_map(|batch| engine.multiply_all(batch)).collect::<Vec<_>>(),

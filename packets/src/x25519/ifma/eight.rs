@@ -11,9 +11,14 @@ use super::intrinsics::{
 use super::{CURVE, Factors, LANES};
 use crate::x25519::encoding::{MASK, canonical, limb_of, word_of};
 
-/// The u-coordinate of every product.
+shared_inversion!(cfg_attr(
+    not(all(test, feature = "emulated-ifma")),
+    target_feature(enable = "avx512f,avx512dq,avx512vl,avx512ifma")
+));
+
+/// Every product as (x : z).
 #[cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = "avx512f,avx512dq,avx512vl,avx512ifma"))]
-pub(super) fn multiply(products: &[Factors<'_>; LANES]) -> [[u8; 32]; LANES] {
+fn ladder(products: &[Factors<'_>; LANES]) -> [Numbers; 2] {
     let base: Numbers = std::array::from_fn(|limb| gather(|lane| limb_of(products[lane].0, limb)));
     let integers: [Vector; 4] = std::array::from_fn(|word| gather(|lane| word_of(products[lane].1, word)));
     let small = |number| [all(number), zero(), zero(), zero(), zero()];
@@ -28,7 +33,11 @@ pub(super) fn multiply(products: &[Factors<'_>; LANES]) -> [[u8; 32]; LANES] {
     }
     swap(swapped, &mut x2, &mut x3);
     swap(swapped, &mut z2, &mut z3);
-    let u = mul(&x2, &invert(&z2));
+    [x2, z2]
+}
+
+#[cfg_attr(not(all(test, feature = "emulated-ifma")), target_feature(enable = "avx512f,avx512dq,avx512vl,avx512ifma"))]
+fn to_bytes(u: &Numbers) -> [[u8; 32]; LANES] {
     std::array::from_fn(|lane| {
         let to_front = all(i64::try_from(lane).expect("eight lanes"));
         canonical(u.map(|limb| _mm_cvtsi128_si64(_mm512_castsi512_si128(_mm512_permutexvar_epi64(to_front, limb)))))
