@@ -136,7 +136,7 @@ vpn_in_user_space() {
     names_resolve
     nothing_leaks
     # These connections get a twelfth of the node's open files, which this machine may limit further than the unit does.
-    daily_use $(($(ulimit -Hn) < 65536 ? $(ulimit -Hn) / 3000 * 250 : 5000))
+    daily_use $(($(ulimit -Hn) < 65536 ? 250 * ($(ulimit -Hn) / 3000) : 5000))
 }
 
 vpn_in_the_kernel() {
