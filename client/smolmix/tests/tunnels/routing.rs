@@ -76,4 +76,10 @@ fn masking_keeps_the_checksum_whatever_the_options_and_restores_selective_acknow
     let mut bytes = segment(&[1, 5, 10, 0, 0, 0, 30, 0, 0, 0, 40, 8, 10, 0, 0, 0, 50, 0, 0, 0, 60]);
     mask_tcp(&mut bytes, End::Destination, |_| [1, 2]);
     assert_eq!([66, 70, 76, 80].map(|at| bytes[at]), [29, 39, 50, 58]);
+
+    bytes[53] = 0x02;
+    let reset = Packet::parse_authentic(&bytes).unwrap().reset().unwrap();
+    let mut masked = reset.clone();
+    mask_tcp(&mut masked, End::Source, |_| [1, 2]);
+    assert_eq!(masked, reset);
 }

@@ -9,6 +9,7 @@ use crate::opaque::{Header, ICMP_HEADER_LEN};
 const SACK: u8 = 5;
 const TIMESTAMPS: u8 = 8;
 const ACK: u8 = 0x10;
+const RST: u8 = 0x04;
 
 /// Adds offsets to the numbers that the machine at this end of the packet sends, and takes them from those that return to it.
 /// `offsets` maps the bytes of a connection's remote address and ports to that of its sequence numbers and that of its timestamps.
@@ -40,7 +41,9 @@ pub fn mask_tcp(packet: &mut [u8], own: End, offsets: impl FnOnce(&[u8]) -> [u32
     let len = usize::from(segment.get(12)? >> 4) * 4;
     let head = segment.get_mut(..len).filter(|_| len >= TCP_HEADER_LEN)?;
     let (before, has_ack) = (sum(head), head[13] & ACK != 0);
-    if is_own || has_ack {
+    // A reset in response to a segment without ACK has the number 0, which would show the offset.
+    let has_number = if is_own { head[13] & RST == 0 || head[4..8] != [0; 4] } else { has_ack };
+    if has_number {
         add(&mut head[if is_own { 4..8 } else { 8..12 }], sequence);
     }
     let mut options = &mut head[TCP_HEADER_LEN..];
