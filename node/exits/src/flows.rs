@@ -28,7 +28,7 @@ use crate::{Counters, Policy, Refusal};
 
 /// Bytes of the longest packet in either direction. Published clients send so many whatever they are told.
 pub const MTU: u16 = 1500;
-/// Connections that get full buffers. Small ones for the rest keep an exit within its memory.
+/// Connections, and flows of datagrams, that get full buffers. Small ones for the rest keep an exit within its memory.
 const MAX_LARGE: usize = 2048;
 const MAX_LARGE_PER_CLIENT: usize = 256;
 /// A client's share once half of them are taken.

@@ -36,6 +36,10 @@ impl Places {
         Self(Arc::new(Mutex::new(Table { most, taken: 0, numbers: 0, by_client: HashMap::new(), level, counters })))
     }
 
+    pub(super) fn taken(&self) -> usize {
+        self.0.lock().taken
+    }
+
     pub(super) fn held_by(&self, client: Ipv4Addr) -> usize {
         self.0.lock().by_client.get(&client).map_or(0, BTreeMap::len)
     }
