@@ -38,7 +38,7 @@ fn set_file(home: &Home) -> Result<()> {
     if content != own() && !is_of_resolved(&content) {
         // An empty file may be one that was being written.
         let is_torn = content.is_empty() && home.path(BACKUP).exists();
-        if !is_own(&content) && !is_torn {
+        if !is_own(&content) && !is_torn && read(&home.path(BACKUP))?.is_none_or(|backup| *backup != content) {
             write_private(&home.path(BACKUP), &content)?;
         }
         write(&own()).or_else(|error| if names_first(&content, &PEER.0.to_string()) { Ok(()) } else { Err(error) })?;

@@ -15,7 +15,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::device::Device;
 use super::firewall::{Firewall, Openings};
-use super::links::Watcher;
+use super::links::{Links, Watcher};
 use super::resolver;
 use super::routes::Routes;
 use crate::program::context::{self, Daemon};
@@ -106,8 +106,8 @@ impl Supervisor {
                     _ = terminated.recv() => break,
                     Ok(()) = news => self.publish(),
                     () = self.firewall.changed() => self.repair().await,
-                    Some(()) = OptionFuture::from(self.links.as_mut().map(Watcher::changed)) => if self.has_other_links().await {
-                        self.repair().await;
+                    Some(()) = OptionFuture::from(self.links.as_mut().map(Watcher::changed)) => if let Some(links) = self.changed_links().await {
+                        self.repair_with(Some(links)).await;
                     },
                     Some((request, answer)) = requests.recv() => {
                         let done = self.serve(request).await;
@@ -191,8 +191,12 @@ impl Supervisor {
 
     /// Puts in place whatever is wanted and missing: at first, and after another program has removed it.
     async fn repair(&mut self) {
+        self.repair_with(self.changed_links().await).await;
+    }
+
+    async fn repair_with(&mut self, changed_links: Option<Links>) {
         if self.is_wanted {
-            let failure = self.set_up().await.err();
+            let failure = self.set_up(changed_links).await.err();
             let failure =
                 failure.map(|error| State::Error { reason: sentence(&error), exit_code: error.exit().number() });
             self.failure = failure;
@@ -200,16 +204,16 @@ impl Supervisor {
         self.publish();
     }
 
-    async fn set_up(&mut self) -> Result<()> {
+    async fn set_up(&mut self, changed_links: Option<Links>) -> Result<()> {
         if self.routes.is_some() && !(self.has_firewall.get() && self.firewall.is_intact()) {
             if self.has_firewall.replace(false) {
                 tracing::warn!(
-                    "the firewall's rules were removed or changed, so traffic may have leaked: restoring them"
+                    "another program has changed the firewall, so traffic may have leaked: restoring the rules"
                 );
             }
             self.close_firewall(true).await?;
-        } else if self.has_other_links().await {
-            self.close_firewall(false).await?;
+        } else if let Some(links) = changed_links {
+            self.close_firewall_for(links, false)?;
         }
         let (vpn, _) = match &mut self.vpn {
             Some(running) => running,
@@ -239,16 +243,21 @@ impl Supervisor {
         Ok(())
     }
 
-    async fn has_other_links(&self) -> bool {
-        let (Some(links), Some(openings)) = (&self.links, &self.openings) else { return false };
-        links.read().await != openings.links
+    /// The links, if they differ from those that the firewall's rules were written for.
+    async fn changed_links(&self) -> Option<Links> {
+        let known = &self.openings.as_ref()?.links;
+        Some(self.links.as_ref()?.read().await).filter(|links| links != known)
     }
 
     /// Unless it is to be written `anew`, only if the options have changed it.
     async fn close_firewall(&mut self, anew: bool) -> Result<()> {
         let Some(links) = &self.links else { return Ok(()) };
+        self.close_firewall_for(links.read().await, anew)
+    }
+
+    fn close_firewall_for(&mut self, links: Links, anew: bool) -> Result<()> {
         // Options that cannot be read open nothing. Starting the tunnel reports them.
-        let openings = Openings::of(&self.home.options().unwrap_or_default(), links.read().await);
+        let openings = Openings::of(&self.home.options().unwrap_or_default(), links);
         if anew || self.openings.as_ref() != Some(&openings) {
             self.firewall.apply(&openings)?;
             self.openings = Some(openings);

@@ -101,6 +101,15 @@ async fn a_flush_spares_the_locked_firewall_and_any_other_is_repaired_with_a_war
         machine.vpnc("connect --wait").await;
     }
     assert_eq!(machine.run("grep -c 'may have leaked' log").await, "2");
+
+    // The report of this change is lost among many others.
+    let daemon = machine.daemon.as_ref().unwrap().id().unwrap();
+    let script = format!(
+        "kill -STOP {daemon}; nft add table inet other; seq -f 'add chain inet other c%g' 9000 | nft -f -
+        nft delete chain inet nym output; kill -CONT {daemon}
+        timeout 60 sh -c 'until nft list chain inet nym output 2>/dev/null; do sleep 0.05; done'"
+    );
+    machine.run(&script).await;
     machine.gets_through().await;
 }
 

@@ -85,16 +85,12 @@ impl Events {
         Ok(Self(socket))
     }
 
-    /// Waits for a change of this table.
+    /// Waits until this table may have changed.
     pub(super) async fn changed(&self, name: &str) {
         let expected = table_name(name).unwrap_or_default();
         loop {
             let Ok((reports, _)) = self.0.recv_from_full().await else {
-                // Reports were lost. The kernel sends no more until the queue is empty.
-                while self.0.socket_ref().recv_from_full().is_ok() {}
-                if has_rules(name).unwrap_or(false) {
-                    continue;
-                }
+                // Reports were lost, and one of them may have been about this table.
                 return;
             };
             if reports.windows(expected.len()).any(|bytes| bytes == expected) {
