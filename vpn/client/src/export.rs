@@ -13,6 +13,7 @@ use crate::driver::Client;
 use crate::gateways::Directory;
 use crate::names::Rules;
 use crate::options::Route;
+use crate::registration::register;
 use crate::{Account, HopStatus, Result, Settings};
 
 /// Of the packets of both interfaces, which the exit's default route leaves alone.
@@ -50,6 +51,17 @@ pub async fn export(
         }
         let worth = keeper.tab.worth();
         keeper.fill(worth.saturating_mul(tickets.into()).saturating_sub(worth / 2)).await?;
+    }
+    // Our handshakes are dated 27 s later than those of Linux and wireguard-go, which gateways would take for replays meanwhile.
+    // A new registration makes our gateways forget that date.
+    if !settings.legacy {
+        let [entry, exit] = &mut tunnel.keepers;
+        let again = Box::pin(register(&mut entry.tab, &mut exit.tab, None)).await?;
+        for ((keeper, hop), again) in tunnel.keepers.iter().zip(&tunnel.hops).zip(again) {
+            if (hop.ipv4, hop.ipv6) != (again.ipv4, again.ipv6) {
+                return Err(keeper.tab.fault("has changed the addresses that it assigned"));
+            }
+        }
     }
     let files = ["nym-entry.conf", "nym-exit.conf"].map(|name| folder.join(name));
     for (file, text) in files.iter().zip(texts(&tunnel.hops)) {
