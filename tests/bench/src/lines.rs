@@ -83,10 +83,11 @@ impl Bench<'_> {
         self.network.prepare(&folder.path().join("daemon"), self.line, KERNEL_EXIT, VPN_PROXY.parse()?)?;
         let daemon = daemon::Bench { options: self.options, web: self.web, user: &self.user, folder: folder.path() };
         let _running = daemon.start().await?;
+        let proxy_goal = if self.line.jitter_ms > 0 { 0.6 } else { 0.7 };
         for (work, exit, route, goal) in [
             ("daemon, kernel exit", KERNEL_EXIT, Route::Device, 0.8),
-            ("proxy, kernel exit", KERNEL_EXIT, Route::Proxy(VPN_PROXY), 0.6),
-            ("proxy, user-space exit", USER_SPACE_EXIT, Route::Proxy(VPN_PROXY), 0.6),
+            ("proxy, kernel exit", KERNEL_EXIT, Route::Proxy(VPN_PROXY), proxy_goal),
+            ("proxy, user-space exit", USER_SPACE_EXIT, Route::Proxy(VPN_PROXY), proxy_goal),
         ] {
             daemon.run(&format!("nym-vpnc gateway set --exit-country {exit}")).await?;
             daemon.connect("off").await?;
@@ -111,7 +112,7 @@ impl Bench<'_> {
                 let proxy = client.line().await?;
                 let mut seconds = 0.0;
                 for _ in 0..ROUNDS {
-                    seconds += self.web.fetch(&self.user, Some(&proxy), bytes).await?;
+                    seconds += self.web.fetch(&self.user, &proxy, bytes).await?;
                 }
                 Ok(megabits(ROUNDS * bytes, seconds))
             })

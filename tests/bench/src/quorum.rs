@@ -108,7 +108,9 @@ async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
     Ok(vec![
         row("blind-sign, HTTP, deposit and blacklist asked of a nyxlet", &signed),
         row("ticket verified, HTTP, one at a time", &alone),
-        row("the same, many at a time; peer: verifying alone", &batched).against_rate(Some(bare)).at_least_times(0.85),
-        row("the same; peer: decoding the points and verifying", &batched).against_rate(Some(with_decoding)),
+        row("the same, many at a time; peer: verifying alone", &batched).against_rate(Some(bare)),
+        row("the same; peer: decoding the points and verifying", &batched)
+            .against_rate(Some(with_decoding))
+            .at_least_times(0.9),
     ])
 }

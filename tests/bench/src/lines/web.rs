@@ -8,7 +8,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::line::User;
-use super::network::{IPV4, IPV6};
+use super::network::IPV4;
 
 pub struct WebServer {
     port: u16,
@@ -29,19 +29,10 @@ impl WebServer {
     }
 
     /// Seconds from the first connection to the last byte.
-    pub async fn fetch(&self, user: &User, proxy: Option<&str>, bytes: u32) -> Result<f64> {
-        let host = if user.is_ipv6 && proxy.is_none() { format!("[{IPV6}]") } else { IPV4.to_owned() };
+    pub async fn fetch(&self, user: &User, proxy: &str, bytes: u32) -> Result<f64> {
         let mut curl = user.command("curl".as_ref());
-        curl.args([
-            "-sS",
-            "--max-time",
-            "120",
-            "--proxy",
-            proxy.unwrap_or_default(),
-            "--write-out",
-            "%{stderr}%{time_total}",
-        ]);
-        let output = curl.arg(format!("http://{host}:{}/{bytes}", self.port)).output().await?;
+        curl.args(["-sS", "--max-time", "120", "--proxy", proxy, "--write-out", "%{stderr}%{time_total}"]);
+        let output = curl.arg(self.url(bytes)).output().await?;
         let said = String::from_utf8(output.stderr)?;
         ensure!(output.status.success(), "{said}");
         ensure!(output.stdout == page(bytes), "{} bytes came, and they are others", output.stdout.len());
@@ -50,6 +41,6 @@ impl WebServer {
 }
 
 /// Every place has a number of its own.
-fn page(bytes: u32) -> Vec<u8> {
+pub fn page(bytes: u32) -> Vec<u8> {
     (0..bytes / 4).flat_map(u32::to_le_bytes).collect()
 }
