@@ -12,7 +12,7 @@ use crate::{EcashError, Result};
 /// Components of a key that a peer sends: those of the four attributes, and room for more.
 const MOST_COMPONENTS: usize = 16;
 
-/// The secret of a user; all ticketbooks of one client carry it.
+/// The secret to which a ticketbook is issued. A double spend reveals its public key.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, Zeroize, ZeroizeOnDrop)]
 pub struct SecretKeyUser {
     pub(crate) sk: Scalar,

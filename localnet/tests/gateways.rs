@@ -20,6 +20,7 @@ use nym_node_requests::{Authentication, ClientMessage, GatewayMessage, TypedErro
 use nym_packets::SessionKey;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
 use nym_ticketbooks::Store;
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus};
 use nym_topology::internals::EntryGateway;
 use rand::rngs::OsRng;
 use test_support::eventually;
@@ -108,15 +109,18 @@ async fn a_gateway_that_gets_no_lists_queries_the_signers_for_its_clients() {
     let first = Gateway::start(&network, &network.accounts.providers[0], folder.path()).await;
     let second = Gateway::start(&network, &network.accounts.providers[1], folder.path()).await;
     let entry = EntryGateway::plain(second.node.identity(), &[second.config.clients_address]).unwrap();
-    let is_spent = async |index| entry.is_spent(wallet.serial_number(index).unwrap()).await;
+    let serial = |index| wallet.serial_number(index).unwrap();
+    let status = async |index, challenge| entry.ticket_status(TicketQuery { serial: serial(index), challenge }).await;
 
+    eventually("the gateway's keys", async || status(0, None).await == TicketStatus::Unspent(vec![])).await;
     for gateway in [&first, &second] {
-        assert_eq!(is_spent(0).await, None, "signers tell nothing to a gateway that they do not know");
         assert_eq!(Client::register(gateway).await.pay(gateway, &payment(&user, gateway).await).await, granted(WORTH));
     }
-    for (index, expected) in [(0, true), (1, true), (2, false)] {
-        eventually("the gateway's answer", async || is_spent(index).await == Some(expected)).await;
+    for index in [0, 1] {
+        eventually("the gateway's answer", async || status(index, None).await == TicketStatus::Spent).await;
     }
+    let is_attested = async || matches!(status(2, Some([5; 32])).await, TicketStatus::Unspent(all) if all[0].is_valid(&serial(2), &[5; 32]));
+    eventually("the signer's attestation", is_attested).await;
     network.discard().await.unwrap();
 }
 

@@ -89,14 +89,18 @@ type State = axum::extract::State<Arc<Told>>;
 
 /// Answers for ever.
 pub(crate) async fn listen(listener: impl Listener<Stream = TcpStream>, router: Router) {
-    accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, _| serve(stream, router.clone())).await;
+    accept(listener, MOST_CONNECTIONS, std::future::pending(), |stream, _| serve(stream, router.clone(), ())).await;
 }
 
 /// Answers on one connection, for a minute at most.
-pub(crate) async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin, router: Router) {
+pub(crate) async fn serve(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    router: Router,
+    extension: impl Clone + Send + Sync + 'static,
+) {
     let limits =
         Limits { header_timeout: HEADER_PATIENCE, max_header: None, lifetime: LIFETIME, grace: Duration::ZERO };
-    nym_io::http::serve(stream, router, (), limits, std::future::pending()).await;
+    nym_io::http::serve(stream, router, extension, limits, std::future::pending()).await;
 }
 
 /// Answers every request with 503 and this reason.

@@ -157,6 +157,15 @@ fn start_tunnels(
     for limit in [&mut settings.limits.most_connections, &mut settings.limits.most_datagram_flows] {
         *limit = vpn.most_sockets.map_or(*limit, |sockets| (sockets / 3).min(*limit));
     }
+    if settings.limits.most_connections < options.limits.most_connections
+        && vpn.policy.is_some()
+        && !options.uses_kernel
+    {
+        let connections = settings.limits.most_connections;
+        tracing::warn!(
+            "the open file limit restricts the VPN to {connections} connections: raise it with `ulimit -n 262144`"
+        );
+    }
     Tunnels::start_with(settings, options.uses_kernel.then(|| VPN_DEVICE.to_owned()))
         .map_err(|source| NodeError::Listen { what: "WireGuard", address, source })
 }

@@ -4,6 +4,7 @@
 //! many hands, the payer's own among them.
 
 mod aggregates;
+mod attestations;
 mod batches;
 mod payees;
 mod shards;

@@ -8,12 +8,12 @@ use nym_credential_storage::Purse;
 use nym_ecash::EcashDay;
 use nym_network::{Network, NymNetworkDetails};
 use nym_node_requests::GatewayMessage;
-use nym_ticketbooks::internals::{retry_check, retry_delays};
+use nym_ticketbooks::internals::{TicketStatus, has_failed_check, retry_at_random_times, retry_check};
 use nym_ticketbooks::{Buyer, HttpApis};
 use nym_topology::internals::{EntryGateway, is_development};
 use nyxd_client::internals::timing_warning;
 use nyxd_client::{QueryClient, QuorumContracts, chain_time, machine_time};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::bandwidth::TicketType;
 use crate::error::{GatewayClientError, GatewayResult};
@@ -39,8 +39,6 @@ pub(super) struct Wallet {
     quorum: Option<QuorumContracts<QueryClient>>,
     /// Tells whether a ticket was spent, so that no signer has to be contacted.
     entry: Option<EntryGateway>,
-    /// It has called a ticket unspent. A later silence, which a flood of messages can cause, then leads to no direct request.
-    has_screened: AtomicBool,
     is_retrying_check: AtomicBool,
     refusals: AtomicU32,
     in_vain: AtomicU32,
@@ -61,7 +59,6 @@ impl Wallet {
             gateway,
             chain: chain.filter(|_| is_development(&network.details)),
             entry: None,
-            has_screened: AtomicBool::new(false),
             is_retrying_check: AtomicBool::new(false),
             quorum,
             refusals: AtomicU32::new(0),
@@ -74,6 +71,9 @@ impl Wallet {
     }
 
     pub(super) fn screened_by(self, entry: Option<EntryGateway>) -> Self {
+        if let Some(entry) = entry.clone() {
+            tokio::spawn(async move { entry.probe(None).await });
+        }
         Self { entry, ..self }
     }
 
@@ -87,9 +87,13 @@ impl Wallet {
     /// # Errors
     /// [`GatewayClientError::BandwidthControllerError`] without tickets, [`GatewayClientError::GatewayError`] if the gateway gives nothing for them.
     pub(super) async fn payment(self: &Arc<Self>) -> GatewayResult<Vec<u8>> {
-        let payment = self.elsewhere(async |wallet| wallet.next_payment().await).await;
-        if self.has_screened.load(Ordering::Relaxed) && !self.is_retrying_check.swap(true, Ordering::Relaxed) {
-            tokio::spawn(Self::complete_check(Arc::downgrade(self)));
+        let pay = self.elsewhere(async |wallet| {
+            Ok((wallet.next_payment().await, has_failed_check(wallet.purse.store().await?).await))
+        });
+        let (payment, needs_check) = pay.await?;
+        if needs_check && !self.is_retrying_check.swap(true, Ordering::Relaxed) {
+            let wallet = Arc::downgrade(self);
+            tokio::spawn(retry_at_random_times(move || Self::retry_check(wallet.clone())));
         }
         payment
     }
@@ -127,20 +131,17 @@ impl Wallet {
     }
 
     /// Checks a copied store with the signers, if that has failed before a payment.
-    async fn complete_check(wallet: Weak<Self>) {
-        for delay in retry_delays() {
-            sleep(delay).await;
-            let Some(wallet) = wallet.upgrade() else { return };
-            let retry = wallet.elsewhere(async |wallet| {
-                let (Some(buyer), Ok(today)) = (wallet.buyer().await?, EcashDay::containing(wallet.now().await)) else {
-                    return Ok(true);
-                };
-                Ok(Box::pin(retry_check(&buyer, today)).await.unwrap_or(false))
-            });
-            if retry.await.unwrap_or(false) {
-                return wallet.is_retrying_check.store(false, Ordering::Relaxed);
-            }
-        }
+    async fn retry_check(wallet: Weak<Self>) -> bool {
+        let Some(wallet) = wallet.upgrade() else { return true };
+        let retry = wallet.elsewhere(async |wallet| {
+            let (Some(buyer), Ok(today)) = (wallet.buyer().await?, EcashDay::containing(wallet.now().await)) else {
+                return Ok(true);
+            };
+            Ok(Box::pin(retry_check(&buyer, today)).await.unwrap_or(false))
+        });
+        let is_done = retry.await.unwrap_or(false);
+        wallet.is_retrying_check.store(!is_done, Ordering::Relaxed);
+        is_done
     }
 
     /// `None` if the network names no quorum.
@@ -188,11 +189,11 @@ impl Wallet {
             // The payment then says what is missing.
             return Ok(self.purse.payment(TYPE, &self.gateway, now, async |_, _| Ok(())).await?);
         };
-        let is_spent = async |serial| {
-            let verdict = self.entry.as_ref()?.is_spent(serial).await;
-            verdict.or(self.has_screened.fetch_or(verdict == Some(false), Ordering::Relaxed).then_some(false))
+        let query = async |ticket| match &self.entry {
+            Some(entry) => entry.ticket_status(ticket).await,
+            None => TicketStatus::Unknown,
         };
-        let payment = Box::pin(self.purse.screened_payment(&buyer, (TYPE, &self.gateway), now, is_spent)).await?;
+        let payment = Box::pin(self.purse.screened_payment(&buyer, (TYPE, &self.gateway), now, query)).await?;
         // Neither a development network nor a monitor's probe has anything to hide.
         if let Some(warning) = timing_warning().filter(|_| self.chain.is_none() && self.entry.is_some()) {
             tracing::warn!("{warning}");

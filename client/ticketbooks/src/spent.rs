@@ -140,6 +140,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let (deadline, mut is_complete) = (Instant::now() + DOWNLOAD_TIMEOUT, false);
         let mut found = vec![0; books.len()];
         for generation in &generations {
+            self.store.keep_signers(generation).await?;
             is_complete |= timeout_at(deadline, self.read_signers(generation, books)).await.unwrap_or(Ok(false))?;
             for (book, next) in books.iter().zip(&mut found) {
                 *next = self.reported(generation, book).await?.confirmed.max(*next);

@@ -11,6 +11,7 @@ mod globals;
 mod orders;
 mod published;
 mod purchases;
+mod signers;
 mod stamp;
 mod unanswered;
 
@@ -139,6 +140,11 @@ CREATE TABLE IF NOT EXISTS stamp (
     total INTEGER NOT NULL,
     stamp TEXT
 ) STRICT;
+CREATE TABLE IF NOT EXISTS signers (
+    epoch INTEGER PRIMARY KEY,
+    threshold INTEGER NOT NULL,
+    identities BLOB NOT NULL
+) STRICT;
 ";
 
 /// From version 1, whose deposits had no last block: they count as ones whose last block is long past. What is not there
@@ -163,6 +169,8 @@ pub struct Store {
     /// The ticketbooks whose check has failed while a payment waited for it.
     #[cfg_attr(not(feature = "internals"), allow(dead_code, reason = "only this project's clients use it"))]
     pub(crate) unchecked: Arc<tokio::sync::Mutex<Vec<BookKey>>>,
+    #[cfg(feature = "internals")]
+    pub(crate) screening: Arc<Mutex<crate::internals::Screening>>,
     /// None for a store in memory.
     stamp_file: Option<PathBuf>,
 }
@@ -211,6 +219,8 @@ impl Store {
             decoded: Arc::default(),
             checks: Arc::default(),
             unchecked: Arc::default(),
+            #[cfg(feature = "internals")]
+            screening: Arc::default(),
         };
         store.prepare_tables(may_take_over).await?;
         Ok(store)
@@ -239,6 +249,8 @@ impl Store {
             decoded: Arc::default(),
             checks: Arc::default(),
             unchecked: Arc::default(),
+            #[cfg(feature = "internals")]
+            screening: Arc::default(),
         };
         store.prepare_tables(false).await?;
         Ok(store)

@@ -16,6 +16,8 @@
 //! # }
 //! ```
 
+#[cfg(feature = "internals")]
+pub mod attestations;
 pub mod client;
 mod clock;
 pub mod directory;

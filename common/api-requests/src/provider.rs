@@ -149,7 +149,7 @@ impl ProviderClient {
         self.quorum.ecash.ledger().address().to_string()
     }
 
-    fn api(&self, signer: &Signer) -> NymApiClient {
+    pub(crate) fn api(&self, signer: &Signer) -> NymApiClient {
         NymApiClient::over(self.http.clone(), signer.api.clone())
     }
 }

@@ -7,10 +7,9 @@ mod sizing;
 mod translation;
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-pub use masking::mask_tcp;
+pub use masking::{Mask, mask_tcp};
 pub use sizing::{clamp_mss, fit};
 use smoltcp::wire::IpProtocol;
 pub use translation::{End, replace_address};
@@ -19,6 +18,7 @@ use crate::dns::Query;
 use crate::opaque::Header;
 pub use crate::opaque::parse_opaque;
 use crate::packet::{Content, Echo, Packet, Unreadable};
+pub use crate::stack::alike;
 use crate::{Stack, TcpStream};
 
 /// As [`Packet::parse_authentic`], and also accepts what [`parse_opaque`] does.
@@ -55,11 +55,6 @@ pub fn outgoing<'p>(packet: &Packet<'p>) -> Option<Packet<'p>> {
         _ => {}
     }
     Some(judged)
-}
-
-/// Of two addresses, that of the same version as `other`.
-pub fn alike((ipv4, ipv6): (Ipv4Addr, Ipv6Addr), other: IpAddr) -> IpAddr {
-    if other.is_ipv4() { ipv4.into() } else { ipv6.into() }
 }
 
 /// As [`Stack::tcp_accept`], with buffers of 48 KiB on a wide stack and of 16 KiB on another.

@@ -283,7 +283,7 @@ impl State {
     }
 
     pub(crate) fn address_for(&self, peer: IpAddr) -> IpAddr {
-        if peer.is_ipv4() { self.addresses.0.into() } else { self.addresses.1.into() }
+        alike(self.addresses, peer)
     }
 
     /// The first free port after a random one.
@@ -379,4 +379,9 @@ pub(crate) fn reachable(address: SocketAddr) -> io::Result<SocketAddr> {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("{address} lacks a host or a port")));
     }
     Ok((ip, address.port()).into())
+}
+
+/// Of two addresses, that of the same version as `other`.
+pub fn alike((ipv4, ipv6): (Ipv4Addr, Ipv6Addr), other: IpAddr) -> IpAddr {
+    if other.is_ipv4() { ipv4.into() } else { ipv6.into() }
 }

@@ -10,29 +10,25 @@ mod datagrams;
 mod places;
 
 use std::collections::HashMap;
+use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use datagrams::Datagrams;
 pub use nym_ip_packet_requests::IpPair;
-use nym_netstack::internals::{is_opaque, outgoing};
+use nym_netstack::internals::{Mask, is_opaque, outgoing};
 use nym_netstack::packet::{Content, Packet, Unreadable};
 use nym_netstack::{Settings, Stack};
 use places::Places;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use crate::kernel::Device;
+use crate::kernel::{Device, ThroughKernel};
 use crate::{Counters, Policy, Refusal};
 
 /// Bytes of the longest packet in either direction. Published clients send so many whatever they are told.
 pub const MTU: u16 = 1500;
-/// Connections, and flows of datagrams, that get full buffers. Small ones for the rest keep an exit within its memory.
-const MAX_LARGE: usize = 2048;
-const MAX_LARGE_PER_CLIENT: usize = 256;
-/// A client's share once half of them are taken.
-const MIN_LARGE_PER_CLIENT: usize = 8;
 
 /// What clients may have. Identities are free, so when a limit for all is reached, whoever has most gives way.
 #[derive(Clone, Copy, Debug)]
@@ -82,8 +78,7 @@ pub struct Outside {
     start: Instant,
     mtu: u16,
     is_wide: bool,
-    large: Arc<Semaphore>,
-    pub(crate) device: Option<Arc<Device>>,
+    device: Option<Arc<Device>>,
 }
 
 /// The flows of one client. They end when this is dropped.
@@ -94,7 +89,7 @@ pub struct Flows {
     /// By source and destination. Each sender is closed when its connection is over.
     connections: HashMap<(SocketAddr, SocketAddr), oneshot::Sender<()>>,
     datagrams: HashMap<(SocketAddr, SocketAddr), Datagrams>,
-    large: Arc<Semaphore>,
+    mask: Mask,
     /// When the client would have begun all its flows if it kept to the rate.
     paid_until: Duration,
 }
@@ -158,15 +153,7 @@ impl Outside {
     pub fn new(limits: Limits, counters: Counters) -> Self {
         let connections = Places::new(limits.most_connections, "connections", counters.clone());
         let datagrams = Places::new(limits.most_datagram_flows, "datagram_flows", counters.clone());
-        let (start, large) = (Instant::now(), Arc::new(Semaphore::new(MAX_LARGE)));
-        Self { limits, connections, datagrams, counters, start, mtu: MTU, is_wide: false, large, device: None }
-    }
-
-    /// With a device, the kernel forwards all packets. The caller runs [`Device::distribute`].
-    #[cfg(feature = "internals")]
-    #[must_use]
-    pub fn through(self, device: Option<Arc<Device>>) -> Self {
-        Self { device, ..self }
+        Self { limits, connections, datagrams, counters, start: Instant::now(), mtu: MTU, is_wide: false, device: None }
     }
 
     /// For clients behind a fast carrier with this MTU: their stacks are [wide](Stack::wide).
@@ -182,6 +169,21 @@ impl Outside {
 
     /// The flows of a new client.
     pub fn flows(&self, client: IpPair) -> Flows {
+        self.masked_flows(client, Mask::new(&rand::random()))
+    }
+}
+
+impl ThroughKernel for Outside {
+    fn through(self, device: Option<&str>) -> io::Result<Self> {
+        Ok(Self { device: device.map(Device::open).transpose()?.map(Arc::new), ..self })
+    }
+
+    async fn distribute(self) -> io::Result<()> {
+        let Some(device) = &self.device else { return std::future::pending().await };
+        device.distribute(&self.counters).await
+    }
+
+    fn masked_flows(&self, client: IpPair, mask: Mask) -> Flows {
         let settings = Settings {
             mtu: self.mtu,
             // Each question costs the client a reply block.
@@ -195,11 +197,10 @@ impl Outside {
         let stack = Stack::new(Ipv4Addr::UNSPECIFIED, Ipv6Addr::UNSPECIFIED, settings, rand::random());
         let stack = if self.is_wide { stack.wide() } else { stack };
         if let Some(device) = &self.device {
-            device.attach(client, &stack);
+            device.attach(client, &stack, mask);
         }
         let (connections, datagrams, paid_until) = Default::default();
-        let large = Arc::new(Semaphore::new(MAX_LARGE_PER_CLIENT));
-        Flows { client: client.ipv4, outside: self.clone(), stack, connections, datagrams, large, paid_until }
+        Flows { client: client.ipv4, outside: self.clone(), stack, connections, datagrams, mask, paid_until }
     }
 }
 
@@ -215,7 +216,7 @@ impl Flows {
     /// Why it was dropped.
     pub fn send(&mut self, packet: &Packet<'_>) -> Result<(), Dropped> {
         if let Some(device) = &self.outside.device {
-            return device.send(packet, self.client, self.stack.mtu());
+            return device.send(packet, self.client, self.stack.mtu(), &self.mask);
         }
         match packet.content {
             _ if is_opaque(packet) => Err(Unreadable::Unsupported.into()),
@@ -253,9 +254,6 @@ impl Flows {
         if self.connections.len() == self.connections.capacity() {
             self.connections.retain(|_, connection| !connection.is_closed());
         }
-        let may_be_large = self.outside.large.available_permits() > MAX_LARGE / 2
-            || MAX_LARGE_PER_CLIENT - self.large.available_permits() < MIN_LARGE_PER_CLIENT;
-        let [own, shared] = [&self.large, &self.outside.large].map(|large| large.clone().try_acquire_owned().ok());
         let (wanted, unwanted) = oneshot::channel();
         self.connections.insert(ends, wanted);
         tokio::spawn(connection::serve(
@@ -263,7 +261,6 @@ impl Flows {
             self.stack.clone(),
             self.outside.clone(),
             place,
-            own.zip(shared).filter(|_| may_be_large),
             unwanted,
         ));
         Ok(())

@@ -7,13 +7,13 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
 use nym_ip_packet_requests::IpPair;
 use nym_netstack::Stack;
-use nym_netstack::internals::{End, alike, clamp_mss, fit, parse_routed, replace_address};
-use nym_netstack::packet::{Content, Packet};
+use nym_netstack::internals::{End, Mask, alike, clamp_mss, fit, parse_routed};
+use nym_netstack::packet::Packet;
 use parking_lot::Mutex;
 use system::Interface;
 use tokio::task::yield_now;
 
-use crate::flows::{Dropped, MTU};
+use crate::flows::{Dropped, Flows, MTU};
 use crate::{Counters, Refusal};
 
 /// The device that `deploy/systemd/nym-node-forwarding` makes for the packet router.
@@ -25,13 +25,28 @@ const BATCH: usize = 47;
 /// Servers are told of no smaller MTU, because they apply it to all clients of this exit. IPv6 has a higher minimum of its own.
 const MIN_REPORTED_MTU: u16 = 1104;
 
+/// The methods of [`Outside`](crate::flows::Outside) for forwarding through the kernel.
+pub trait ThroughKernel: Sized {
+    /// Sends all packets to the device of this name, if one is given. The caller then runs [`Self::distribute`].
+    ///
+    /// # Errors
+    /// As [`Device::open`].
+    fn through(self, device: Option<&str>) -> io::Result<Self>;
+
+    /// Hands the device's packets to their clients. It ends only if the device fails.
+    fn distribute(self) -> impl Future<Output = io::Result<()>> + Send;
+
+    /// The flows of a client whose connections should outlast them. The mask hides its TCP clocks from servers.
+    fn masked_flows(&self, client: IpPair, mask: Mask) -> Flows;
+}
+
 /// A TUN device. The last 16 bits of a client's IPv4 address are its number in the device's networks.
 pub struct Device {
     interface: Interface,
     /// The device's own addresses have the number 1.
     networks: IpPair,
     /// Of their stacks only the queues and the MTU are used.
-    clients: Mutex<HashMap<u16, (IpPair, Stack)>>,
+    clients: Mutex<HashMap<u16, (IpPair, Stack, Mask)>>,
 }
 
 impl Device {
@@ -58,31 +73,28 @@ impl Device {
         Ok(Self { interface, networks, clients: Mutex::default() })
     }
 
-    pub(crate) fn attach(&self, client: IpPair, stack: &Stack) {
-        self.clients.lock().insert(number(client.ipv4.into()), (client, stack.clone()));
+    pub(crate) fn attach(&self, client: IpPair, stack: &Stack, mask: Mask) {
+        self.clients.lock().insert(number(client.ipv4.into()), (client, stack.clone(), mask));
     }
 
     pub(crate) fn detach(&self, client: Ipv4Addr) {
         self.clients.lock().remove(&number(client.into()));
     }
 
-    pub(crate) fn send(&self, packet: &Packet<'_>, client: Ipv4Addr, mtu: u16) -> Result<(), Dropped> {
+    pub(crate) fn send(&self, packet: &Packet<'_>, client: Ipv4Addr, mtu: u16, mask: &Mask) -> Result<(), Dropped> {
         let to = packet.destination.ip();
         // No policy opens clients to each other.
         if self.client_at(to).is_some() {
             return Err(Dropped::Closed(packet.destination, Refusal::Local));
         }
         let mut bytes = packet.bytes.to_vec();
-        clamp_mss(&mut bytes, mtu);
-        replace_address(&mut bytes, End::Source, alike(addresses(self.networks, number(client.into())), to));
+        clamp_mss(packet, &mut bytes, mtu);
+        mask.translate(&mut bytes, End::Source, alike(addresses(self.networks, number(client.into())), to));
         self.interface.send(&bytes).map(drop).map_err(|_| Dropped::Unsendable)
     }
 
     /// Hands every packet to its client, until the device fails.
-    ///
-    /// # Errors
-    /// The device was deleted.
-    pub async fn distribute(&self, counters: &Counters) -> io::Result<()> {
+    pub(crate) async fn distribute(&self, counters: &Counters) -> io::Result<()> {
         let mut buffer = vec![0; MTU.into()];
         loop {
             let mut queued = 0;
@@ -99,22 +111,21 @@ impl Device {
     fn deliver(&self, bytes: &[u8]) -> Result<usize, &'static str> {
         let packet = parse_routed(bytes).map_err(|error| Dropped::from(error).name())?;
         let (to, clients) = (packet.destination.ip(), self.clients.lock());
-        let (client, stack) = self.client_at(to).and_then(|number| clients.get(&number)).ok_or("no_such_client")?;
-        let mtu = stack.mtu();
-        let queue = |mut bytes: Vec<u8>| {
-            clamp_mss(&mut bytes, mtu);
-            replace_address(&mut bytes, End::Destination, alike((client.ipv4, client.ipv6), to));
-            stack.try_send_packet(bytes).then_some(1).ok_or("slow_client")
+        let (client, stack, mask) =
+            self.client_at(to).and_then(|number| clients.get(&number)).ok_or("no_such_client")?;
+        let (mtu, min_reported) = (stack.mtu(), if to.is_ipv4() { MIN_REPORTED_MTU } else { 1280 });
+        let report = || {
+            let _lost =
+                packet.too_big(to, mtu).filter(|_| mtu >= min_reported).map(|error| self.interface.send(&error));
         };
-        if bytes.len() <= mtu.into() {
-            return queue(bytes.to_vec());
+        let queue = |mut part: Vec<u8>| {
+            mask.translate(&mut part, End::Destination, alike((client.ipv4, client.ipv6), to));
+            stack.try_send_packet(part).then_some(1).ok_or("slow_client")
+        };
+        match fit(&packet, mtu, report).map(queue).sum() {
+            Ok(0) => Err(Dropped::TooLong.name()),
+            queued => queued,
         }
-        let (parts, min_reported) = (fit(&packet, mtu), if to.is_ipv4() { MIN_REPORTED_MTU } else { 1280 });
-        // Split segments arrive, but are lost twice as often.
-        if mtu >= min_reported && (parts.is_none() || matches!(packet.content, Content::Tcp { .. })) {
-            let _lost = packet.too_big(to, mtu).map(|error| self.interface.send(&error));
-        }
-        parts.ok_or(Dropped::TooLong.name())?.into_iter().map(queue).sum()
     }
 
     fn client_at(&self, address: IpAddr) -> Option<u16> {

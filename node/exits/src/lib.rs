@@ -20,5 +20,5 @@ pub use policy::{Policy, Refusal};
 /// For this project's programs alone. These items may change in any release.
 #[cfg(feature = "internals")]
 pub mod internals {
-    pub use crate::kernel::{Device, ROUTER_DEVICE, VPN_DEVICE};
+    pub use crate::kernel::{Device, ROUTER_DEVICE, ThroughKernel, VPN_DEVICE};
 }

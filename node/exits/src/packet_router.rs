@@ -25,7 +25,7 @@ use tokio::time::Instant;
 use tunnel::Tunnel;
 
 use crate::flows::{Limits, Outside};
-use crate::kernel::Device;
+use crate::kernel::ThroughKernel as _;
 use crate::{Answers, Client, Counters, Link, Policy};
 
 /// Messages that wait for a tunnel's task.
@@ -60,15 +60,9 @@ impl Default for Settings {
 /// The TUN device cannot be used.
 pub async fn serve(link: Link, policy: Policy, settings: Settings, counters: Counters) -> io::Result<()> {
     let Link { mut requests, answers } = link;
-    let device = settings.tun.as_deref().map(Device::open).transpose()?.map(Arc::new);
-    let mut outside = Outside::new(settings.limits, counters.clone());
-    outside.device.clone_from(&device);
-    let shared = Arc::new(Shared { policy, settings, counters, outside });
-    let mut router = Router::new(shared.clone(), answers);
-    let mut reading = std::pin::pin!(async {
-        let Some(device) = &device else { return std::future::pending().await };
-        device.distribute(&shared.counters).await
-    });
+    let outside = Outside::new(settings.limits, counters.clone()).through(settings.tun.as_deref())?;
+    let mut reading = std::pin::pin!(outside.clone().distribute());
+    let mut router = Router::new(Arc::new(Shared { policy, settings, counters, outside }), answers);
     loop {
         tokio::select! {
             message = requests.next() => match message {

@@ -185,8 +185,15 @@ impl Providers {
 
     /// Those that run in a node; `by_role` is whether its mode is that of an exit.
     pub(super) fn exits(&self, by_role: bool, own: &[IpAddr]) -> anyhow::Result<Vec<Exit>> {
-        let runs = |kind: &&Kind| self.exits.contains(kind) || by_role && self.exits.is_empty();
-        Kind::value_variants().iter().filter(runs).map(|kind| self.exit(*kind, own)).collect()
+        Kind::value_variants()
+            .iter()
+            .filter(|kind| self.runs(**kind, by_role))
+            .map(|kind| self.exit(*kind, own))
+            .collect()
+    }
+
+    pub(super) fn runs(&self, kind: Kind, by_role: bool) -> bool {
+        self.exits.contains(&kind) || by_role && self.exits.is_empty()
     }
 
     fn exit(&self, kind: Kind, own: &[IpAddr]) -> anyhow::Result<Exit> {
@@ -289,10 +296,13 @@ pub(super) fn device_packets(name: &str) -> Option<(u64, u64)> {
     count(1).zip(count(9))
 }
 
-/// Gives a packet router that is about to serve the package's device, unless it has one.
-pub(super) fn choose_device(exit: &mut Exit) {
-    if let Service::IpPacketRouter(packet_router::Settings { tun: tun @ None, .. }) = &mut exit.service {
-        *tun = has_device(ROUTER_DEVICE).then(|| ROUTER_DEVICE.to_owned());
+/// Gives a packet router that is about to serve the package's device if that `is_allowed`, unless it has another one.
+pub(super) fn choose_device(exit: &mut Exit, is_allowed: bool) {
+    let Service::IpPacketRouter(packet_router::Settings { tun, .. }) = &mut exit.service else { return };
+    if !is_allowed {
+        tun.take_if(|name| name == ROUTER_DEVICE);
+    } else if tun.is_none() && has_device(ROUTER_DEVICE) {
+        *tun = Some(ROUTER_DEVICE.to_owned());
     }
 }
 

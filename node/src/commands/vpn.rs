@@ -192,6 +192,26 @@ impl Settings {
             ..Vpn::local()
         }))
     }
+
+    /// Why the devices of `nym-node-forwarding` must not be used, if they exist. A client whose flow got one of the node's UDP ports
+    /// could receive another client's packets.
+    pub(super) fn nat_conflict(&self) -> Option<String> {
+        const NAT_PORTS: std::ops::RangeInclusive<u16> = 10_240..=32_767;
+        let forwards = self.modes.exit || self.service_providers.runs(super::exits::Kind::IpPacketRouter, false);
+        super::exits::device_packets(nym_exits::internals::VPN_DEVICE)
+            .filter(|_| forwards && self.wireguard.enabled)?;
+        let options = self.vpn_options().unwrap_or_default();
+        let external =
+            options.external_bridge.iter().filter_map(BridgeParameters::quic).flat_map(|quic| quic.addresses);
+        let own = [self.wireguard.bind_address].into_iter().chain(options.bridge_address).chain(external);
+        let port = own.map(|address| address.port()).find(|port| NAT_PORTS.contains(port))?;
+        Some(format!(
+            "packets are forwarded in user space, because the kernel's NAT also assigns this node's UDP port {port}: \
+             choose one below {} or above {}",
+            NAT_PORTS.start(),
+            NAT_PORTS.end()
+        ))
+    }
 }
 
 fn read_bridges(file: &Path) -> anyhow::Result<BridgeParameters> {

@@ -65,13 +65,20 @@ pub(crate) async fn listen(
             // Longer reads bypass this buffer.
             let mut stream = BufReader::with_capacity(requests::PREFIX_LENGTH, stream);
             match timeout(UPGRADE_PATIENCE, stream.fill_buf()).await {
-                Ok(Ok(prefix)) if requests::is_request(prefix) => Box::pin(crate::http::serve(stream, router)).await,
+                Ok(Ok(prefix)) if requests::is_request(prefix) => {
+                    Box::pin(crate::http::serve(stream, router, peer)).await
+                }
                 Ok(Ok(_)) => serve(stream, address, peer, clients, gateway, data_plane, local).await,
                 _ => {}
             }
         }
     })
     .await;
+}
+
+/// The client that a trusted proxy names, or else the peer itself.
+pub(super) fn client_behind(peer: Peer, headers: &axum::http::HeaderMap) -> Peer {
+    peer.forwarding(headers.get_all(FORWARDED_FOR).iter().next_back().map(HeaderValue::as_bytes))
 }
 
 #[allow(clippy::result_large_err, reason = "the library says what a refusal is")]
@@ -89,7 +96,7 @@ async fn serve(
         if local && !request.headers().get(ORIGIN).is_none_or(is_of_this_machine) {
             return Err(refusal(StatusCode::FORBIDDEN, "this is a test network: serve the page from localhost"));
         }
-        peer = peer.forwarding(request.headers().get_all(FORWARDED_FOR).iter().next_back().map(HeaderValue::as_bytes));
+        peer = client_behind(peer, request.headers());
         place = clients.take(peer, 1);
         if place.is_none() {
             return Err(refusal(StatusCode::TOO_MANY_REQUESTS, "this address has too many connections"));

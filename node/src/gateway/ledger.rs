@@ -201,14 +201,6 @@ impl Ledger {
         self.waiting.is_empty()
     }
 
-    /// A ticket that a threshold of signers has on record.
-    pub(crate) fn any_confirmed(&self) -> Option<SerialNumber> {
-        let is_confirmed = |ticket: &Ticket| {
-            ticket.stage == Stage::Paid || ticket.waiting().is_some_and(|waiting| waiting.is_confirmed)
-        };
-        self.tickets.iter().find(|(_, ticket)| is_confirmed(ticket)).map(|(serial, _)| *serial)
-    }
-
     pub(crate) fn earnings(&self) -> Earnings {
         let Totals { paid, lost: losses, recovered, income, today, .. } = self.totals;
         let Account { address, payee_setting, payee, balance, problem } = &self.account;

@@ -63,14 +63,17 @@ impl Payer {
     }
 
     /// Takes a verified ticket and gives its bandwidth, or does neither. The same payment once more gives nothing, and is no error.
+    /// `on_taken` is called before the ticket is queued for the signers.
     pub(super) async fn exchange(
         self,
         payment: Payment,
         sale: Sale,
         ledger: SharedLedger,
         store: &Store,
+        on_taken: impl FnOnce(CredentialSpendingData),
     ) -> Result<(), Refusal> {
-        let Payment { data: CredentialSpendingData { spend_date, .. }, bytes, serial, receipt, is_repeated } = payment;
+        let Payment { data, bytes, serial, receipt, is_repeated } = payment;
+        let spend_date = data.spend_date;
         let items = vec![if sale.is_peer { Item::Peer(sale.client) } else { Item::Client(sale.client) }];
         let (payer, shared) = (self.clone(), ledger.clone());
         let take = move || {
@@ -88,7 +91,12 @@ impl Payer {
         };
         let (granted, is_stored) = store.change(items.clone(), take).await.ok_or(Refusal::Storage)?;
         match granted? {
-            Some(_) if is_stored => ledger.lock().enqueue(&serial),
+            Some((_, is_new_ticket)) if is_stored => {
+                if is_new_ticket {
+                    on_taken(data);
+                }
+                ledger.lock().enqueue(&serial);
+            }
             Some((is_newcomer, is_new_ticket)) => {
                 let undo = move || {
                     ledger.lock().give_back(serial, is_new_ticket);

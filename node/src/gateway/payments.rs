@@ -14,7 +14,6 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use nym_admission::RateLimit;
 use nym_api_requests::{Clock, ProviderClient, SpentTickets};
 use nym_ecash::verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory};
 use nym_ecash::{CoinIndexProof, CredentialSpendingData, PreparedKey, SerialNumber};
@@ -103,8 +102,7 @@ pub(crate) struct Payments {
     keys: Keys,
     spent: SpentTickets,
     decoded: decoded::Decoded,
-    /// Limits the requests to signers that clients cause without paying.
-    lookups: RateLimit,
+    lookups: screening::Lookups,
     /// Held during a refresh of `spent`.
     refreshing: tokio::sync::Mutex<()>,
     /// Until when payments wait for that refresh.
@@ -193,7 +191,7 @@ impl Payments {
             pace,
             spent: SpentTickets::default(),
             decoded: decoded::Decoded::default(),
-            lookups: screening::lookup_limit(),
+            lookups: screening::Lookups::new(),
             refreshing: tokio::sync::Mutex::default(),
             spent_deadline: Mutex::new(Instant::now()),
             waiting: Semaphore::new(MOST_WAITING),
@@ -207,6 +205,7 @@ impl Payments {
         let payments = self.clone();
         tasks.spawn(async move { payments.keys.follow(payments.pace.keys).await });
         tasks.spawn(self.clone().follow_spent_tickets());
+        tasks.spawn(self.clone().send_lookups());
         tasks.spawn(presenting::run(self.clone()));
         tasks.spawn(payouts::run(self.clone()));
     }
@@ -243,8 +242,10 @@ impl Payments {
         if is_suspect {
             timeout(LOOKUP_TIMEOUT, self.settle(&payment.data)).await.map_err(|_| Refusal::Unsettled)??;
         }
-        let _repeated = self.decoded.slot(&payment.bytes).set(payment.data.clone());
-        payer.exchange(payment, sale, self.ledger.clone(), &self.store).await?;
+        let serial = payment.serial;
+        payer
+            .exchange(payment, sale, self.ledger.clone(), &self.store, |data| self.decoded.insert(serial, data))
+            .await?;
         self.news.send_replace(());
         Ok(())
     }

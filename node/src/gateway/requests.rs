@@ -2,15 +2,17 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, post};
-use nym_node_requests::spent_query::{SPENT_QUERY_PATH, SpentQuery};
+use axum::{Extension, Router};
+use nym_admission::Peer;
+use nym_node_requests::spent_query::{SPENT_QUERY_PATH, SpentQuery, TicketStatus};
 use nym_topology::Cache;
 use rand::rngs::OsRng;
 
+use super::connection::client_behind;
 use super::session::Gateway;
 use crate::http::topology::file;
 
@@ -31,9 +33,17 @@ pub(super) fn router(gateway: Arc<Gateway>, cache: Arc<Cache>) -> Router {
         .with_state(gateway)
 }
 
-async fn spent_query(State(gateway): State<Arc<Gateway>>, body: Bytes) -> Result<Vec<u8>, StatusCode> {
+async fn spent_query(
+    State(gateway): State<Arc<Gateway>>,
+    Extension(peer): Extension<Peer>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Vec<u8>, StatusCode> {
     let payments = gateway.payments.as_ref().ok_or(StatusCode::NOT_FOUND)?;
-    let (query, serial) = SpentQuery::open(&gateway.identity, &body).ok_or(StatusCode::BAD_REQUEST)?;
-    let is_spent = payments.is_spent(&serial).await.ok_or(StatusCode::SERVICE_UNAVAILABLE)?;
-    Ok(query.respond(is_spent, &mut OsRng))
+    let (query, ticket) = SpentQuery::open(&gateway.identity, &body).ok_or(StatusCode::BAD_REQUEST)?;
+    let status = payments.ticket_status(ticket, client_behind(peer, &headers)).await;
+    if status == TicketStatus::Unanswered {
+        return Err(StatusCode::TOO_MANY_REQUESTS);
+    }
+    query.respond(&status, &mut OsRng).ok_or(StatusCode::SERVICE_UNAVAILABLE)
 }

@@ -32,7 +32,7 @@ pub(super) async fn serve(mut connections: mpsc::Receiver<MetadataConnection>, d
     let mut served = JoinSet::new();
     while let Some(MetadataConnection { peer, stream, .. }) = connections.recv().await {
         while served.try_join_next().is_some() {}
-        served.spawn(crate::http::serve(stream, router.clone().with_state((desk.clone(), peer.to_bytes()))));
+        served.spawn(crate::http::serve(stream, router.clone().with_state((desk.clone(), peer.to_bytes())), ()));
     }
 }
 

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use names::Names;
 use nym_exits::flows::{Dropped, Flows, IpPair, admit};
+use nym_exits::internals::ThroughKernel as _;
 use nym_netstack::packet::{Content, Echo, Packet};
 use nym_netstack::{Settings, Stack};
 use nym_wireguard::peers::Fare;
@@ -60,7 +61,7 @@ impl Link {
     pub(crate) fn new(plane: &Arc<Plane>, peer: &Peer) -> Self {
         let (addresses, key) = (IpPair { ipv4: peer.ipv4, ipv6: peer.ipv6 }, peer.key);
         let own = Stack::new(GATEWAY_IPV4, GATEWAY_IPV6, OWN_STACK, rand::random());
-        let flows = plane.outside.flows(addresses);
+        let flows = plane.outside.masked_flows(addresses, plane.mask.for_client(key.as_bytes()));
         let _senders = [(&own, Fare::Free), (flows.stack(), Fare::Paid)]
             .map(|(stack, fare)| Task::spawn(drive(plane.clone(), key, stack.clone(), fare)));
         let (relays, names) = (Relays::default(), Names::of(key, plane));

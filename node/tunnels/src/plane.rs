@@ -8,9 +8,10 @@ use std::time::Duration;
 use std::{io, mem};
 
 use nym_exits::flows::Outside;
-use nym_exits::internals::Device;
+use nym_exits::internals::ThroughKernel as _;
 use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
+use nym_netstack::internals::Mask;
 use nym_wireguard::peers::{Arrival, Fare, Line, Peers};
 use nym_wireguard::port::{Inbox, Outbox, Port};
 use nym_wireguard::tunnel::Scratch;
@@ -40,7 +41,7 @@ pub(crate) struct Plane {
     pub(crate) most_relays: usize,
     /// Each peer's places at the resolver. They outlive its link, which it can have made anew for nothing.
     pub(crate) lookups: Mutex<HashMap<PublicKey, Arc<Semaphore>>>,
-    device: Option<Arc<Device>>,
+    pub(crate) mask: Mask,
     buffers: Mutex<(Inbox, Output)>,
 }
 
@@ -66,9 +67,10 @@ impl Plane {
         metadata: mpsc::Sender<MetadataConnection>,
     ) -> io::Result<Self> {
         let Settings { bind, secret, policy, limits, resolver, counters } = settings;
+        let mask = Mask::new(secret.as_bytes());
         let table = Arc::new(Mutex::new(Table { peers: Peers::new(secret).for_router(), listed: HashSet::new() }));
-        let device = tun.filter(|_| policy.is_some()).map(Device::open).transpose()?.map(Arc::new);
-        let outside = Outside::new(limits, counters.clone()).wide(INNER_MTU).through(device.clone());
+        let outside =
+            Outside::new(limits, counters.clone()).wide(INNER_MTU).through(tun.filter(|_| policy.is_some()))?;
         Ok(Self {
             table,
             port: Port::bind(bind)?,
@@ -80,7 +82,7 @@ impl Plane {
             relays: Arc::new(Semaphore::new(limits.most_datagram_flows)),
             most_relays: limits.most_datagram_flows,
             lookups: Mutex::default(),
-            device,
+            mask,
             buffers: Mutex::default(),
         })
     }
@@ -88,10 +90,12 @@ impl Plane {
     /// Serves until `stopped` changes or closes, and then ends all tunnels.
     pub(crate) async fn serve(self: Arc<Self>, stopped: &mut watch::Receiver<()>) {
         let mut receiving = JoinSet::from_iter([self.clone().receive()]);
-        if let Some(device) = self.device.clone() {
-            let counters = self.counters.clone();
-            receiving.spawn(async move { drop(device.distribute(&counters).await) });
-        }
+        let distributing = self.outside.clone().distribute();
+        receiving.spawn(async {
+            if let Err(error) = distributing.await {
+                tracing::error!(%error, "cannot read from the VPN's TUN device");
+            }
+        });
         tokio::select! {
             _ = receiving.join_next() => {}
             () = self.tick() => {}

@@ -6,11 +6,11 @@ use std::time::Duration;
 use ed25519_dalek::SigningKey;
 use futures::future::{FutureExt, LocalBoxFuture, join_all};
 use nym_api_requests::KeyGeneration;
-use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TicketType};
+use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::internals::{check_if_copied, retry_check, retry_delays, screen};
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus, check_if_copied, retry_check, screen};
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
 use nym_topology::internals::is_development;
@@ -265,26 +265,21 @@ impl Account {
         })
     }
 
-    /// The same before a payment to this gateway, unless `is_spent` denies it for the ticket.
+    /// The same before a payment to this gateway, unless the entry's answer to `query` suffices.
     pub(crate) async fn screen(
         &self,
         kind: Kind,
         gateway: [u8; 32],
-        is_spent: impl AsyncFnOnce(SerialNumber) -> Option<bool>,
+        query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
     ) -> Result<bool> {
         let Some(checker) = self.checker() else { return Ok(true) };
-        Ok(screen(checker, (ticket_type(kind), &gateway), self.today().await?, is_spent).await?)
+        Ok(screen(checker, (ticket_type(kind), &gateway), self.today().await?, query).await?)
     }
 
-    /// Returns when a copied store has been checked with the signers.
-    pub(crate) async fn complete_check(&self) {
-        for delay in retry_delays() {
-            tokio::time::sleep(delay).await;
-            let (Some(checker), Ok(today)) = (self.checker(), self.today().await) else { return };
-            if retry_check(checker, today).await.unwrap_or(false) {
-                return;
-            }
-        }
+    /// Checks a copied store with the signers, and returns whether that is done.
+    pub(crate) async fn retry_check(&self) -> bool {
+        let (Some(checker), Ok(today)) = (self.checker(), self.today().await) else { return true };
+        retry_check(checker, today).await.unwrap_or(false)
     }
 
     /// What the user must know of a payment that is made now.

@@ -5,13 +5,13 @@ mod outage;
 mod selection;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use nym_keyfiles::FileLock;
 use nym_netstack::Stack;
+use nym_netstack::internals::Mask;
 use nym_topology::Topology;
 use nym_topology::internals::EntryGateway;
 use nym_wireguard::{StaticSecret, Transport};
@@ -97,8 +97,6 @@ pub(crate) struct Client {
     connections: RefCell<Option<Connections>>,
     /// The gateways of the WireGuard tunnel that is up.
     serving: RefCell<Option<[Listed; 2]>>,
-    /// Gateways that have answered a probe, and so have seen this machine's address.
-    witnesses: RefCell<BTreeSet<[u8; 32]>>,
     machine: RefCell<Machine>,
     way: watch::Sender<Way>,
     began: Instant,
@@ -210,7 +208,6 @@ impl Client {
             has_device: false,
             connections: RefCell::default(),
             serving: RefCell::default(),
-            witnesses: RefCell::default(),
             machine: RefCell::default(),
             way: watch::Sender::new(Way::Coming),
             began: Instant::now(),
@@ -286,12 +283,12 @@ impl Client {
         let mut mtu = self.account.home.options()?.mtu;
         let (mut entry, mut exit) =
             (Tab::open(self, Kind::Entry, &first.gateway), Tab::open(self, Kind::Exit, &second.gateway));
-        // No ticket has this serial number.
+        let earlier = self.screener.borrow().clone();
         let screener = match first
             .http(by_bridge)
             .filter(|_| first.gateway.vpn.demands_tickets || second.gateway.vpn.demands_tickets)
         {
-            Some(http) => http.is_spent([0; 48]).await.map(|_| http),
+            Some(http) => http.probe(earlier.as_ref()).await.then_some(http),
             None => None,
         };
         self.screener.replace(screener);
@@ -318,7 +315,7 @@ impl Client {
     /// Lets applications use a tunnel. One through the mixnet has no `key` at its exit.
     pub(crate) fn open(&self, stack: Stack, exit: &Gateway, key: Option<&StaticSecret>) {
         let names = Arc::new(Names::new(stack.clone(), self.rules.clone(), key.is_none()));
-        let mask = key.map_or_else(rand::random, |key| blake3::derive_key("nym-vpnd 1 TCP offsets", key.as_bytes()));
+        let mask = Mask::new(&key.map_or_else(rand::random, |key| key.to_bytes()));
         self.way.send_replace(Way::Open(Sockets { stack, names, mask, used: self.used.clone() }));
         self.note(|machine, now| machine.connected(&exit.identity(), now));
     }
@@ -363,7 +360,7 @@ impl Client {
     async fn complete_checks(&self) {
         loop {
             self.unchecked.notified().await;
-            self.account.complete_check().await;
+            nym_ticketbooks::internals::retry_at_random_times(|| self.account.retry_check()).await;
         }
     }
 

@@ -163,7 +163,7 @@ impl Wish {
         ranked.sort_by(|one, other| one.0.cmp(&other.0).then(other.1.total_cmp(&one.1)));
         Err(Error::NoGateway(match (ranked.first(), self) {
             (Some((Standing::Barred(reason), _, gateway)), _) => format!(
-                "the {kind} {} {reason}: choose another with `nym-vpnc gateway set`, or risk a ticket with `nym-vpnc gateway pardon`",
+                "the {kind} {} {reason}: choose another with `nym-vpnc gateway set`, or accept the risk with `nym-vpnc gateway pardon`",
                 gateway.identity()
             ),
             (Some(_), _) => {

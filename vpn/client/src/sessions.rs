@@ -20,6 +20,10 @@ const GRUDGE: u64 = TICKETBOOK_LIFE;
 /// Gateways in one place that may take a ticket for nothing within a key's life. Then the fault may be elsewhere, as with a
 /// firewall against UDP, and no further one is paid.
 const MOST_IN_VAIN: usize = 3;
+/// Seconds for which a probed gateway could tell by the timing that a new client of its exit is this machine.
+const PROBE_LIFE: u64 = 3600;
+/// Gateways that are probed within that time. Each is lost as an exit, but a single one might be down.
+const MAX_PROBED: usize = 2;
 
 /// All sessions of a folder. Times are Unix seconds.
 #[derive(Default, Serialize, Deserialize)]
@@ -27,6 +31,9 @@ pub struct Sessions {
     sessions: Vec<Session>,
     /// By identity: when, and what they did.
     cheats: BTreeMap<String, (i64, String)>,
+    /// By identity: when they were last probed during an outage, which shows them this machine's address.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    probed: BTreeMap<String, i64>,
 }
 
 /// A key at a gateway.
@@ -90,6 +97,7 @@ impl Sessions {
             (session.is_counted, session.has_served) = (false, true);
         }
         all.cheats.clear();
+        all.probed.clear();
         all.store(home)
     }
 
@@ -162,6 +170,26 @@ impl Sessions {
         self.cheats.insert(identity, (now, reason));
     }
 
+    /// Whether it has a current session in this place.
+    pub(crate) fn has_used(&self, kind: Kind, identity: &str, now: i64) -> bool {
+        self.living(kind, now).any(|session| session.gateway == identity)
+    }
+
+    pub(crate) fn was_probed(&self, identity: &str, now: i64) -> bool {
+        self.probed.get(identity).is_some_and(|at| now.abs_diff(*at) < PROBE_LIFE)
+    }
+
+    pub(crate) fn may_probe(&self, identity: &str, now: i64) -> bool {
+        let counts = |other: &&String| self.was_probed(other, now) && !self.has_used(Kind::Entry, other, now);
+        let has_room = self.probed.keys().filter(counts).count() < MAX_PROBED;
+        !self.has_used(Kind::Exit, identity, now) && (has_room || self.was_probed(identity, now))
+    }
+
+    pub(crate) fn note_probe(&mut self, identity: String, now: i64) {
+        self.probed.retain(|_, at| now.abs_diff(*at) < PROBE_LIFE);
+        self.probed.insert(identity, now);
+    }
+
     pub(crate) fn store(&self, home: &Home) -> Result<()> {
         let text = Zeroizing::new(serde_json::to_vec(self).expect("it is a plain structure"));
         Ok(write_private(&home.path(Self::FILE), &text)?)
@@ -201,6 +229,17 @@ impl Session {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_outage_shows_the_address_to_two_gateways_at_most_and_to_no_exit() {
+        let mut sessions = Sessions::default();
+        sessions.put(&Session::new(Kind::Exit, "exit".into(), false, 0));
+        assert!(!sessions.may_probe("exit", 0) && sessions.may_probe("c", 0));
+        ["a", "b"].into_iter().for_each(|identity| sessions.note_probe(identity.into(), 0));
+        assert!(sessions.may_probe("a", 3599) && !sessions.may_probe("c", 3599) && sessions.may_probe("c", 3600));
+        sessions.put(&Session::new(Kind::Entry, "a".into(), false, 0));
+        assert!(sessions.may_probe("c", 0), "the new entry needs two others again");
+    }
 
     #[test]
     fn only_the_payment_of_a_key_that_has_carried_nothing_moves_to_the_next_key() {

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use nym_ecash::CredentialSpendingData;
+use nym_ticketbooks::internals::TicketStatus;
 use nym_ticketbooks::is_redated;
 use nym_vpn_requests::{Error as Unanswered, Refusal};
 use nyxd_client::machine_time;
@@ -82,14 +83,20 @@ impl<'a> Tab<'a> {
                 return Err(Error::NoGateway(advice.into()));
             }
             // The exit is not queried: by calling a ticket spent, it could make this client contact the signers.
-            let (screener, mut is_silent) = (self.client.screener.borrow().clone(), false);
-            // An entry that has seen the serial number and keeps silent must not have the ticket spent through another one.
-            let is_spent = async |serial| {
-                let verdict = screener?.is_spent(serial).await;
-                is_silent = verdict.is_none();
-                verdict.or(Some(false))
+            let (screener, mut answer) = (self.client.screener.borrow().clone(), None);
+            let query = async |ticket| {
+                let Some(screener) = &screener else { return TicketStatus::Unknown };
+                answer.insert(screener.ticket_status(ticket).await).clone()
             };
-            self.session.is_unchecked = !Box::pin(account.screen(kind, key, is_spent)).await? || is_silent;
+            let is_checked = match (Box::pin(account.screen(kind, key, query)).await, screener) {
+                (Err(_), Some(entry)) if answer == Some(TicketStatus::Unanswered) => {
+                    let reason = "does not answer a query about the next ticket".to_owned();
+                    return Err(Error::Gateway { kind: Kind::Entry, identity: entry.identity(), reason });
+                }
+                (outcome, _) => outcome?,
+            };
+            self.session.is_unchecked =
+                !is_checked || matches!(answer, Some(TicketStatus::Unknown | TicketStatus::Unanswered));
             if self.session.is_unchecked && self.client.screener.borrow().is_some() {
                 self.client.unchecked.notify_one();
             }

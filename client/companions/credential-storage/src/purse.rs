@@ -12,7 +12,7 @@ use nym_credentials::{
     IssuedTicketBook,
 };
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
-use nym_ticketbooks::internals::{screen, screen_book};
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus, screen, screen_book};
 use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError, is_bought_by};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
@@ -161,19 +161,19 @@ impl Purse {
         provider: &[u8; 32],
         now: i64,
     ) -> Result<Vec<u8>> {
-        self.pay_unspent(buyer, (ticket_type, provider), now, async |_| None).await
+        self.pay_unspent(buyer, (ticket_type, provider), now, async |_| TicketStatus::Unknown).await
     }
 
-    /// As [`Self::checked_payment`], but the quorum's lists are read only if `is_spent` does not deny it for the ticket.
+    /// As [`Self::checked_payment`], but the quorum's lists are read only if the gateway's answer to `query` does not suffice.
     #[cfg(feature = "internals")]
     pub async fn screened_payment(
         &self,
         buyer: &Buyer<impl Ledger, impl Apis>,
         wanted: (TicketType, &[u8; 32]),
         now: i64,
-        is_spent: impl AsyncFnOnce(SerialNumber) -> Option<bool>,
+        query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
     ) -> Result<Vec<u8>> {
-        self.pay_unspent(buyer, wanted, now, is_spent).await
+        self.pay_unspent(buyer, wanted, now, query).await
     }
 
     async fn pay_unspent(
@@ -181,18 +181,18 @@ impl Purse {
         buyer: &Buyer<impl Ledger, impl Apis>,
         (ticket_type, provider): (TicketType, &[u8; 32]),
         now: i64,
-        is_spent: impl AsyncFnOnce(SerialNumber) -> Option<bool>,
+        query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
     ) -> Result<Vec<u8>> {
         // The gateway hears of one ticket only: spent ones would tell it of earlier sessions.
-        let mut query = Some(is_spent);
-        if let Some(is_spent) = query.take_if(|_| self.memory.is_none()) {
-            screen(buyer, (ticket_type, provider), EcashDay::containing(now)?, is_spent).await?;
+        let mut query = Some(query);
+        if let Some(query) = query.take_if(|_| self.memory.is_none()) {
+            screen(buyer, (ticket_type, provider), EcashDay::containing(now)?, query).await?;
         }
         let withdraw = async {
             for _ in 0..MOST_SKIPPED {
                 let Some(next) = self.storage.withdraw(ticket_type).await? else { return Ok(None) };
-                if let Some(is_spent) = query.take() {
-                    match screen_book(buyer, (&next.ticketbook.0, next.total_tickets.into()), is_spent).await {
+                if let Some(query) = query.take() {
+                    match screen_book(buyer, (&next.ticketbook.0, next.total_tickets.into()), query).await {
                         Ok(false) => return Ok(Some(next)),
                         Ok(true) => {}
                         Err(error) => return self.storage.give_back(&next).await.and(Err(error.into())),

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use nym_netstack::internals::{End, clamp_mss, fit, mask_tcp, outgoing, parse_opaque, replace_address};
+use nym_netstack::internals::{End, fit, mask_tcp, outgoing, parse_opaque, replace_address};
 use nym_netstack::packet::{Echo, Packet, Unreadable, datagram};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -49,9 +49,8 @@ fn damaged_fragments_and_errors_cause_no_panic() {
         bytes.truncate(if rng.r#gen() { rng.gen_range(0..120) } else { 1500 });
         let Ok(packet) = parse_opaque(&bytes, Unreadable::Unsupported) else { continue };
         accepted += usize::from(outgoing(&packet).is_some());
-        assert!(fit(&packet, 576).unwrap_or_default().iter().all(|part| part.len() <= 576));
+        assert!(fit(&packet, 576, || ()).all(|part| part.len() <= 576));
         mask_tcp(&mut bytes, End::Destination, |_| [1, 2]);
-        clamp_mss(&mut bytes, 576);
         replace_address(&mut bytes, End::Destination, new);
     }
     assert!(accepted > 5000, "{accepted}");
@@ -76,6 +75,10 @@ fn masking_keeps_the_checksum_whatever_the_options_and_restores_selective_acknow
     let mut bytes = segment(&[1, 5, 10, 0, 0, 0, 30, 0, 0, 0, 40, 8, 10, 0, 0, 0, 50, 0, 0, 0, 60]);
     mask_tcp(&mut bytes, End::Destination, |_| [1, 2]);
     assert_eq!([66, 70, 76, 80].map(|at| bytes[at]), [29, 39, 50, 58]);
+
+    let mut with_cookie = segment(&[34, 6, 7, 7, 7, 7]);
+    mask_tcp(&mut with_cookie, End::Source, |_| [0, 0]);
+    assert_eq!(with_cookie, segment(&[1; 6]));
 
     bytes[53] = 0x02;
     let reset = Packet::parse_authentic(&bytes).unwrap().reset().unwrap();

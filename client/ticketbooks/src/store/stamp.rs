@@ -42,6 +42,17 @@ impl Store {
         change.commit().await.map_err(failed())
     }
 
+    /// Has the ticketbook treated as a copy until its next check.
+    #[cfg(feature = "internals")]
+    pub(crate) async fn remove_stamp(&self, book: &IssuedTicketBook) -> Result<()> {
+        sqlx::query("DELETE FROM stamp WHERE ticketbook IN (SELECT id FROM ticketbook WHERE fingerprint = ?)")
+            .bind(fingerprint(book).as_slice())
+            .execute(&self.pool)
+            .await
+            .map_err(TicketbookError::database("save its stamps"))?;
+        Ok(())
+    }
+
     /// Commits a change of a ticketbook's count, which outdates all earlier copies.
     pub(super) async fn commit_count(&self, mut change: Transaction<'_, Sqlite>) -> sqlx::Result<()> {
         self.renew_stamp(&mut change).await?;

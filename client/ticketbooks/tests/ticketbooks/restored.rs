@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ed25519_dalek::SigningKey;
+use nym_api_requests::attestations::{Attestation, TicketQuery, TicketStatus};
 use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicketsStatus, VERSION, fingerprint};
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
@@ -94,7 +95,7 @@ async fn a_gateway_that_lies_cannot_make_a_restored_store_spend_a_ticket_twice()
     let mut next = 0..;
     let mut start_contacts_signers = async || {
         let store = Store::open(&file).await.unwrap();
-        let (buyer, lie) = (quorum.buyer(store.clone()), async |_| Some(false));
+        let (buyer, lie) = (quorum.buyer(store.clone()), async |query| attested(&ALL, query));
         nym_ticketbooks::internals::screen(&buyer, (TYPE, &PROVIDER), quorum.day().await, lie).await.unwrap();
         let paid = store.payment(TYPE, &PROVIDER, quorum.now().await).await.unwrap();
         store.answered(TYPE, &PROVIDER).await.unwrap();
@@ -118,6 +119,60 @@ async fn a_gateway_that_lies_cannot_make_a_restored_store_spend_a_ticket_twice()
 }
 
 #[tokio::test]
+async fn the_first_payment_of_a_run_needs_the_signers_attestations_or_their_lists() {
+    let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
+    let start = async || quorum.buyer(Store::open(&folder.path().join("tickets.db")).await.unwrap());
+    let book = start().await.issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    let has_downloaded = || !std::mem::take(&mut quorum.state.lock().spent.positions).is_empty();
+    let (screen, today) = (nym_ticketbooks::internals::screen, quorum.day().await);
+    let answer = |gateway: fn(TicketQuery) -> TicketStatus| async move |query| gateway(query);
+    let lies: [fn(TicketQuery) -> TicketStatus; 6] = [
+        |query| attested(&[], query),
+        |query| attested(&[1, 2, 2], query),
+        |query| attested(&[1, 2, 9], query),
+        |query| attested(&ALL, TicketQuery { challenge: Some([0; 32]), ..query }),
+        |query| attested(&ALL, TicketQuery { serial: [1; 48], ..query }),
+        |_| TicketStatus::Unknown,
+    ];
+    let mut runs = Vec::new();
+    for _ in 0..lies.len() + 2 {
+        runs.push(start().await);
+    }
+    for ((spent, lie), buyer) in (0..).zip(lies).zip(&runs) {
+        // The stamp is intact, as after a rollback of the disk.
+        list(&quorum, &ALL, [ticket(&book, spent)]).await;
+        screen(buyer, (TYPE, &PROVIDER), today, answer(lie)).await.unwrap();
+        assert_eq!(buyer.store.ticketbooks().await.unwrap()[0].used, spent + 1);
+        assert!(has_downloaded());
+    }
+
+    let buyer = runs.last().unwrap();
+    let silence = screen(buyer, (TYPE, &PROVIDER), today, answer(|_| TicketStatus::Unanswered)).await;
+    assert!(matches!(silence, Err(nym_ticketbooks::TicketbookError::Unavailable { .. })));
+    for gateway in [|query| attested(&[4, 2, 3], query), |_| TicketStatus::Unanswered, lies[0], lies[5]] {
+        assert!(screen(buyer, (TYPE, &PROVIDER), today, answer(gateway)).await.unwrap());
+    }
+    assert!(!has_downloaded());
+
+    let restarted = &runs[lies.len()];
+    ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
+    assert!(screen(buyer, (TYPE, &PROVIDER), today, answer(|_| TicketStatus::Spent)).await.is_err());
+    assert!(screen(buyer, (TYPE, &PROVIDER), today, answer(|_| TicketStatus::Unanswered)).await.is_err());
+    assert!(!screen(restarted, (TYPE, &PROVIDER), today, answer(lies[0])).await.unwrap());
+    quorum.state.lock().signing.clear();
+    list(&quorum, &ALL, [ticket(&book, 9)]).await;
+    assert!(nym_ticketbooks::internals::retry_check(restarted, today).await.unwrap());
+    assert_eq!(restarted.store.ticketbooks().await.unwrap()[0].used, 10);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_check_is_retried_until_it_succeeds() {
+    let attempts = std::cell::Cell::new(0);
+    nym_ticketbooks::internals::retry_at_random_times(async || attempts.replace(attempts.get() + 1) == 99).await;
+    assert_eq!(attempts.get(), 100);
+}
+
+#[tokio::test]
 async fn signers_are_contacted_only_if_the_gateway_suspects_a_ticket_and_it_cannot_burn_one() {
     let (quorum, book) = bought(issuers_of_today().await).await;
     for is_own in [false, true] {
@@ -125,9 +180,9 @@ async fn signers_are_contacted_only_if_the_gateway_suspects_a_ticket_and_it_cann
         purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
         let buyer = quorum.buyer(purse.store().await.unwrap().clone());
         let pay = async |next, verdict| {
-            let is_spent = async |serial| {
-                assert_eq!(fingerprint(&serial), ticket(&book, next));
-                Some(verdict)
+            let is_spent = async |query: TicketQuery| {
+                assert_eq!(fingerprint(&query.serial), ticket(&book, next));
+                if verdict { TicketStatus::Spent } else { attested(&ALL, query) }
             };
             let paid = purse.screened_payment(&buyer, (TYPE, &PROVIDER), quorum.now().await, is_spent).await.ok()?;
             purse.answered(TYPE, &PROVIDER).await.unwrap();
@@ -137,7 +192,7 @@ async fn signers_are_contacted_only_if_the_gateway_suspects_a_ticket_and_it_cann
         };
         quorum.state.lock().spent.logs.clear();
         list(&quorum, &ALL, 0..10).await;
-        assert_eq!(pay(0, false).await, Some((0, !is_own)), "an imported ticketbook may have been used");
+        assert_eq!(pay(0, false).await, Some((0, true)), "an imported ticketbook may have been used");
         assert_eq!(pay(1, true).await, Some((1, true)));
         list(&quorum, &ALL, [ticket(&book, 2), ticket(&book, 3)]).await;
         ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
@@ -229,6 +284,11 @@ impl SpentLists {
 /// As the signer has registered it.
 fn identity(signer: u64) -> SigningKey {
     SigningKey::from_bytes(&[signer.try_into().unwrap(); 32])
+}
+
+fn attested(signers: &[u64], TicketQuery { serial, challenge }: TicketQuery) -> TicketStatus {
+    let attest = |signer: &u64| Some(Attestation::new(&identity(*signer), &serial, &challenge?));
+    TicketStatus::Unspent(signers.iter().filter_map(attest).collect())
 }
 
 async fn list(quorum: &Issuers, signers: &[u64], entries: impl IntoIterator<Item = u64> + Clone) {

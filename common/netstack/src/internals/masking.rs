@@ -1,19 +1,51 @@
 //! Hiding a kernel's TCP clocks. Linux derives sequence numbers, timestamps and flow labels from addresses, ports and a secret of
 //! the current boot, so exits and servers could recognise a machine across its tunnels.
 
+use std::net::IpAddr;
+
 use smoltcp::wire::{IpProtocol, TCP_HEADER_LEN};
 
-use super::translation::{End, correct, sum};
+use super::translation::{End, correct, replace_address, sum};
 use crate::opaque::{Header, ICMP_HEADER_LEN};
 
+const NO_OPERATION: u8 = 1;
 const SACK: u8 = 5;
 const TIMESTAMPS: u8 = 8;
+/// A server would get its cookie back through the next tunnel. Old kernels use the number for experiments.
+const FAST_OPEN: u8 = 34;
+const EXPERIMENT: u8 = 254;
 const ACK: u8 = 0x10;
 const RST: u8 = 0x04;
 
+/// The secret from which the offsets of one tunnel's connections are derived.
+#[derive(Clone, Copy)]
+pub struct Mask([u8; 32]);
+
+impl Mask {
+    /// The same secret gives the same offsets, so that connections outlast a restart.
+    pub fn new(secret: &[u8; 32]) -> Self {
+        Self(blake3::derive_key("nym 1 TCP offsets", secret))
+    }
+
+    /// An unrelated mask for the client with this key.
+    #[must_use]
+    pub fn for_client(&self, key: &[u8; 32]) -> Self {
+        Self(blake3::keyed_hash(&self.0, key).into())
+    }
+
+    /// Applies [`mask_tcp`], and replaces the address of the same end.
+    pub fn translate(&self, packet: &mut [u8], own: End, address: IpAddr) {
+        mask_tcp(packet, own, |connection| {
+            let hash = blake3::keyed_hash(&self.0, connection);
+            [0, 1].map(|index| u32::from_be_bytes(hash.as_bytes().as_chunks().0[index]))
+        });
+        replace_address(packet, own, address);
+    }
+}
+
 /// Adds offsets to the numbers that the machine at this end of the packet sends, and takes them from those that return to it.
 /// `offsets` maps the bytes of a connection's remote address and ports to that of its sequence numbers and that of its timestamps.
-/// The checksum of an ICMP error is left to [`replace_address`](super::replace_address).
+/// The checksum of an ICMP error is left to [`replace_address`].
 pub fn mask_tcp(packet: &mut [u8], own: End, offsets: impl FnOnce(&[u8]) -> [u32; 2]) -> Option<()> {
     let (mut header, mut packet, is_outgoing) = (Header::read(packet)?, packet, matches!(own, End::Source));
     if is_outgoing && header.source.is_ipv6() {
@@ -30,8 +62,8 @@ pub fn mask_tcp(packet: &mut [u8], own: End, offsets: impl FnOnce(&[u8]) -> [u32
     let mut connection = [0; 20];
     connection[..4].copy_from_slice(ports.as_flattened());
     connection[4..].copy_from_slice(&match remote {
-        std::net::IpAddr::V4(remote) => remote.to_ipv6_mapped().octets(),
-        std::net::IpAddr::V6(remote) => remote.octets(),
+        IpAddr::V4(remote) => remote.to_ipv6_mapped().octets(),
+        IpAddr::V6(remote) => remote.octets(),
     });
     let [sequence, time] = offsets(&connection).map(|offset| if is_outgoing { offset } else { offset.wrapping_neg() });
     if is_own && !is_outgoing {
@@ -48,11 +80,14 @@ pub fn mask_tcp(packet: &mut [u8], own: End, offsets: impl FnOnce(&[u8]) -> [u32
     }
     let mut options = &mut head[TCP_HEADER_LEN..];
     while let [kind @ 1..=255, len, ..] = *options {
-        let Some((option, rest)) = options.split_at_mut_checked(if kind == 1 { 1 } else { len.max(2).into() }) else {
+        let Some((option, rest)) =
+            options.split_at_mut_checked(if kind == NO_OPERATION { 1 } else { len.max(2).into() })
+        else {
             break;
         };
         match (kind, option.len(), is_own) {
             (SACK, _, false) => add(&mut option[2..], sequence),
+            (FAST_OPEN | EXPERIMENT, _, true) => option.fill(NO_OPERATION),
             (TIMESTAMPS, 10, true) => add(&mut option[2..6], time),
             (TIMESTAMPS, 10, false) if option[6..] != [0; 4] => add(&mut option[6..], time),
             _ => {}

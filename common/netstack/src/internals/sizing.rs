@@ -5,8 +5,23 @@ use smoltcp::wire::{Ipv4Packet, Ipv6Packet, TCP_HEADER_LEN, TcpOption, TcpPacket
 use crate::opaque::Header;
 use crate::packet::{Packet, header_len};
 
-/// The packet in parts of at most `mtu` bytes, which is at least 576. `None` if its sender has to shorten it.
-pub fn fit(packet: &Packet<'_>, mtu: u16) -> Option<Vec<Vec<u8>>> {
+/// The packet in parts of at most `mtu` bytes, which is at least 576, and with the segment size of a SYN lowered to match.
+///
+/// `too_big` is called if its sender should shorten its packets. There are then no parts, except for TCP: split segments arrive,
+/// but are lost twice as often.
+pub fn fit(packet: &Packet<'_>, mtu: u16, too_big: impl FnOnce()) -> impl Iterator<Item = Vec<u8>> {
+    let whole = (packet.bytes.len() <= mtu.into()).then(|| packet.bytes.to_vec());
+    let (parts, segment) = (if whole.is_none() { split(packet, mtu) } else { None }, packet.segment());
+    if whole.is_none() && (parts.is_none() || segment.is_some()) {
+        too_big();
+    }
+    whole.into_iter().chain(parts.unwrap_or_default()).map(move |mut bytes| {
+        clamp_mss(packet, &mut bytes, mtu);
+        bytes
+    })
+}
+
+fn split(packet: &Packet<'_>, mtu: u16) -> Option<Vec<Vec<u8>>> {
     let Some(whole) = packet.segment() else { return fragment(packet.bytes, mtu) };
     let (head, data) = whole.as_ref().split_at(whole.header_len().into());
     let room = usize::from(mtu) - header_len(packet.source.ip()) - head.len();
@@ -20,11 +35,11 @@ pub fn fit(packet: &Packet<'_>, mtu: u16) -> Option<Vec<Vec<u8>>> {
     data.chunks(room).take(if whole.syn() { 1 } else { usize::MAX }).enumerate().map(part).collect()
 }
 
-/// Lowers the segment size that a SYN offers.
-pub fn clamp_mss(bytes: &mut [u8], mtu: u16) {
-    let Ok(packet) = Packet::parse_authentic(bytes) else { return };
+/// Lowers the segment size that a SYN offers, in a copy of the packet or of its first part.
+pub fn clamp_mss(packet: &Packet<'_>, bytes: &mut [u8], mtu: u16) {
     let Some(syn) = packet.segment().filter(TcpPacket::syn) else { return };
-    let (from, to, len) = (packet.source.ip(), packet.destination.ip(), syn.as_ref().len());
+    let (from, to) = (packet.source.ip(), packet.destination.ip());
+    let len = syn.as_ref().len().min(bytes.len() - header_len(from));
     let limit = mtu.saturating_sub(if from.is_ipv4() { 40 } else { 60 });
     let mut rest = syn.options();
     while let Ok((behind, option)) = TcpOption::parse(rest) {

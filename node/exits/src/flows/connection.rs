@@ -13,7 +13,7 @@ use nym_netstack::packet::Packet;
 use socket2::SockRef;
 use tokio::io::{AsyncBufRead, AsyncWrite, AsyncWriteExt, BufReader, copy_buf};
 use tokio::net::{TcpSocket, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::Outside;
@@ -35,13 +35,12 @@ pub(super) async fn serve(
     stack: Stack,
     outside: Outside,
     place: Place,
-    large: Option<(OwnedSemaphorePermit, OwnedSemaphorePermit)>,
     mut unwanted: oneshot::Receiver<()>,
 ) {
     let Ok(opening) = Packet::parse_authentic(&opening) else { return };
-    let is_wide = outside.is_wide && large.is_some();
-    let buffer = if large.is_some() { KERNEL_BUFFER } else { KERNEL_BUFFER / 4 };
-    let accept = if large.is_some() { Stack::tcp_accept } else { tcp_accept_small };
+    let is_wide = outside.is_wide && place.is_large;
+    let buffer = if place.is_large { KERNEL_BUFFER } else { KERNEL_BUFFER / 4 };
+    let accept = if place.is_large { Stack::tcp_accept } else { tcp_accept_small };
     let server = tokio::select! {
         server = timeout(outside.limits.connect_timeout, dial(opening.destination, is_wide, buffer)) => server.ok().and_then(Result::ok),
         () = place.lost() => None,

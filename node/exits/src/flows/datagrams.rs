@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use super::places::Place;
-use super::{Dropped, MAX_LARGE, Outside};
+use super::{Dropped, Outside};
 
 /// A flow ends when its client has sent nothing for so long (RFC 4787, REQ-5).
 const IDLE: Duration = Duration::from_secs(120);
@@ -41,8 +41,8 @@ impl Datagrams {
         };
         let socket = Socket::new(Domain::for_address(server), Type::DGRAM, Some(protocol))?;
         socket.set_nonblocking(true)?;
-        // It fills while a client of the mixnet reads slowly. A small one loses bursts, so only a crowded exit uses those.
-        if !outside.is_wide && outside.datagrams.taken() > MAX_LARGE {
+        // It fills while a client of the mixnet reads slowly. A small one loses bursts.
+        if !outside.is_wide && !place.is_large {
             socket.set_recv_buffer_size(16 << 10)?;
         }
         socket.connect(&server.into())?;

@@ -10,6 +10,12 @@ use tokio::sync::watch;
 
 use crate::Counters;
 
+/// Flows that get full buffers. Small ones for the rest keep an exit within its memory.
+const MAX_LARGE: usize = 2048;
+const MAX_LARGE_PER_CLIENT: usize = 256;
+/// A client's share once half of them are taken.
+const MIN_LARGE_PER_CLIENT: usize = 8;
+
 #[derive(Clone)]
 pub(super) struct Places(Arc<Mutex<Table>>);
 
@@ -19,12 +25,16 @@ pub(super) struct Place {
     client: Ipv4Addr,
     number: u64,
     held: watch::Sender<()>,
+    /// Whether its flow gets full buffers.
+    pub(super) is_large: bool,
 }
 
 struct Table {
     most: usize,
     taken: usize,
     numbers: u64,
+    large: usize,
+    large_by_client: HashMap<Ipv4Addr, usize>,
     by_client: HashMap<Ipv4Addr, BTreeMap<u64, watch::Receiver<()>>>,
     level: &'static str,
     counters: Counters,
@@ -33,11 +43,16 @@ struct Table {
 impl Places {
     /// How many are taken is the counters' level of this name.
     pub(super) fn new(most: usize, level: &'static str, counters: Counters) -> Self {
-        Self(Arc::new(Mutex::new(Table { most, taken: 0, numbers: 0, by_client: HashMap::new(), level, counters })))
-    }
-
-    pub(super) fn taken(&self) -> usize {
-        self.0.lock().taken
+        Self(Arc::new(Mutex::new(Table {
+            most,
+            taken: 0,
+            numbers: 0,
+            large: 0,
+            large_by_client: HashMap::new(),
+            by_client: HashMap::new(),
+            level,
+            counters,
+        })))
     }
 
     pub(super) fn held_by(&self, client: Ipv4Addr) -> usize {
@@ -58,7 +73,7 @@ impl Places {
         table.taken += 1;
         table.by_client.entry(client).or_default().insert(table.numbers, holder);
         table.counters.set(table.level, table.taken);
-        Some(Place { places: self.clone(), client, number: table.numbers, held })
+        Some(Place { places: self.clone(), client, number: table.numbers, held, is_large: table.take_large(client) })
     }
 }
 
@@ -70,11 +85,32 @@ impl Place {
 
 impl Drop for Place {
     fn drop(&mut self) {
-        self.places.0.lock().free(self.client, self.number);
+        let mut table = self.places.0.lock();
+        table.free(self.client, self.number);
+        if self.is_large {
+            table.free_large(self.client);
+        }
     }
 }
 
 impl Table {
+    fn take_large(&mut self, client: Ipv4Addr) -> bool {
+        let share = if self.large < MAX_LARGE / 2 { MAX_LARGE_PER_CLIENT } else { MIN_LARGE_PER_CLIENT };
+        let is_granted = self.large < MAX_LARGE && self.large_by_client.get(&client).is_none_or(|own| *own < share);
+        if is_granted {
+            self.large += 1;
+            *self.large_by_client.entry(client).or_default() += 1;
+        }
+        is_granted
+    }
+
+    fn free_large(&mut self, client: Ipv4Addr) {
+        self.large -= 1;
+        if let Some(own @ 2..) = self.large_by_client.remove(&client) {
+            self.large_by_client.insert(client, own - 1);
+        }
+    }
+
     fn free(&mut self, client: Ipv4Addr, number: u64) {
         let Some(places) = self.by_client.get_mut(&client) else { return };
         self.taken -= usize::from(places.remove(&number).is_some());
@@ -82,5 +118,22 @@ impl Table {
             self.by_client.remove(&client);
         }
         self.counters.set(self.level, self.taken);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn busy_clients_leave_full_buffers_for_others() {
+        let places = Places::new(100_000, "connections", Counters::default());
+        let open = |client: u32| Vec::from_iter((0..300).filter_map(|_| places.take(client.into())));
+        let large = |flows: &[Place]| flows.iter().filter(|place| place.is_large).count();
+        let clients: Vec<_> = (0..133).map(open).collect();
+        assert_eq!([3, 4, 131, 132].map(|index| large(&clients[index])), [256, 8, 8, 0]);
+        drop(clients);
+        assert_eq!(large(&open(0)), 256);
+        assert!(places.0.lock().large_by_client.is_empty());
     }
 }

@@ -9,14 +9,15 @@ use crate::commands::settings::Settings;
 
 const NAME: &str = "forwarding";
 const RESTART: &str = "run `systemctl restart nym-node-forwarding`";
-/// The source ports that the NAT of `nym-node-forwarding` assigns.
-const NAT_PORTS: std::ops::RangeInclusive<u16> = 10_240..=32_767;
 /// Clients' packets for each response. With more, a firewall probably drops them.
 const MAX_UNANSWERED: u64 = 100;
 
 pub(super) async fn report(settings: &Settings, checks: &mut Checks) {
     let Settings { modes, wireguard, service_providers: providers, .. } = settings;
-    if providers.exits.contains(&Kind::IpPacketRouter) || modes.exit && providers.exits.is_empty() {
+    if let Some(conflict) = settings.nat_conflict() {
+        return checks.bad(NAME, conflict);
+    }
+    if providers.runs(Kind::IpPacketRouter, modes.exit) {
         match &providers.ip_packet_router.tun {
             Some(own) if device_packets(own).is_none() => checks.bad(NAME, format!("the device {own} is missing")),
             own => report_path("the packet router", own.as_deref().unwrap_or(ROUTER_DEVICE), checks).await,
@@ -24,11 +25,6 @@ pub(super) async fn report(settings: &Settings, checks: &mut Checks) {
     }
     if modes.exit && wireguard.enabled {
         report_path("the VPN", VPN_DEVICE, checks).await;
-    }
-    let port = wireguard.bind_address.port();
-    if wireguard.enabled && NAT_PORTS.contains(&port) && device_packets(VPN_DEVICE).is_some() {
-        let risk = "so a client could receive another's packets";
-        checks.bad(NAME, format!("the NAT also assigns the WireGuard port {port}, {risk}: choose one above 32767"));
     }
 }
 

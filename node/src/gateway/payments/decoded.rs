@@ -1,9 +1,9 @@
-//! The latest payments in decoded form. Decoding checks 13 points, and would otherwise be repeated for each signer.
+//! The latest payments in decoded form. Each would otherwise be read from the database, and have its 13 points checked, for every signer.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use nym_ecash::CredentialSpendingData;
+use nym_ecash::{CredentialSpendingData, SerialNumber};
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
@@ -13,18 +13,48 @@ const MAX_PAYMENTS: usize = 512;
 type Slot = Arc<OnceCell<CredentialSpendingData>>;
 
 #[derive(Default)]
-pub(super) struct Decoded(Mutex<VecDeque<(Vec<u8>, Slot)>>);
+pub(super) struct Decoded(Mutex<VecDeque<(SerialNumber, Slot)>>);
 
 impl Decoded {
-    /// All callers with these bytes share it.
-    pub(super) fn slot(&self, bytes: &[u8]) -> Slot {
+    /// Call it for each payment that the ledger takes, and for no other. It supersedes an earlier one with this ticket.
+    pub(super) fn insert(&self, serial: SerialNumber, payment: CredentialSpendingData) {
+        push(&mut self.0.lock(), serial, payment.into());
+    }
+
+    /// All callers with this ticket share it. If it is empty, they fill it from the database.
+    pub(super) fn slot(&self, serial: SerialNumber) -> Slot {
         let mut latest = self.0.lock();
-        if let Some((_, slot)) = latest.iter().find(|(known, _)| known == bytes) {
-            return slot.clone();
+        let known = latest.iter().find(|(known, _)| *known == serial).map(|(_, slot)| slot.clone());
+        known.unwrap_or_else(|| push(&mut latest, serial, OnceCell::new()))
+    }
+}
+
+fn push(
+    latest: &mut VecDeque<(SerialNumber, Slot)>,
+    serial: SerialNumber,
+    cell: OnceCell<CredentialSpendingData>,
+) -> Slot {
+    let slot = Arc::new(cell);
+    latest.truncate(MAX_PAYMENTS - 1);
+    latest.push_front((serial, slot.clone()));
+    slot
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ticket_has_its_newest_slot_until_others_displace_it() {
+        let decoded = Decoded::default();
+        let is_current = |slot| Arc::ptr_eq(slot, &decoded.slot([1; 48]));
+        let first = decoded.slot([1; 48]);
+        assert!(is_current(&first));
+        let second = push(&mut decoded.0.lock(), [1; 48], OnceCell::new());
+        for _ in 0..MAX_PAYMENTS {
+            assert!(is_current(&second));
+            push(&mut decoded.0.lock(), [2; 48], OnceCell::new());
         }
-        let slot = Slot::default();
-        latest.truncate(MAX_PAYMENTS - 1);
-        latest.push_front((bytes.to_vec(), slot.clone()));
-        slot
+        assert!(!is_current(&first) && !is_current(&second));
     }
 }

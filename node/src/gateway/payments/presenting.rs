@@ -93,13 +93,13 @@ impl Payments {
     }
 
     async fn present(&self, serial: SerialNumber, signer: &Signer) -> Result<(), Failure> {
-        let unwritten = self.ledger.lock().unwritten_payment(&serial);
-        let bytes = match unwritten {
-            Some(bytes) => bytes,
-            None => self.store.payment(serial).await.ok_or(Failure::Ticket)?,
-        };
-        let slot = self.decoded.slot(&bytes);
+        let slot = self.decoded.slot(serial);
         let decode = async || {
+            let unwritten = self.ledger.lock().unwritten_payment(&serial);
+            let bytes = match unwritten {
+                Some(bytes) => bytes,
+                None => self.store.payment(serial).await.ok_or(Failure::Ticket)?,
+            };
             self.compute(move || CredentialSpendingData::from_bytes(&bytes).ok()).await.flatten().ok_or(Failure::Ticket)
         };
         let opinion = match self.provider.present(slot.get_or_try_init(decode).await?.clone(), signer).await {

@@ -6,3 +6,4 @@ pub mod dkg_rows;
 pub mod ecash_rows;
 pub mod report;
 pub mod rows;
+pub mod sphinx_rows;

@@ -8,9 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use dns::Service;
-use nym_netstack::internals::{
-    End, alike, clamp_mss, fit, is_opaque, mask_tcp, outgoing, parse_routed, replace_address,
-};
+use nym_netstack::internals::{End, alike, fit, is_opaque, outgoing, parse_routed};
 use nym_netstack::packet::{Content, Packet};
 use nym_program::Exit;
 use nym_wireguard::INNER_MTU;
@@ -140,7 +138,7 @@ async fn inwards(tun: Arc<Tun>, mut way: watch::Receiver<Way>, usage: Arc<Usage>
                         return false;
                     }
                     sockets.used.add(usage.received(&packet));
-                    translate(bytes, End::Destination, alike(OWN, destination), &sockets.mask);
+                    sockets.mask.translate(bytes, End::Destination, alike(OWN, destination));
                     true
                 });
                 writer.write(&tun, &packets);
@@ -188,22 +186,11 @@ async fn outwards(
                         && sockets.check(packet.destination).is_ok() =>
                 {
                     let (mtu, assigned) = (sockets.stack.mtu(), alike(sockets.stack.addresses(), source));
-                    let send = |mut bytes: Vec<u8>| {
-                        clamp_mss(&mut bytes, mtu);
-                        translate(&mut bytes, End::Source, assigned, &sockets.mask);
-                        sockets.stack.send_packet(bytes)
-                    };
                     sockets.used.add(usage.sent(&packet));
                     let sending = async {
-                        if bytes.len() <= mtu.into() {
-                            return send(bytes.to_vec()).await;
-                        }
-                        let parts = fit(&packet, mtu);
-                        if parts.is_none() || matches!(packet.content, Content::Tcp { .. }) {
-                            tun.answer(packet.too_big(router, mtu));
-                        }
-                        for part in parts.unwrap_or_default() {
-                            send(part).await;
+                        for mut part in fit(&packet, mtu, || tun.answer(packet.too_big(router, mtu))) {
+                            sockets.mask.translate(&mut part, End::Source, assigned);
+                            sockets.stack.send_packet(part).await;
                         }
                     };
                     // Between two tunnels, nobody empties the stack's queue.
@@ -221,14 +208,6 @@ async fn outwards(
         }
         consume_budget().await;
     }
-}
-
-fn translate(packet: &mut [u8], own: End, address: IpAddr, mask: &[u8; 32]) {
-    mask_tcp(packet, own, |connection| {
-        let hash = blake3::keyed_hash(mask, connection);
-        [0, 1].map(|index| u32::from_be_bytes(hash.as_bytes().as_chunks().0[index]))
-    });
-    replace_address(packet, own, address);
 }
 
 /// DHCP and discovery protocols would tell the exit this machine's name or address.

@@ -78,13 +78,26 @@ impl Client {
             } else if Instant::now() >= next_witness {
                 next_witness = Instant::now() + WITNESS_INTERVAL;
                 if let Some(witness) = self.other_entry(directory, wanted, pair).await {
+                    if !self.begin_probe(&witness) {
+                        return;
+                    }
                     is_online = responds(&witness, by_bridge).await;
-                    self.witnesses.borrow_mut().extend(is_online.then_some(witness.gateway.key));
                 }
                 has_been_offline |= !is_online;
             }
             sleep_until(next).await;
         }
+    }
+
+    /// Whether the probe is allowed and on record. It is recorded beforehand, because a gateway can see it without responding.
+    fn begin_probe(&self, witness: &Listed) -> bool {
+        let (mut sessions, identity, now) =
+            (self.sessions.borrow_mut(), witness.gateway.identity(), nyxd_client::machine_time());
+        if !sessions.may_probe(&identity, now) {
+            return false;
+        }
+        sessions.note_probe(identity, now);
+        sessions.store(&self.account.home).is_ok()
     }
 }
 

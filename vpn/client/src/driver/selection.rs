@@ -43,7 +43,7 @@ impl Client {
         let pair = self.choose(&stored, choice, route, anew).await;
         let entry = match &pair {
             Ok([entry, _]) => entry.clone(),
-            Err(_) => match route.entry(choice, &stored, &self.standing(route, anew).await.ok()?) {
+            Err(_) => match route.entry(choice, &stored, &self.standing(choice, route, anew).await.ok()?) {
                 Some(entry) => entry.clone(),
                 // An exit can get its entry barred by flooding it. Only an entry that the list lacks needs a new list.
                 None => return route.entry(choice, &stored, &|_, _| Standing::New).map(|_| pair),
@@ -65,7 +65,7 @@ impl Client {
         Some(self.choose(&listed, choice, route, anew).await.map_err(|error| pair.err().unwrap_or(error)))
     }
 
-    /// One that could replace the entry of this pair.
+    /// One that could replace the entry of this pair, and if possible one that may be probed.
     pub(super) async fn other_entry(
         &self,
         directory: &Directory,
@@ -76,13 +76,16 @@ impl Client {
         let mut listed = directory.last_list();
         listed.retain(|other| pair.iter().all(|used| used.gateway.key != other.gateway.key));
         // Among all alike, so that a second dead gateway does not prolong the wait.
-        route.entry(choice, &listed, &self.standing(route, true).await.ok()?).cloned()
+        let standing = self.standing(choice, route, true).await.ok()?;
+        let any = route.entry(choice, &listed, &standing).cloned();
+        listed.retain(|other| self.sessions.borrow().may_probe(&other.gateway.identity(), machine_time()));
+        route.entry(choice, &listed, &standing).cloned().or(any)
     }
 
     /// The last pair comes first, because connections may still be open at its exit, and then other gateways that have been paid.
     /// Neither holds if they are chosen `anew`.
     async fn choose(&self, listed: &[Listed], choice: &Choice, route: &Route, anew: bool) -> Result<[Listed; 2]> {
-        let standing = self.standing(route, anew).await?;
+        let standing = self.standing(choice, route, anew).await?;
         let latest = [Kind::Entry, Kind::Exit].map(|kind| self.sessions.borrow().latest(kind, machine_time()));
         let if_latest = |kind: Kind, gateway: &Gateway| match standing(kind, gateway) {
             Standing::Known if latest[kind as usize] == Some(gateway.identity()) => Standing::Known,
@@ -92,12 +95,24 @@ impl Client {
         Ok(pair.map(Listed::clone))
     }
 
-    async fn standing(&self, route: &Route, anew: bool) -> Result<impl Fn(Kind, &Gateway) -> Standing> {
+    async fn standing(
+        &self,
+        choice: &Choice,
+        route: &Route,
+        anew: bool,
+    ) -> Result<impl Fn(Kind, &Gateway) -> Standing> {
         let visits = if route.mixnet.is_some() { Some(mixnet::visits(&self.account).await?) } else { None };
         Ok(move |kind, gateway: &Gateway| {
             let (sessions, now) = (self.sessions.borrow(), machine_time());
             if let Some((_, how)) = sessions.cheats(now).find(|(who, _)| **who == gateway.identity()) {
                 return Standing::Barred(how.clone());
+            }
+            let is_free_exit = kind == Kind::Exit && !matches!(choice.exit, Wish::Id(_));
+            if is_free_exit && sessions.was_probed(&gateway.identity(), now) {
+                return Standing::Barred(
+                    "has seen this machine's address within the last hour, and could link it to your traffic"
+                        .to_owned(),
+                );
             }
             let stored = match &visits {
                 Some(visits) if kind == Kind::Entry && visits.join(gateway.identity()).exists() => Standing::Known,
@@ -105,8 +120,10 @@ impl Client {
                 None => sessions.standing(kind, gateway, self.exports, now),
             };
             let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
-            let is_witness = kind == Kind::Exit && self.witnesses.borrow().contains(&gateway.key);
-            let failed = is_witness.then_some(Standing::Failed(Duration::MAX)).or(failed);
+            // A former entry has seen the address too. Barring it would leave a small network without a pair.
+            let was_entry =
+                is_free_exit && stored == Standing::New && sessions.has_used(Kind::Entry, &gateway.identity(), now);
+            let failed = failed.or(was_entry.then_some(Standing::Failed(Duration::ZERO)));
             failed.into_iter().chain(anew.then_some(Standing::New)).fold(stored, Standing::max)
         })
     }

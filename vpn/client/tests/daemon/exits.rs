@@ -58,6 +58,13 @@ async fn daily_use(uses_kernel: bool) {
     }
     assert_eq!(machine.left().await, [4, 4, 5]);
     assert_eq!(machine.run(&client(FAR[0], "hold 5000")).await, "5000");
+    if !uses_kernel {
+        // The only other gateway in that country was probed during the outage.
+        let change = format!("nym-vpnc disconnect; nym-vpnc gateway set --entry-id {entry} --exit-country CH");
+        machine.run(&change).await;
+        assert!(!machine.output("nym-vpnc connect --wait --timeout 20").await.status.success());
+        machine.run("nym-vpnc gateway pardon; nym-vpnc connect --wait").await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -143,22 +150,63 @@ async fn a_server_cannot_link_two_tunnels_by_the_clocks_of_tcp() {
     let (_internet, mut machine, _servers) = Internet::with_far_hosts(true).await;
     machine.start_daemon().await;
     let mut offsets = Vec::new();
-    for _ in 0..2 {
-        machine.run("nym-vpnc disconnect; rm -f daemon/sessions.json; nym-vpnc connect --wait").await;
+    let wg_quick = "nym-vpnc --folder daemon tunnel export .; sed -i /^DNS/d nym-exit.conf
+                    for hop in entry exit; do wg-quick up ./nym-$hop.conf >/dev/null 2>&1; done";
+    // Under the same key, the exit adds the same offsets, so the difference is the daemon's.
+    let same_key = r#"sed -i 's/"is_exported":false/"is_exported":true/g' daemon/sessions.json"#;
+    let new_key = "rm daemon/sessions.json nym-*.conf";
+    for (own, connect) in [
+        ("nym0", "nym-vpnc connect --wait".to_owned()),
+        ("nym-exit", format!("{same_key}; {wg_quick}")),
+        ("nym-exit", format!("{new_key}; {wg_quick}")),
+    ] {
+        machine.run(&connect).await;
         let script = format!(
-            "rm -f *.syn; for device in nym0 wan; do
-                place=; [ $device = nym0 ] || place='ip netns exec far'
+            "rm -f *.syn; for device in {own} wan; do
+                place=; [ $device = {own} ] || place='ip netns exec far'
                 $place tcpdump -Z root -i $device -nc 1 --immediate-mode 'tcp[13] = 2' >$device.syn 2>&1 &
                 until grep -qs listening $device.syn; do sleep 0.05; done
             done
-            bash -c ': </dev/tcp/{}/7000'; wait; grep -hoP '(seq|TS val) \\K[0-9]+' *.syn",
+            ping -qc 1 -w 20 {0} >/dev/null; ! curl -s --local-port 20000 {0}:9; wait; grep -hoP '(seq|TS val) \\K[0-9]+' *.syn",
             FAR[0]
         );
         let numbers: Vec<u32> = machine.run(&script).await.lines().map(|number| number.parse().unwrap()).collect();
         offsets.extend([0, 1].map(|index| numbers[index + 2].wrapping_sub(numbers[index])));
+        // The kernel accepts an error only if it quotes a sequence number that is in flight.
+        here("ip -n router route replace prohibit 192.31.197.0/24").await;
+        assert!(machine.fails("bash -c ': </dev/tcp/192.31.197.1/7000'", 1).await.contains("No route to host"));
+        if machine.daemon.is_some() {
+            machine.vpnc("disconnect").await;
+            machine.kill_daemon().await;
+        } else {
+            machine.run("for hop in exit entry; do wg-quick down ./nym-$hop.conf; done").await;
+        }
     }
-    assert_eq!(std::collections::BTreeSet::from_iter(&offsets).len(), 4, "{offsets:?}");
-    // The kernel accepts an error only if it quotes a sequence number that is in flight.
-    here("ip -n router route add prohibit 192.31.197.0/24").await;
-    assert!(machine.fails("bash -c ': </dev/tcp/192.31.197.1/7000'", 1).await.contains("No route to host"));
+    assert_eq!(std::collections::BTreeSet::from_iter(&offsets).len(), 6, "{offsets:?}");
+    assert_eq!(
+        machine.run("nym-vpnc --folder daemon --json account summary | grep -o 'tickets_left.: *3' | wc -l").await,
+        "2"
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn an_exit_never_becomes_a_router_for_its_neighbours() {
+    crate::internet::check_isolation().await;
+    here(
+        "sysctl -qw net.ipv4.ip_forward=0
+        for n in 1 2; do
+            ip netns add n$n; ip link add to-$n up type veth peer name wire netns n$n; ip address add 192.168.$n.1/24 dev to-$n
+            ip -n n$n link set wire up; ip -n n$n address add 192.168.$n.2/24 dev wire; ip -n n$n route add default via 192.168.$n.1
+        done
+        ip route add default via 192.168.1.2; ip link add containers type bridge",
+    )
+    .await;
+    let script = format!("{REPOSITORY}/deploy/systemd/nym-node-forwarding");
+    for step in ["start root", "stop", "start root"] {
+        here(&format!("{script} {step}; ip netns exec n2 ping -c 1 -w 30 192.168.1.2")).await;
+        here(&format!(": after {step}; ! ip netns exec n1 ping -c 1 -W 1 192.168.2.2")).await;
+    }
+    let after = "sysctl -n net.ipv4.ip_forward; nft list tables inet";
+    assert_eq!(here(&format!("ip link delete containers; {script} stop; {after}")).await, "0");
 }

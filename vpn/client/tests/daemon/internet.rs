@@ -74,7 +74,8 @@ impl Internet {
             let policy = Policy::new("ExitPolicy reject *:25\nExitPolicy accept *:*".parse().unwrap());
             let policy = policy.on_machine(&OUTER.map(|address| address.parse().unwrap()));
             configs.push(gateway(mint, "CH", "198.52.100.1", None));
-            configs.iter_mut().for_each(|config| config.vpn.as_mut().unwrap().policy = None);
+            // Only one exit can have the device.
+            configs.iter_mut().filter(|_| uses_kernel).for_each(|config| config.vpn.as_mut().unwrap().policy = None);
             configs[1].vpn.as_mut().unwrap().policy = Some(policy.clone());
             let tun = uses_kernel.then(|| "nymexit0".to_owned());
             let router = nym_exits::packet_router::Settings { tun, ..Default::default() };

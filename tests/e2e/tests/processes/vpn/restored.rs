@@ -8,6 +8,7 @@ use std::process::{Command, Output, Stdio};
 use localnet::{Localnet, beside, command};
 use nym_network::Network;
 use nym_sdk::mixnet::MixnetClientBuilder;
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus};
 use nym_ticketbooks::{Include, Store};
 use nym_topology::internals::EntryGateway;
 use nym_topology::{Follower, Settings, Sources};
@@ -138,7 +139,8 @@ async fn gateways_know(network: &Localnet, file: &Path) {
         let serial = held.book.wallet().serial_number(held.used - 1).unwrap();
         for (node, entry) in topology.nodes.iter().filter_map(|node| Some((node, node.entry.as_ref()?))) {
             let gateway = EntryGateway::plain(node.identity, &[(node.ip_addresses[0], entry.ws_port).into()]).unwrap();
-            let knows = async || gateway.is_spent(serial).await == Some(true);
+            let knows =
+                async || gateway.ticket_status(TicketQuery { serial, challenge: None }).await == TicketStatus::Spent;
             test_support::eventually_within(std::time::Duration::from_secs(300), "a gateway's filter", knows).await;
         }
     }
