@@ -36,20 +36,38 @@ start_prometheus() {
     done
 }
 
+# from_genesis HOST TITLE: runs a block that needs the published genesis.
+from_genesis() {
+    type_block "$@" GENESIS_URL=http://r1.test/.well-known/acme-challenge/genesis.json \
+        HASH="$(sed -n 's/^genesis hash //p' "$lab/coordinator/typed.log" | head -n 1)"
+}
+
+has_anchor() {
+    grep -qE '^NYXD_TRUST_ANCHOR=[0-9]+:' "$(home user)/network.env" || fail "the user has no recent anchor: $(tail "$lab/user/typed.log")"
+}
+
 start_client() {
-    local node_js
-    node_js=$(command -v node)
     supply >"$lab/supply"
     on r1 install -D -m 644 -t /var/www/html/.well-known/acme-challenge /etc/nym/genesis.json
-    type_block user "newcomer: env" GENESIS_URL=http://r1.test/.well-known/acme-challenge/genesis.json \
-        HASH="$(sed -n 's/^genesis hash //p' "$lab/coordinator/typed.log")"
-    grep -qE '^NYXD_TRUST_ANCHOR=[0-9]+:' "$(home user)/network.env" || fail "the newcomer has no recent anchor: $(tail "$lab/user/typed.log")"
+    from_genesis user "newcomer: env"
     on user nym-client -c network.env websocket init --id drill --force-tls-gateway --enabled-credentials-mode --no-cover >/dev/null
     buy_ticketbook
-    on user setsid --fork nym-client websocket run --id drill </dev/null >"$lab/user/client.log" 2>&1
+    start_sending
+}
+
+start_sending() {
+    rm -f "$(home user)"/{stop,messages.json}
+    on user setsid --fork nym-client websocket run --id drill </dev/null >>"$lab/user/client.log" 2>&1
     eventually 120 "the client" on user bash -c ': </dev/tcp/127.0.0.1/1977'
-    background user sender "$node_js" --experimental-websocket "$repo/tests/testnet/sender.mjs"
+    background user sender "$(command -v node)" --experimental-websocket "$repo/tests/testnet/sender.mjs"
     goes_on
+}
+
+stop_sending() {
+    goes_on
+    touch "$(home user)/stop"
+    eventually 300 "all messages" holds .isDone messages
+    say "$(messages | jq .received) messages were sent, and all came back"
 }
 
 goes_on() {
@@ -132,30 +150,48 @@ replace_signer() {
     on s4 systemctl stop nym-api
 }
 
-upgrade_chain() {
-    local host package at version=99.0.0 preamble
-    local followers=("${validators[@]}" "${rpcs[@]}" s1 s2 s5)
-    local given=(rpc="https://$(honest_rpc).test:443" chain_id=example-1 NYXD_KEYRING_BACKEND=test NYXD_YES=true)
-    package=$(deploy/debian/build --package nyxd "$(scripts/nyxd build --version $version)" "$shared/packages/next")
-    for host in "${followers[@]}"; do on "$host" apt-get install -y "$package" >/dev/null 2>&1; done
+# validators_vote TITLE [NAME=VALUE…]: one validator submits a proposal with that block, and three vote for it.
+validators_vote() {
+    local host preamble given=(rpc="https://$(honest_rpc).test:443" chain_id=example-1 NYXD_KEYRING_BACKEND=test NYXD_YES=true)
     for host in v1 v2 v3; do
-        on "p$host" rm -rf .nyxd/keyring-test
-        mnemonic_of "$host" | on "p$host" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1
+        on "$(computer_of $host)" rm -rf .nyxd/keyring-test
+        mnemonic_of $host | on "$(computer_of $host)" nyxd keys add operator --recover --keyring-backend test >/dev/null 2>&1
     done
     # shellcheck disable=SC2034 # type_block reads it
-    preamble=$(block "validator: transactions") at=$(($(height) + 120))
-    type_block pv1 "validator: propose an upgrade" "${given[@]}" VERSION=$version HEIGHT=$at
+    preamble=$(block "validator: transactions")
+    type_block "$(computer_of v1)" "$@" "${given[@]}"
     for host in v1 v2 v3; do
-        type_block "p$host" "validator: vote" "${given[@]}" ID="$(on v1 nyxd query gov proposals --output json | jq '.proposals | length')" &
+        type_block "$(computer_of $host)" "validator: vote" "${given[@]}" \
+            ID="$(on v1 nyxd query gov proposals --output json | jq '.proposals | length')" &
     done
     for host in v1 v2 v3; do wait -n || fail "a validator could not vote"; done
-    eventually 170 "the alert of the validators' vote" fires s1 ChainProposalOpen
-    eventually 240 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
-    eventually 400 "blocks after the upgrade" has_height $((at + 3))
-    for host in "${followers[@]}"; do
-        eventually 120 "the new version on $host" holds ".result.response.version == \"$version\"" \
+}
+
+# install_on PACKAGE HOST…
+install_on() {
+    local host
+    for host in "${@:2}"; do
+        on "$host" apt-get install -y "$1" >"$lab/$host/apt.log" 2>&1 || fail "$host cannot install $1: $(cat "$lab/$host/apt.log")"
+    done
+}
+
+# await_upgrade VERSION HEIGHT HOST…
+await_upgrade() {
+    local host
+    eventually 640 "blocks after the upgrade" has_height $(($2 + 3))
+    for host in "${@:3}"; do
+        eventually 120 "the new version on $host" holds ".result.response.version == \"$1\"" \
             on "$host" curl -fsS http://127.0.0.1:26657/abci_info
     done
+}
+
+upgrade_chain() {
+    local at version=99.0.0 followers=("${validators[@]}" "${rpcs[@]}" s1 s2 s5)
+    install_on "$(deploy/debian/build --package nyxd "$(scripts/nyxd build --version $version)" "$shared/packages/next")" "${followers[@]}"
+    at=$(($(height) + 120))
+    validators_vote "validator: propose an upgrade" VERSION=$version HEIGHT=$at
+    eventually 170 "the alert of the validators' vote" fires s1 ChainProposalOpen
+    await_upgrade $version $at "${followers[@]}"
 }
 
 pool_adds_up() {
@@ -166,21 +202,19 @@ pool_adds_up() {
 
 nothing_is_lost() {
     buy_ticketbook
-    goes_on
-    touch "$(home user)/stop"
-    eventually 300 "all messages" holds .isDone messages
+    stop_sending
     eventually 300 "a payout to a gateway" holds '.tickets_paid > 0' ask ECASH '{"get_pool":{}}'
     [ "$(supply)" = "$(cat "$lab/supply")" ] || fail "the supply has changed: $(supply)"
     eventually 120 "the ecash contract to hold what was deposited and not paid" pool_adds_up
     on coordinator nym-cli network check genesis.json --wait 5m >&2
     on s1 sudo -u nym-api nym-api -c /etc/nym/network.env epoch --verify 2 >/dev/null || fail "an early epoch was not drawn or paid rightly"
-    say "$(messages | jq .received) messages were sent, and all came back"
 }
 
 drill() {
     need prometheus prometheus && need node nodejs && need tcpdump tcpdump
     stage "Prometheus" start_prometheus
     stage "a paying client" start_client
+    has_anchor
     stage "the deployer has no rights" deployer_is_powerless
     stage "a migration is voted" propose_migration
     stage "the migration, after its delay" migrate

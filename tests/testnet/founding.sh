@@ -4,7 +4,7 @@
 
 # block TITLE: the manual's block whose first line is "# TITLE".
 block() {
-    awk -v title="# $1" '{ sub(/^   /, "") } $0 == title { on = 1; next } /^```/ { on = 0 } on' docs/*.md | grep . ||
+    awk -v title="# $1" '{ sub(/^   /, "") } $0 == title { on = 1; next } /^```/ { on = 0 } on' "${manual:-docs}"/*.md | grep . ||
         fail "the manual has no block '$1'"
 }
 
@@ -70,7 +70,7 @@ start_authority() {
     eventually 60 "the certificate authority" on ca curl -fsS --cacert own.pem -o root.pem https://ca.test:15000/roots/0
 }
 
-# What all hosts share: the packages, each other's names, and trust in the certificate authority.
+# make_hosts FOLDER: all hosts share the packages in it, each other's names, and trust in the certificate authority.
 make_hosts() {
     local base host
     base=$(debian_root bookworm systemd systemd-sysv dbus nginx certbot pebble sudo curl jq iproute2 ca-certificates openssl procps \
@@ -81,7 +81,7 @@ make_hosts() {
 
     create image "$base" && boot image
     name_hosts image
-    on image apt-get install -y "$shared"/packages/*.deb >"$lab/image/apt.log" 2>&1 || fail "$(cat "$lab/image/apt.log")"
+    on image apt-get install -y "$1"/*.deb >"$lab/image/apt.log" 2>&1 || fail "$(cat "$lab/image/apt.log")"
     cat "$(home ca)"/{own,root}.pem | on image tee -a /etc/ssl/certs/ca-certificates.crt >/dev/null
     echo "server = https://ca.test:14000/dir" | on image tee -a /etc/letsencrypt/cli.ini >/dev/null
     # All hosts share one limit on inotify instances, and nobody logs in.
@@ -177,23 +177,27 @@ check_network() {
     eventually 600 "the checks to pass" on coordinator nym-cli network check genesis.json
     type_on "anybody: check" coordinator
     grep -E '^(ok|warning) ' "$lab/coordinator/typed.log" >&2
-    grep -q "contradict this one.*$(liar).test" "$lab/coordinator/typed.log" || fail "the lying endpoint was not named"
     for host in "${nodes[@]}"; do
         nym user account send "$(sed -n 's/^its account is \(n1[a-z0-9]*\).*/\1/p' "$lab/$host/typed.log")" 10nym >/dev/null
     done
 }
 
-up() {
+prepare_lab() {
     [ ! -e "$lab" ] || fail "$lab exists: 'scripts/testnet down' removes a testnet"
     need ip iproute2 && need jq jq && need openssl openssl && need curl curl && need systemd-nspawn systemd-container && need pgrep procps
     need node nodejs
     mkdir -p "$shared/packages"
     stage "packages" build_packages
-    stage "hosts" make_hosts
+}
+
+up() {
+    prepare_lab
+    stage "hosts" make_hosts "$shared/packages"
     stage "certificates" certificates
     stage "plan and join" plan_and_join
     stage "genesis and services" start_services
     stage "deploy and bond" deploy_and_bond
     stage "check" check_network
+    grep -q "contradict this one.*$(liar).test" "$lab/coordinator/typed.log" || fail "the lying endpoint was not named"
     say "the testnet runs; its env file is $(home coordinator)/network.env"
 }

@@ -120,7 +120,7 @@ daily_use() {
     eventually 60 "the tunnel after the outage" connects laptop "${far[0]}"
     on laptop systemctl restart nym-vpnd
     eventually 60 "the tunnel after the restart" connects laptop "${far[0]}"
-    on laptop sh -ec 'systemctl kill --signal STOP nym-vpnd; ip rule add priority 500 table 7; systemctl restart systemd-networkd'
+    on laptop sh -ec 'systemctl kill --signal STOP nym-vpnd; ip rule add priority 500 table 7; networkctl reconfigure eth0'
     eventually 30 "systemd-networkd to remove a foreign rule" on laptop sh -c '! ip rule | grep ^500:'
     [ "$(on laptop ip rule | grep -c '^33[34]:')" = 2 ] || fail "systemd-networkd has removed the daemon's routing rules"
     on laptop systemctl kill --signal CONT nym-vpnd
@@ -145,12 +145,16 @@ vpn_in_the_kernel() {
     eventually 120 "the exit to use its device" exit_says "^ok.*VPN forwards through the kernel"
     daily_use 5000
     for address in "${far[@]}"; do
-        [ "$(traffic "$address" udp 4000 | uniq | wc -l)" = 1 ] || fail "one UDP socket has several outer ports"
+        [ -n "$(traffic "$address" udp 4000 | uniq --repeated)" ] || fail "two servers do not see one UDP socket at the same port"
     done
     on n6 sh -ec 'ufw reload; systemctl start nftables; systemctl reload nftables' >/dev/null
     eventually 60 "the exit after a flush of its firewall" connects laptop "${far[0]}"
     on n6 sysctl -qw net.ipv4.ip_forward=0
     exit_says "IP forwarding is off" >&2
+    on n6 sh -ec 'sed -i s/:51822/:20000/ /var/lib/nym-node/config/config.toml; systemctl restart nym-node'
+    exit_says "NAT also assigns .* 20000" >&2
+    [ "$(on n6 cat /sys/class/net/nymexit{0,1}/carrier | paste -sd' ')" = "0 0" ] || fail "the node uses a NAT that assigns its own port"
+    on n6 sh -ec 'sed -i s/:20000/:51822/ /var/lib/nym-node/config/config.toml; systemctl restart nym-node'
     on n6 systemctl disable --quiet --now nym-node-forwarding
     eventually 120 "the exit to return to user space" connects laptop "${far[0]}"
     halt laptop

@@ -1,0 +1,141 @@
+# A network of the last release is upgraded by docs/upgrade.md, while a paying client sends. Sourced by scripts/testnet.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # hosts.sh and stages.sh set the variables
+
+release=5f2fba63
+checkout=${XDG_CACHE_HOME:-$HOME/.cache}/nym/release-$release
+
+release_packages() {
+    local package
+    if [ ! -d "$checkout/packages" ]; then
+        git cat-file -e "$release^{commit}" || fail "the commit $release is missing: run 'git fetch --unshallow'"
+        mkdir -p "$checkout" && git archive $release | tar --extract --directory "$checkout"
+        cd "$checkout" || return
+        unset CARGO_TARGET_DIR CARGO_INCREMENTAL NYM_SKIP_BUILD NYM_CLIPPY
+        export NYM_PROFILE=dev
+        NYM_COMMIT=$release cargo build --locked --workspace --bin=nym-{node,api,cli,client,vpnc}
+        scripts/contracts ours
+        for package in nym-node nym-api nym-cli nym-clients; do
+            deploy/debian/build --package $package "target/debug/${package%s}" target/packages
+        done
+        deploy/debian/build --package nyxd "$(scripts/nyxd build)" target/packages
+        mv target/packages . && rm -r target
+    fi
+    cp -r "$checkout/packages" "$shared/released"
+}
+
+# as_released COMMAND…: with the release's manual, and its own version of the steps that differ from today's.
+as_released() {
+    # shellcheck disable=SC2034 # block reads it
+    local manual=$checkout/docs
+    eval "$(sed -n '/^plan_and_join()/,/^}/p; /^start_services()/,/^}/p' "$checkout/tests/testnet/founding.sh")"
+    "$@"
+}
+
+# The user keeps the release's programs until the end.
+still_serves() {
+    eventually 120 "a ticketbook" buy_ticketbook
+    goes_on
+}
+
+upgrade_released_chain() {
+    local at version
+    version=$(cat deploy/nyxd/VERSION)
+    install_on "$shared"/packages/nyxd_*.deb "${validators[@]}" "${rpcs[@]}"
+    at=$(($(height) + 50))
+    validators_vote "validator: propose an upgrade" VERSION="$version" HEIGHT=$at
+    install_on "$shared"/packages/nym-cli_*.deb coordinator "${signers[@]}" "${nodes[@]}"
+    await_upgrade "$version" $at "${validators[@]}" "${rpcs[@]}"
+    validators_vote "validator: change the voting rules" DELAY=120
+    still_serves
+}
+
+migrate_contracts() {
+    local id ids
+    type_block s1 "signer: propose the migrations"
+    ids=$(nym s1 quorum proposals --governance | jq -e '.[] | select(.status == "open") | .id' | sort -n)
+    for id in $ids; do
+        nym s2 quorum vote "$id" yes >/dev/null &
+        nym s3 quorum vote "$id" yes >/dev/null
+        wait $!
+    done
+    for id in $ids; do eventually 300 "the migration $id" nym s4 quorum execute "$id"; done
+    still_serves
+}
+
+upgrade_signers() {
+    local host
+    for host in "${signers[@]}"; do
+        from_genesis "$host" "operator: renew the network file"
+        cp "$shared"/packages/nym-api_*.deb "$(home "$host")"
+        type_block "$host" "signer: upgrade" </dev/null
+        serve_tls "$host" nym-api nym-api.conf
+        eventually 120 "the upgraded signer $host" signs "$host"
+        still_serves
+    done
+}
+
+name_governance_keys() {
+    local host
+    for host in "${signers[@]}"; do
+        on "$host" nym-cli keys add "$host-governance" >/dev/null 2>&1
+        nym "$host" account send "$(account_of "$host" "$host-governance")" 10nym >/dev/null
+        nym "$host" quorum governance-key "$(account_of "$host" "$host-governance")" --yes >/dev/null
+    done
+    on s1 nym-cli -c /etc/nym/network.env network check | grep '^ok *governance' >&2
+}
+
+upgrade_nodes() {
+    local host
+    for host in "${nodes[@]}"; do
+        from_genesis "$host" "operator: renew the network file"
+        install_on "$shared"/packages/nym-node_*.deb "$host"
+        [ "$(on "$host" nym-node --version)" = "$("$built/nym-node" --version)" ] || fail "$host does not run the new node"
+        goes_on
+    done
+    still_serves
+}
+
+upgrade_client() {
+    local address
+    stop_sending
+    address=$(messages | jq .recipient)
+    halt user && boot user
+    install_on "$shared"/packages/nym-cli_*.deb user
+    install_on "$shared"/packages/nym-clients_*.deb user
+    from_genesis user "newcomer: env"
+    has_anchor
+    start_sending
+    [ "$(messages | jq .recipient)" = "$address" ] || fail "the client has another address"
+}
+
+second_start_after_upgrade() {
+    install_on "$shared"/packages/nym-clients_*.deb o1
+    second_client_start
+}
+
+upgrade_from_release() {
+    # That release kept the operators' keys on their servers.
+    # shellcheck disable=SC2034 # make_hosts reads it
+    computers=(coordinator user "${owners[@]}")
+    prepare_lab
+    stage "packages of $release" release_packages
+    stage "hosts" make_hosts "$shared/released"
+    stage "certificates" certificates
+    stage "plan and join" as_released plan_and_join
+    # The release's steps make it an exit through its environment.
+    echo 'Defaults env_keep += "NYMNODE_*"' | on n6 tee /etc/sudoers.d/nym >/dev/null
+    stage "genesis and services" as_released start_services
+    stage "deploy and bond" as_released deploy_and_bond
+    stage "check" as_released check_network
+    stage "a paying client" as_released start_client
+    stage "the chain is upgraded" upgrade_released_chain
+    stage "the contracts are migrated" migrate_contracts
+    stage "the signers are upgraded" upgrade_signers
+    stage "the signers name governance keys" name_governance_keys
+    stage "the nodes are upgraded" upgrade_nodes
+    stage "the client is upgraded" upgrade_client
+    stage "a second start of nym-client" second_start_after_upgrade
+    stage "nothing is lost" nothing_is_lost
+    print_stages
+}
