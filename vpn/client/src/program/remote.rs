@@ -8,11 +8,12 @@ use nym_keyfiles::{failed, write_private};
 use nym_program::{Exit, Format};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::io::BufReader;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;
+use tokio::time::timeout;
 
 use super::context::{Given, Output};
-use super::control::Line;
+use super::control::{Line, PATIENCE};
 use crate::{Error, Result};
 
 pub(crate) const SOCKET: &str = "/run/nym-vpn.sock";
@@ -51,14 +52,13 @@ pub(super) fn installed() -> Option<PathBuf> {
 }
 
 pub(super) async fn call(socket: &Path, given: Given, format: Format) -> Result<()> {
-    let stream = UnixStream::connect(socket).await.map_err(|error| match error.kind() {
-        ErrorKind::PermissionDenied => Error::because(Exit::Other, NOT_ALLOWED),
-        ErrorKind::ConnectionRefused => Error::because(Exit::Other, NOT_RUNNING),
-        ErrorKind::NotFound => {
-            Error::because(Exit::Other, format_args!("there is no socket at {}: start nym-vpnd", socket.display()))
-        }
-        _ => failed("connect to", socket)(error).into(),
-    })?;
+    // A command may take any time, but a daemon that works closes an empty connection at once.
+    let mut empty = connect(socket).await?;
+    let _closed = empty.shutdown().await;
+    if timeout(PATIENCE, empty.read_u8()).await.is_err() {
+        return Err(Error::because(Exit::Other, "nym-vpnd does not respond: run `sudo systemctl restart nym-vpnd`"));
+    }
+    let stream = connect(socket).await?;
     let (mut line, output) = (Line(BufReader::new(stream)), Output::Terminal(format));
     let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     // A daemon that refuses the caller says so, and reads nothing.
@@ -71,6 +71,17 @@ pub(super) async fn call(socket: &Path, given: Given, format: Format) -> Result<
             reply => output.send(reply),
         }
     }
+}
+
+async fn connect(socket: &Path) -> Result<UnixStream> {
+    UnixStream::connect(socket).await.map_err(|error| match error.kind() {
+        ErrorKind::PermissionDenied => Error::because(Exit::Other, NOT_ALLOWED),
+        ErrorKind::ConnectionRefused => Error::because(Exit::Other, NOT_RUNNING),
+        ErrorKind::NotFound => {
+            Error::because(Exit::Other, format_args!("there is no socket at {}: start nym-vpnd", socket.display()))
+        }
+        _ => failed("connect to", socket)(error).into(),
+    })
 }
 
 pub(crate) const NOT_ALLOWED: &str = "you may not control nym-vpnd: join its group (`sudo usermod -aG nym-vpn $USER`, then log in \

@@ -210,3 +210,26 @@ async fn an_exit_never_becomes_a_router_for_its_neighbours() {
     let after = "sysctl -n net.ipv4.ip_forward; nft list tables inet";
     assert_eq!(here(&format!("ip link delete containers; {script} stop; {after}")).await, "0");
 }
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn a_client_gets_its_first_flows_although_another_has_used_up_those_of_their_group() {
+    crate::internet::check_isolation().await;
+    let [busy, newcomer] = ["198.18.1.2", "198.18.1.34"];
+    here(&format!(
+        "MAX_FLOWS=64 {REPOSITORY}/deploy/systemd/nym-node-forwarding start root
+        sysctl -qw net.netfilter.nf_conntrack_icmp_timeout=600
+        ip netns add clients; ip link add nymexit9 up type veth peer name wire netns clients; ip -n clients link set wire up
+        ip netns add far; ip link add wan up type veth peer name wire netns far; ip -n far link set wire up
+        ip address add 192.0.2.1/24 dev wan; ip -n far address add 192.0.2.2/24 dev wire
+        for ip in {busy} {newcomer}; do ip -n clients address add $ip/24 dev wire; done
+        ip address add 198.18.1.1/24 dev nymexit9; ip -n clients route add default via 198.18.1.1"
+    ))
+    .await;
+    // Each ping is a flow. The reserve has MAX_FLOWS / 32 of them for a client.
+    for (source, expected) in [(busy, 64..100), (newcomer, 2..3)] {
+        let ping = format!("ip netns exec clients ping -c 1 -W 10 -I {source} 192.0.2.2 >/dev/null");
+        let flows = here(&format!("n=0; while [ $n -lt 100 ] && {ping}; do n=$((n + 1)); done; echo $n")).await;
+        assert!(expected.contains(&flows.parse::<u32>().unwrap()), "{source} got {flows} flows");
+    }
+}

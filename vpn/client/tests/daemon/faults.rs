@@ -125,3 +125,22 @@ async fn nothing_leaks_whatever_happens_to_the_machine() {
     machine.vpnc("disconnect").await;
     assert_eq!(machine.run("cat /etc/resolv.conf").await, "nameserver 192.168.2.1");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn a_connect_whose_firewall_cannot_be_installed_leaves_nothing_behind() {
+    let (_internet, mut machine) = Internet::start(None, [5, 5, 0]).await;
+    machine.start_daemon().await;
+    // The daemon's nft fails after it has made a table. This test's own commands find the copy.
+    let script = r#"cp /usr/sbin/nft bin/nft
+        printf '#!/bin/sh\n/run/bin/nft "$@"; /run/bin/nft list tables >/run/tables; exit 1\n' >failing
+        chmod +x failing; mount --bind failing /usr/sbin/nft"#;
+    machine.run(script).await;
+    assert!(machine.fails("nym-vpnc connect", 1).await.contains("cannot close the firewall"));
+    assert!(machine.run("cat tables").await.contains("table inet nym"));
+    assert_eq!(machine.run("nft list tables").await, "");
+    assert!(!machine.home.path("connected").exists());
+
+    machine.run("umount /usr/sbin/nft; nym-vpnc connect --wait").await;
+    assert!(machine.home.path("connected").exists());
+}

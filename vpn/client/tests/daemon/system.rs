@@ -106,7 +106,7 @@ async fn a_flush_spares_the_locked_firewall_and_any_other_is_repaired_with_a_war
     let daemon = machine.daemon.as_ref().unwrap().id().unwrap();
     let script = format!(
         "kill -STOP {daemon}; nft add table inet other; seq -f 'add chain inet other c%g' 9000 | nft -f -
-        nft delete chain inet nym output; kill -CONT {daemon}
+        nft delete chain inet nym output; nym-vpnc status 2>&1 | grep 'does not respond'; kill -CONT {daemon}
         timeout 60 sh -c 'until nft list chain inet nym output 2>/dev/null; do sleep 0.05; done'"
     );
     machine.run(&script).await;
@@ -179,4 +179,21 @@ async fn it_works_with_a_routed_lan_a_strict_filter_and_a_read_only_resolver() {
     machine.start_daemon_with("--keep-dns").await;
     machine.vpnc("connect --wait").await;
     assert_eq!(machine.run("cat /etc/resolv.conf").await, "nameserver 10.213.77.1");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root"]
+async fn a_dnssec_query_goes_on_to_the_next_server_if_the_exit_strips_signatures() {
+    const OPT_LENGTH: usize = 11;
+    let (_internet, machine) = connected().await;
+    // The exit's name server ignores the last record of a query, which has the DO flag.
+    let (server, mut buffer) = (UdpSocket::bind((WEB, 53)).await.unwrap(), [0; 512]);
+    here(&format!("echo 'nameserver {WEB}' >/run/resolv.conf")).await;
+    let answering = async {
+        let (length, exit) = soon(server.recv_from(&mut buffer)).await.unwrap();
+        let query = Query::parse(&buffer[..length - OPT_LENGTH]).unwrap();
+        assert_eq!(query.host(), Some("server.example.com"));
+        server.send_to(&query.answer(&[WEB.parse().unwrap()]), exit).await.unwrap();
+    };
+    assert_eq!(tokio::join!(machine.run("dig +short +dnssec +time=20 server.example.com"), answering).0, "8.8.8.8");
 }
