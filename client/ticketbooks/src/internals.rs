@@ -115,7 +115,9 @@ async fn confirm(
 ) -> Result<Option<bool>> {
     let (serial, ticket_type, epoch_id) =
         (book.wallet().serial_number(tickets.start)?, book.ticketbook_type, book.epoch_id);
-    let is_checked = store.checks.lock().await.get(&book_key(book, tickets.end)).is_some_and(Checked::is_complete);
+    let key = book_key(book, tickets.end);
+    // It does not wait for a check that is under way, by which a signer could otherwise time the payment.
+    let is_checked = store.checks.try_lock().is_ok_and(|checks| checks.get(&key).is_some_and(Checked::is_complete));
     let challenge = (!is_checked && !store.screening.lock().begun.contains(&ticket_type)).then(rand::random);
     let refusal = |reason: &str| {
         let tried = vec![("the gateway".to_owned(), format!("{reason}, so try again later"))];
@@ -145,7 +147,7 @@ async fn confirm(
             let outcome = if store.is_quorum(epoch_id, attests).await? { None } else { Some(check().await?) };
             if outcome == Some(false) {
                 // From here on, the check is retried at random times and not before payments.
-                store.unchecked.lock().await.push(book_key(book, tickets.end));
+                store.unchecked.lock().await.push(key);
                 store.remove_stamp(book).await?;
             }
             store.screening.lock().begun.insert(ticket_type);

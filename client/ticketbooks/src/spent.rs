@@ -81,7 +81,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         }
         if outcome.skipped > 0 {
             tracing::warn!(
-                "skipped {} tickets that were spent from another copy of this store: use only one copy from now on",
+                "this store was restored or copied, and {} of its tickets were skipped as spent: never use two copies",
                 outcome.skipped
             );
         }

@@ -154,6 +154,15 @@ async fn the_first_payment_of_a_run_needs_the_signers_attestations_or_their_list
     }
     assert!(!has_downloaded());
 
+    // A signer that stalls a check must not be able to delay a payment with it.
+    quorum.state.lock().stop = Some(Stop::BeforeSigner(1));
+    let mut stalled = Box::pin(buyer.is_next_ticket_spent(&book, 49));
+    assert!(futures::poll!(&mut stalled).is_pending());
+    let payment = screen(buyer, (TYPE, &PROVIDER), today, answer(lies[0]));
+    assert!(tokio::time::timeout(std::time::Duration::from_secs(30), payment).await.unwrap().unwrap());
+    drop(stalled);
+    quorum.state.lock().stop = None;
+
     let restarted = &runs[lies.len()];
     ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
     assert!(screen(buyer, (TYPE, &PROVIDER), today, answer(|_| TicketStatus::Spent)).await.is_err());
