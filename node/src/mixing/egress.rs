@@ -267,13 +267,15 @@ impl Link {
         let mut closed = pin!(reader.read(&mut nothing));
         let mut sealed = Vec::new();
         while self.is_current(encryption.as_ref()) {
-            let mut bytes = batch.concat();
+            let frames = batch.concat();
+            let mut bytes = &frames;
             if let Some((_, sealer)) = &mut encryption {
                 sealed.clear();
-                sealer.seal(&bytes, &mut sealed)?;
-                std::mem::swap(&mut bytes, &mut sealed);
+                sealer.seal(&frames, &mut sealed)?;
+                bytes = &sealed;
             }
-            timeout(WRITE_PATIENCE, writer.write_all(&bytes)).await.map_err(io::Error::from)??;
+            timeout(WRITE_PATIENCE, writer.write_all(bytes)).await.map_err(io::Error::from)??;
+            drop(frames);
             add(&self.context.counters.sent, batch.len());
             batch.clear();
             tokio::select! {
