@@ -147,3 +147,18 @@ pub fn reconciled(statement: Statement) -> Statement {
     );
     statement
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_postgres_that_accepts_no_connection_is_named_without_its_password() {
+    // It holds the port, and does not listen.
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let (address, mut network) = (socket.local_addr().unwrap(), nym_network::NymNetworkDetails::new("localnet"));
+    network.contracts.mixnet_contract_address = Some("n1mixnet".to_owned());
+    let url = format!("postgres://nym:secret@{address}/history");
+    let store = Store::new(Some(&url), Path::new("unused"), Contracts::of(&network).unwrap()).unwrap();
+    for error in [store.load().await.unwrap_err().to_string(), store.coverage().await.unwrap_err().to_string()] {
+        assert!(error.contains(&format!("postgres://{address}/… accepts no connection")), "{error}");
+        assert!(!error.contains("secret"), "{error}");
+    }
+}

@@ -331,3 +331,38 @@ async fn the_gas_price_follows_the_node_up_to_the_limit() {
     let (fee, gas) = fee_and_gas(sender(&[&front, &cheap], false)).await.unwrap();
     assert_eq!(fee, gas.div_ceil(40));
 }
+
+/// Bisecting would tell the endpoint which height the client trusts.
+#[cfg(feature = "internals")]
+#[tokio::test]
+async fn with_witnesses_a_made_up_header_causes_no_bisecting() {
+    use nyxd_client::LightClient;
+    use nyxd_client::internals::with_witnesses;
+    use tendermint_rpc::client::Client as _;
+
+    use super::proxy::{Fault, Proxy};
+
+    let (real, folder) = (chain(Mining::OnDemand), tempfile::tempdir().unwrap());
+    let honest = client(&real, 0).queries().clone();
+    let header = honest.rpc().latest_commit().await.unwrap().signed_header.header;
+    let anchor = TrustAnchor::new(header.height.value(), header.hash().as_bytes().try_into().unwrap());
+    // With a home it has the same chain id, and another validator.
+    let config = nyxlet::Config { home: Some(folder.path().to_owned()), ..nyxlet::Config::default() };
+    let made_up = nyxlet::Nyxlet::start(config).unwrap();
+    let (proxy, headers) = (Proxy::start(&made_up.rpc_url()).await, Arc::new(AtomicUsize::new(0)));
+    for _ in 0..3 {
+        proxy.direct.send(&recipient(1), unym(1), "").await.unwrap();
+    }
+    let (liar, counter) = (QueryClient::connect(Config::new(proxy.url.clone())).unwrap(), headers.clone());
+    proxy.set(move |method| {
+        counter.fetch_add(usize::from(method == "commit"), SeqCst);
+        Fault::Pass
+    });
+    for (witnesses, bisects) in [(vec![], true), (vec![liar.clone(), honest.clone()], false)] {
+        let light = with_witnesses(LightClient::new(anchor, None), witnesses);
+        light.latest_state(&honest).await.unwrap();
+        let error = light.latest_state(&liar).await.err().unwrap().to_string();
+        assert_eq!(headers.swap(0, SeqCst) > 1, bisects, "{error}");
+        assert!(bisects || error.contains("too few of the trusted validators"), "{error}");
+    }
+}

@@ -3,12 +3,14 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::time::Duration;
 
 use nym_exits::flows::Limits;
 use nym_exits::requester::Resolver;
 use nym_exits::{Counters, Policy};
 use nym_netstack::packet::{Content, Packet, datagram};
 use nym_tunnels::{AddressTaken, Kind, Peer, Settings};
+use nym_wireguard::peers::Peers;
 use nym_wireguard::tunnel::{Header, Opened, Scratch, Tunnel};
 use nym_wireguard::{GATEWAY_IPV4, Hop, INNER_MTU, OUTER_MTU, RESOLVER};
 use tokio::net::UdpSocket;
@@ -229,6 +231,27 @@ async fn registering_again_gives_no_more_places_at_the_resolver() {
         assert_eq!(asked.get("a"), 8);
     })
     .await;
+}
+
+#[tokio::test]
+async fn the_link_of_an_exits_peer_outlasts_a_new_registration_by_ten_minutes() {
+    let gateway = Gateway::at((V4, 0), secret());
+    let (hop, now, mut scratch) = (gateway.hop(2), Duration::ZERO, Scratch::default());
+    for (kind, ticks, kept) in [(Kind::Exit, 599, Some("flows")), (Kind::Exit, 600, None), (Kind::Entry, 0, None)] {
+        let mut peers = Peers::<&str>::new(gateway.secret.clone()).for_router();
+        for expected in [None, kept] {
+            peers.add(peer(&hop, kind), PLENTY, now).unwrap();
+            (0..ticks).for_each(|_| peers.tick(|_, _| {}));
+            let (mut client, route, mut response) = (tunnel(&hop), hop.endpoint.into(), Vec::new());
+            let hello = initiation(&mut client);
+            peers.receive((route, &hello[..]), now, &mut scratch, |answer| response.extend_from_slice(answer)).unwrap();
+            client.open(&response, &mut scratch).unwrap();
+            let mut packet = datagram((hop.ipv4, 4000).into(), hop.endpoint, b"data").unwrap();
+            let message = client.seal(&mut packet, &mut scratch).unwrap().to_vec();
+            let arrival = peers.receive((route, &message[..]), now, &mut scratch, |_| {}).unwrap().unwrap();
+            assert_eq!(arrival.link.replace("flows"), expected, "after {ticks} ticks");
+        }
+    }
 }
 
 fn tunnel(hop: &Hop) -> Tunnel {
