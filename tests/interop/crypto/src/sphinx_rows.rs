@@ -23,7 +23,7 @@ pub fn sphinx_rows(done: &mut dyn FnMut(Row)) -> Result<()> {
             assert!(SphinxPacket::from_bytes(packet).and_then(|packet| packet.process(&peer_key)).is_ok());
         }
     };
-    for (work, size, goal) in [("unwrap 32 packets one by one", 1, 1.0), ("unwrap 32 packets together", 32, 1.0)] {
+    for (work, size, goal) in [("unwrap 32 packets one by one", 1, 1.6), ("unwrap 32 packets together", 32, 2.0)] {
         done(Row::measure(work, goal, 100, &mut peer, &mut || {
             for batch in packets.clone().chunks_mut(size) {
                 let keyed: Vec<_> = batch.iter().map(|packet| (&key, packet.as_slice())).collect();
