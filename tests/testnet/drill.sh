@@ -178,7 +178,7 @@ install_on() {
 # await_upgrade VERSION HEIGHT HOST…
 await_upgrade() {
     local host
-    eventually 640 "blocks after the upgrade" has_height $(($2 + 3))
+    eventually 400 "blocks after the upgrade" has_height $(($2 + 3))
     for host in "${@:3}"; do
         eventually 120 "the new version on $host" holds ".result.response.version == \"$1\"" \
             on "$host" curl -fsS http://127.0.0.1:26657/abci_info
@@ -191,6 +191,7 @@ upgrade_chain() {
     at=$(($(height) + 120))
     validators_vote "validator: propose an upgrade" VERSION=$version HEIGHT=$at
     eventually 170 "the alert of the validators' vote" fires s1 ChainProposalOpen
+    eventually 240 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
     await_upgrade $version $at "${followers[@]}"
 }
 
