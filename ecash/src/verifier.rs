@@ -21,7 +21,7 @@ use crate::payment::{CoinIndexProof, Identification, SerialNumber, identify, ver
 use crate::spending::CredentialSpendingData;
 use crate::{EcashDay, EcashError, PreparedKey, PublicKeyUser, TicketType};
 
-/// Seconds by which a payment's time may differ from a gateway's clock.
+/// Seconds by which a payment's time may differ from the provider's clock under [`Rules::gateway`].
 pub const PAY_INFO_WINDOW: i64 = 30;
 /// [`Rules::yesterday_at_night`] ends this many seconds after midnight.
 const YESTERDAY_UNTIL: i64 = 3600;
@@ -31,7 +31,7 @@ const YESTERDAY_UNTIL: i64 = 3600;
 pub struct Rules {
     /// The provider's Ed25519 identity key, which payments must name. Signers do not check it.
     pub provider: Option<[u8; 32]>,
-    /// Seconds around now in which the payment info's time must lie; `None` for signers.
+    /// Seconds around now in which the payment info's time must lie; `None` accepts any time.
     pub window: Option<i64>,
     /// Whether yesterday's date is accepted in the first hour of a day, for tickets on their way at midnight.
     pub yesterday_at_night: bool,
@@ -42,7 +42,8 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// A gateway with the given identity key.
+    /// A gateway with the given identity key that takes no late payment. `nym-node` relaxes the time and the date,
+    /// because clients send a payment again if its answer was lost.
     pub fn gateway(provider: [u8; 32]) -> Self {
         Self {
             provider: Some(provider),

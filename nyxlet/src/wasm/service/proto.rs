@@ -4,7 +4,7 @@
 //! `ibc2_port_id`, label updates, address building and the limits query, and a missing field changes stored bytes and
 //! with them gas. Fields that Go marks non-nullable are `required`, so that they are written even when they are empty.
 //!
-//! Source: `docs/protocol/mixnet-contract.md` §1 (engine version).
+//! Source: `proto/cosmwasm/wasm/v1` of the wasmd release that `deploy/nyxd/go.mod` names.
 
 #![allow(missing_docs, reason = "field and message names are the protocol's own; the module says where they come from")]
 
