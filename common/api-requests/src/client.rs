@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
-use url::Url;
+use url::{Position, Url};
 
 use crate::ecash::{
     BatchRedeemTicketsBody, BatchRedeemTicketsResponse, BlindSignRequestBody, BlindedSignatureResponse,
@@ -281,7 +281,7 @@ impl NymApiClient {
         loop {
             let response = self.transmit(self.request(Method::GET, path)?.query(query)).await?;
             let Some(pause) = retry_after(&response).filter(|_| retries < MAX_RETRIES) else {
-                return accept(response).await;
+                return accept(&self.base, response).await;
             };
             retries += 1;
             tokio::time::sleep(pause).await;
@@ -396,12 +396,7 @@ impl NymApiClient {
     }
 
     pub(crate) fn request(&self, method: Method, path: &str) -> Result<RequestBuilder> {
-        let no_url = |_| {
-            ClientError::Build(format!(
-                "{} is not a valid nym-api URL: it must begin with http:// or https://",
-                self.base
-            ))
-        };
+        let no_url = |_| ClientError::Build("a nym-api URL must begin with http:// or https://".to_owned());
         let url = self.base.join(path).map_err(no_url)?;
         Ok(self.http.request(method, url))
     }
@@ -422,17 +417,20 @@ impl NymApiClient {
 
     /// An answer that is no refusal.
     async fn respond(&self, request: RequestBuilder) -> Result<(String, Response)> {
-        accept(self.transmit(request).await?).await
+        accept(&self.base, self.transmit(request).await?).await
     }
 
     async fn transmit(&self, request: RequestBuilder) -> Result<Response> {
-        nyxd_client::fronting::send(request).await.map_err(|error| transport(&self.base, error))
+        nyxd_client::fronting::send(request).await.map_err(|error| {
+            let url = shown(&self.base, error.url().unwrap_or(&self.base));
+            transport(url, error)
+        })
     }
 }
 
 /// The response with its URL, unless it is a refusal.
-async fn accept(response: Response) -> Result<(String, Response)> {
-    let url = response.url().to_string();
+async fn accept(base: &Url, response: Response) -> Result<(String, Response)> {
+    let url = shown(base, response.url());
     let status = response.status();
     if status.is_success() {
         return Ok((url, response));
@@ -482,15 +480,23 @@ pub fn http_client_as(timeout: Duration, user_agent: &str) -> Result<reqwest::Cl
 
 /// At most `limit` bytes, whatever the peer announces.
 async fn read(response: Response, limit: usize, url: &str) -> Result<Vec<u8>> {
-    let source = response.url().clone();
     read_body(response, limit).await.map_err(|error| match error {
         BodyError::TooLong(limit) => ClientError::TooLong { url: url.into(), limit },
-        BodyError::Transport(error) => transport(&source, error),
+        BodyError::Transport(error) => transport(url.into(), error),
     })
 }
 
-fn transport(base: &Url, error: reqwest::Error) -> ClientError {
-    let url = error.url().map_or_else(|| nyxd_client::redacted(base), Url::to_string);
+/// A request's URL for errors: the host and the route, without the parts of `base` that can hold a token.
+fn shown(base: &Url, url: &Url) -> String {
+    let route = url[Position::BeforePath..Position::AfterQuery].strip_prefix(base.path());
+    let Some(route) = route.filter(|_| url.path() != base.path()) else { return nyxd_client::redacted(url) };
+    let mut root = url.clone();
+    root.set_path(base.path());
+    root.set_query(None);
+    format!("{}/{route}", nyxd_client::redacted(&root).trim_end_matches('/'))
+}
+
+fn transport(url: String, error: reqwest::Error) -> ClientError {
     ClientError::Transport { url, is_timeout: error.is_timeout(), reason: words(&error.without_url()) }
 }
 
@@ -513,4 +519,21 @@ fn date_and_epoch(expiration: Option<EcashDay>, epoch_id: Option<u64>) -> Vec<(&
     let mut query = epoch(epoch_id);
     query.extend(expiration.map(|date| ("expiration_date", date.to_string())));
     query
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_name_the_route_and_no_token() {
+        for (base, expected) in [
+            ("https://api.example/", "https://api.example/v1/nodes?page=1"),
+            ("https://secret:secret@api.example:8/secret/?key=secret", "https://api.example:8/…/v1/nodes?page=1"),
+        ] {
+            let base = Url::parse(base).unwrap();
+            assert_eq!(shown(&base, &base.join("v1/nodes?page=1").unwrap()), expected);
+            assert!(!shown(&base, &base).contains("secret"));
+        }
+    }
 }

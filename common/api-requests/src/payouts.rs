@@ -245,7 +245,7 @@ impl NymApiClient {
         let (given, asked) = (verdicts.tickets.len(), query.body.serial_numbers.len());
         if given != asked {
             let reason = format!("{given} verdicts for {asked} tickets");
-            return Err(ClientError::Decode { url: self.base().to_string(), reason });
+            return Err(ClientError::Decode { url: nyxd_client::redacted(self.base()), reason });
         }
         Ok(verdicts)
     }

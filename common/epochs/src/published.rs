@@ -145,9 +145,9 @@ impl Published {
                     scores = Scores::compute(said.epoch, &used);
                 }
                 let (listed, due) = (said.listed, scores.listing(node_id));
-                differences.extend(
-                    (listed != due).then(|| format!("{} lists {listed}, but its reports give {due}", api.base())),
-                );
+                differences.extend((listed != due).then(|| {
+                    format!("{} lists {listed}, but its reports give {due}", nyxd_client::redacted(api.base()))
+                }));
                 Ok::<_, EpochError>(())
             };
             failures.extend(compare.await.err().map(|error| error.to_string()));

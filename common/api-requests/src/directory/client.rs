@@ -118,8 +118,10 @@ impl NymApiClient {
     /// All pages of a list as one. Pages of two epochs make none.
     async fn list<N: DeserializeOwned>(&self, path: &str) -> Result<NodeList<N>, ClientError> {
         let page = async |page: u32| self.get::<NodeList<N>>(path, &[("page", page.to_string())]).await;
-        let unreadable =
-            |reason: &str| ClientError::Decode { url: format!("{}{path}", self.base()), reason: reason.to_owned() };
+        let unreadable = |reason: &str| ClientError::Decode {
+            url: format!("{}/{path}", nyxd_client::redacted(self.base()).trim_end_matches('/')),
+            reason: reason.to_owned(),
+        };
         let mut list = page(0).await?;
         let total = list.nodes.pagination.total.min(MOST_NODES);
         for number in 1_u32.. {

@@ -81,7 +81,10 @@ impl NymApiClient {
         let mut reports = Vec::new();
         while let Some(report) = fetched.try_next().await? {
             let joined = report.join(&mut reports);
-            joined.map_err(|flood| ClientError::Decode { url: self.base().to_string(), reason: flood.to_string() })?;
+            joined.map_err(|flood| ClientError::Decode {
+                url: nyxd_client::redacted(self.base()),
+                reason: flood.to_string(),
+            })?;
         }
         Ok(reports)
     }
