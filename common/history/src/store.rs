@@ -127,11 +127,13 @@ impl Store {
 
     async fn begin(&self, pool: &AnyPool) -> Result<Transaction<'static, Any>> {
         match pool.begin_with(if self.is_postgres { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" }).await {
-            // The pool retries a refused connection, and then hides the cause.
-            Err(sqlx::Error::PoolTimedOut) if self.is_postgres => Err(HistoryError::Unusable(format!(
-                "{} accepts no connection: check that PostgreSQL listens there",
-                nyxd_client::redacted(&pool.connect_options().database_url)
-            ))),
+            // The pool retries a refused connection, and then hides the cause. A full pool may only be busy.
+            Err(sqlx::Error::PoolTimedOut) if self.is_postgres && !is_full(pool) => {
+                Err(HistoryError::Unusable(format!(
+                    "{} accepts no connection: check that PostgreSQL listens there",
+                    nyxd_client::redacted(&pool.connect_options().database_url)
+                )))
+            }
             begun => Ok(begun?),
         }
     }
@@ -167,6 +169,10 @@ impl Store {
         }
         Ok((progress, commits))
     }
+}
+
+fn is_full(pool: &AnyPool) -> bool {
+    pool.size() >= pool.options().get_max_connections()
 }
 
 /// The positions of one account or of all at the end of a day, with their nodes.
