@@ -152,7 +152,7 @@ impl Outside {
     /// Without flows.
     pub fn new(limits: Limits, counters: Counters) -> Self {
         let connections = Places::new(limits.most_connections, "connections", counters.clone());
-        let datagrams = Places::new(limits.most_datagram_flows, "datagram_flows", counters.clone());
+        let datagrams = Places::new(limits.most_datagram_flows, "datagram_flows", counters.clone()).for_datagrams();
         Self { limits, connections, datagrams, counters, start: Instant::now(), mtu: MTU, is_wide: false, device: None }
     }
 

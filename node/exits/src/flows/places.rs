@@ -13,6 +13,8 @@ use crate::Counters;
 /// Flows that get full buffers. Small ones for the rest keep an exit within its memory.
 const MAX_LARGE: usize = 2048;
 const MAX_LARGE_PER_CLIENT: usize = 256;
+/// Datagram flows linger after their last use, so a client has more of them. This leaves 256 before shares shrink.
+const MAX_LARGE_DATAGRAMS_PER_CLIENT: usize = 768;
 /// A client's share once half of them are taken.
 const MIN_LARGE_PER_CLIENT: usize = 8;
 
@@ -34,6 +36,7 @@ struct Table {
     taken: usize,
     numbers: u64,
     large: usize,
+    max_large_per_client: usize,
     large_by_client: HashMap<Ipv4Addr, usize>,
     by_client: HashMap<Ipv4Addr, BTreeMap<u64, watch::Receiver<()>>>,
     level: &'static str,
@@ -48,11 +51,17 @@ impl Places {
             taken: 0,
             numbers: 0,
             large: 0,
+            max_large_per_client: MAX_LARGE_PER_CLIENT,
             large_by_client: HashMap::new(),
             by_client: HashMap::new(),
             level,
             counters,
         })))
+    }
+
+    pub(super) fn for_datagrams(self) -> Self {
+        self.0.lock().max_large_per_client = MAX_LARGE_DATAGRAMS_PER_CLIENT;
+        self
     }
 
     pub(super) fn held_by(&self, client: Ipv4Addr) -> usize {
@@ -95,7 +104,7 @@ impl Drop for Place {
 
 impl Table {
     fn take_large(&mut self, client: Ipv4Addr) -> bool {
-        let share = if self.large < MAX_LARGE / 2 { MAX_LARGE_PER_CLIENT } else { MIN_LARGE_PER_CLIENT };
+        let share = if self.large < MAX_LARGE / 2 { self.max_large_per_client } else { MIN_LARGE_PER_CLIENT };
         let is_granted = self.large < MAX_LARGE && self.large_by_client.get(&client).is_none_or(|own| *own < share);
         if is_granted {
             self.large += 1;
@@ -124,6 +133,14 @@ impl Table {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::flows::{Limits, Outside};
+
+    #[test]
+    fn an_idle_exit_gives_full_buffers_to_more_datagram_flows() {
+        let places = Outside::new(Limits::default(), Counters::default()).datagrams;
+        let clients = [0_u32, 1, 2].map(|client| Vec::from_iter((0..800).filter_map(|_| places.take(client.into()))));
+        assert_eq!(clients.map(|flows| flows.iter().filter(|place| place.is_large).count()), [768, 256, 8]);
+    }
 
     #[test]
     fn busy_clients_leave_full_buffers_for_others() {
