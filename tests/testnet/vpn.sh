@@ -48,7 +48,7 @@ connect_laptop() {
     printf '%s\n' '[Match]' Name=eth0 '[Network]' "Address=$(address_of laptop)/24" {Gateway,DNS}="$(address_of web)" Domains=provider.example |
         on laptop tee /etc/systemd/network/eth0.network >/dev/null
     on laptop sh -ec 'ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; systemctl restart systemd-networkd systemd-resolved'
-    on laptop apt-get install -y "$shared"/daemon/*.deb >"$lab/laptop/apt.log" 2>&1 || fail "$(cat "$lab/laptop/apt.log")"
+    install_on "$shared"/daemon/*.deb laptop
     eventually 30 "the laptop's network" connects laptop "${far[0]}"
     on laptop nym-vpnc network set "$(home user)/network.env"
     mnemonic_of user | on laptop nym-vpnc account set
