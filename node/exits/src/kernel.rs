@@ -115,8 +115,9 @@ impl Device {
             self.client_at(to).and_then(|number| clients.get(&number)).ok_or("no_such_client")?;
         let (mtu, min_reported) = (stack.mtu(), if to.is_ipv4() { MIN_REPORTED_MTU } else { 1280 });
         let report = || {
-            let _lost =
-                packet.too_big(to, mtu).filter(|_| mtu >= min_reported).map(|error| self.interface.send(&error));
+            if mtu >= min_reported {
+                let _lost = packet.too_big(to, mtu).map(|error| self.interface.send(&error));
+            }
         };
         let queue = |mut part: Vec<u8>| {
             mask.translate(&mut part, End::Destination, alike((client.ipv4, client.ipv6), to));

@@ -191,9 +191,10 @@ impl Supervisor {
 
     /// Puts in place whatever is wanted and missing: at first, and after another program has removed it.
     async fn repair(&mut self) {
-        self.repair_with(self.changed_links().await).await;
+        self.repair_with(None).await;
     }
 
+    /// Without `changed_links`, the links are read when they are needed.
     async fn repair_with(&mut self, changed_links: Option<Links>) {
         if self.is_wanted {
             let failure = self.set_up(changed_links).await.err();
@@ -211,8 +212,13 @@ impl Supervisor {
                     "another program has changed the firewall, so traffic may have leaked: restoring the rules"
                 );
             }
-            self.close_firewall(true).await?;
+            match changed_links {
+                Some(links) => self.close_firewall_for(links, true)?,
+                None => self.close_firewall(true).await?,
+            }
         } else if let Some(links) = changed_links {
+            self.close_firewall_for(links, false)?;
+        } else if let Some(links) = self.changed_links().await {
             self.close_firewall_for(links, false)?;
         }
         let (vpn, _) = match &mut self.vpn {
