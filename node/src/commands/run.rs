@@ -163,13 +163,15 @@ impl Run {
 
         // Only now, so that it is not stored.
         settings.http.access_token = access_token.or(settings.http.access_token.take());
-        let may_use_kernel = settings.nat_conflict().inspect(|conflict| tracing::warn!("{conflict}")).is_none();
+        let vpn_options = settings.vpn_options()?;
+        let may_use_kernel =
+            settings.nat_conflict(&vpn_options).inspect(|conflict| tracing::warn!("{conflict}")).is_none();
         exits.iter_mut().for_each(|exit| choose_device(exit, may_use_kernel));
         exits.iter_mut().for_each(limit_sockets);
         let mut options = settings.options();
         options.waits_for_network = true;
         options.account = accounts.own;
-        (options.payee, options.vpn) = (accounts.payee, settings.vpn_options()?);
+        (options.payee, options.vpn) = (accounts.payee, vpn_options);
         options.vpn.uses_kernel = may_use_kernel && vpn.is_some() && settings.modes.exit && has_device(VPN_DEVICE);
         let config = Config { tickets, exits, vpn, ..settings.config()? };
         let (signal, until_stdin_ends) = (stop_signal()?, self.until_stdin_ends);

@@ -1,6 +1,7 @@
 //! What an operator says about the VPN.
 
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
@@ -15,6 +16,8 @@ use super::settings::{Settings, everywhere, port};
 
 /// Bytes of an operator's name, which is in every list.
 const LONGEST_NAME: usize = 64;
+/// `ports` in `deploy/systemd/nym-node-forwarding`.
+const NAT_PORTS: RangeInclusive<u16> = 10_240..=32_767;
 
 /// `[wireguard]` of a node's configuration.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -195,16 +198,11 @@ impl Settings {
 
     /// Why the devices of `nym-node-forwarding` must not be used, if they exist. A client whose flow got one of the node's UDP ports
     /// could receive another client's packets.
-    pub(super) fn nat_conflict(&self) -> Option<String> {
-        const NAT_PORTS: std::ops::RangeInclusive<u16> = 10_240..=32_767;
+    pub(super) fn nat_conflict(&self, options: &VpnOptions) -> Option<String> {
         let forwards = self.modes.exit || self.service_providers.runs(super::exits::Kind::IpPacketRouter, false);
         super::exits::device_packets(nym_exits::internals::VPN_DEVICE)
             .filter(|_| forwards && self.wireguard.enabled)?;
-        let options = self.vpn_options().unwrap_or_default();
-        let external =
-            options.external_bridge.iter().filter_map(BridgeParameters::quic).flat_map(|quic| quic.addresses);
-        let own = [self.wireguard.bind_address].into_iter().chain(options.bridge_address).chain(external);
-        let port = own.map(|address| address.port()).find(|port| NAT_PORTS.contains(port))?;
+        let port = port_in_nat_range(self.wireguard.bind_address, options)?;
         Some(format!(
             "packets are forwarded in user space, because the kernel's NAT also assigns this node's UDP port {port}: \
              choose one below {} or above {}",
@@ -214,7 +212,40 @@ impl Settings {
     }
 }
 
+fn port_in_nat_range(tunnel: SocketAddr, options: &VpnOptions) -> Option<u16> {
+    let external = options.external_bridge.iter().filter_map(BridgeParameters::quic).flat_map(|quic| quic.addresses);
+    let own = [tunnel].into_iter().chain(options.bridge_address).chain(external);
+    own.map(|address| address.port()).find(|port| NAT_PORTS.contains(port))
+}
+
 fn read_bridges(file: &Path) -> anyhow::Result<BridgeParameters> {
     let read = || anyhow::Ok(serde_json::from_str(&nym_input::Kind::Settings.read_text(file)?)?);
     read().with_context(|| format!("cannot use the bridge parameters in {}", file.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_forwarding_script_has_the_same_nat_ports() {
+        let expected = format!("ports={}-{}", NAT_PORTS.start(), NAT_PORTS.end());
+        assert!(include_str!("../../../deploy/systemd/nym-node-forwarding").lines().any(|line| line == expected));
+    }
+
+    #[test]
+    fn a_bridge_port_in_the_nat_range_is_a_conflict() {
+        for (number, conflicts) in [(10_239, false), (10_240, true), (32_767, true), (32_768, false)] {
+            let args = json!({ "addresses": [everywhere(number)], "id_pubkey": format!("{}=", "A".repeat(43)) });
+            let file = json!({ "version": "0", "transports": [{ "transport_type": "quic_plain", "args": args }] });
+            let (mut built_in, mut external) = (VpnOptions::default(), VpnOptions::default());
+            built_in.bridge_address = Some(everywhere(number));
+            external.external_bridge = Some(serde_json::from_value(file).unwrap());
+            for options in [built_in, external] {
+                assert_eq!(port_in_nat_range(everywhere(51_822), &options), conflicts.then_some(number));
+            }
+        }
+    }
 }

@@ -14,7 +14,7 @@ const MAX_UNANSWERED: u64 = 100;
 
 pub(super) async fn report(settings: &Settings, checks: &mut Checks) {
     let Settings { modes, wireguard, service_providers: providers, .. } = settings;
-    if let Some(conflict) = settings.nat_conflict() {
+    if let Some(conflict) = settings.nat_conflict(&settings.vpn_options().unwrap_or_default()) {
         return checks.bad(NAME, conflict);
     }
     if providers.runs(Kind::IpPacketRouter, modes.exit) {
