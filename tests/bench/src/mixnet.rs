@@ -3,6 +3,7 @@
 mod forwarding;
 mod memory;
 mod packets;
+mod unwrap;
 
 use std::path::Path;
 
@@ -15,11 +16,11 @@ use crate::row::{Goal, Row};
 pub async fn measure(programs: &Path) -> Result<Vec<Row>> {
     // First, while all memory that this process gets is new.
     let remembering = memory::measure()?;
-    let (mut rows, unwrapped) = packets::measure()?;
-    let forwarding = Forwarding::measure(programs).await?;
+    let (mut rows, unwrap_rate) = packets::measure()?;
+    let forwarding = Forwarding::measure(programs, unwrap_rate).await?;
     rows.push(
         Row::figure("packets forwarded by a node; peer: what is unwrapped", forwarding.per_core, "/s/core")
-            .against_rate(Some(unwrapped))
+            .against_rate(Some(forwarding.unwrapped))
             .at_least_times(0.7),
     );
     for (which, delay) in [("median", forwarding.median), ("p99", forwarding.p99)] {

@@ -15,7 +15,7 @@ use rand::rngs::OsRng;
 use test_support::process::{peak_megabytes, processor_seconds};
 
 use crate::Options;
-use crate::row::{Goal, Row, median};
+use crate::row::{Goal, Row, median, median_round};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Healthy and stalled phases alternate, so that other load on the machine affects both.
@@ -52,24 +52,37 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// The gateway's CPU time for taking a ticket and presenting it to ten signers, and to one.
+/// The gateway's CPU time for taking a ticket and presenting it to ten signers, and to one. The two networks take turns.
 async fn fan_out(options: &Options) -> Result<Row> {
-    const TICKETS: u32 = 299;
-    let mut costs = Vec::new();
-    for signers in [1, 10] {
+    const ROUNDS: u32 = 5;
+    const TICKETS: u32 = 149;
+    let mut sides = Vec::new();
+    for signers in [10, 1] {
         let network = start(options, signers).await?;
-        let (gateway, payments) = prepare(options, &network, &network.accounts.providers[0], TICKETS).await?;
-        let before = processor_seconds(gateway.pid())?;
-        pay(&gateway, &payments).await;
-        until(&gateway, 10 * POLL, |tickets| tickets.unconfirmed == 0).await?;
-        // For the signers beyond the threshold.
-        tokio::time::sleep(20 * POLL).await;
-        costs.push((processor_seconds(gateway.pid())? - before) * 1e3 / f64::from(TICKETS));
+        let (gateway, payments) = prepare(options, &network, &network.accounts.providers[0], ROUNDS * TICKETS).await?;
+        sides.push((gateway, payments, network));
+    }
+    let mut rounds = Vec::new();
+    for round in 1..=ROUNDS {
+        tracing::info!("ten signers and one, round {round} of {ROUNDS}");
+        let mut costs = [0.0; 2];
+        for ((gateway, payments, _), cost) in sides.iter().zip(&mut costs) {
+            let before = processor_seconds(gateway.pid())?;
+            pay(gateway, &payments[((round - 1) * TICKETS) as usize..][..TICKETS as usize]).await;
+            until(gateway, 5 * POLL, |tickets| tickets.unconfirmed == 0).await?;
+            // For the signers beyond the threshold.
+            tokio::time::sleep(10 * POLL).await;
+            *cost = (processor_seconds(gateway.pid())? - before) * 1e3 / f64::from(TICKETS);
+        }
+        rounds.push(costs);
+    }
+    for (gateway, _, network) in sides {
         drop(gateway);
         network.discard().await?;
     }
-    let work = format!("gateway CPU a ticket: {:.1} ms with 10 signers, {:.1} ms with 1", costs[1], costs[0]);
-    Ok(Row::new(work, costs[1] / costs[0], "times", Goal::Below(1.5)))
+    let [ten, one] = median_round(rounds);
+    let work = format!("gateway CPU a ticket: {ten:.1} ms with 10 signers, {one:.1} ms with 1");
+    Ok(Row::new(work, ten / one, "times", Goal::Below(1.5)))
 }
 
 /// The median time from sending a payment until the gateway's metrics show it confirmed. The stalling signer is a stopped process.
@@ -114,6 +127,7 @@ struct Cost {
 /// A new gateway takes a day's tickets as fast as it can, and is paid for them on the next day.
 async fn volume(options: &Options, network: &Localnet, account: &Account, count: u32) -> Result<Cost> {
     let (gateway, payments) = prepare(options, network, account, count).await?;
+    tracing::info!("taking {count} tickets from the payment to the payout");
     let (pid, paid_before) = (gateway.pid(), network.quorum.ecash.pool().await?.tickets_paid);
     let (began, processor, memory) = (Instant::now(), processor_seconds(pid)?, peak_megabytes(pid)?);
     join_all(payments.chunks(payments.len().div_ceil(CLIENTS)).map(|payments| pay(&gateway, payments))).await;

@@ -10,13 +10,16 @@ use nym_api::Config;
 use user::User;
 
 use crate::Options;
-use crate::row::{Goal, Row};
+use crate::row::{Goal, Row, median_round};
 
 /// Ticketbooks that are bought, each with its own deposit.
 const TICKETBOOKS: usize = 1500;
-/// Tickets that are verified one at a time, and as many together.
+/// Tickets that are verified one at a time.
 const TICKETS: usize = 1500;
 const AT_A_TIME: usize = 64;
+/// Turns of the signer with many tickets at a time, and of the library with the same tickets.
+const ROUNDS: usize = 7;
+const TICKETS_PER_ROUND: usize = 5 * AT_A_TIME;
 /// Requests before anything is counted.
 const WARM_UP: usize = 50;
 
@@ -98,19 +101,28 @@ async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
     let requests = user.requests(WARM_UP + TICKETBOOKS).await?;
     signer.load("blind-sign?keeps_request=true", &requests[..WARM_UP], 8).await?;
     let signed = signer.load("blind-sign?keeps_request=true", &requests[WARM_UP..], 16).await?;
-    let tickets = user.tickets(2 * TICKETS, &[(network.signers[0].url(), &signed.answers)], WARM_UP).await?;
+    let count = TICKETS + ROUNDS * TICKETS_PER_ROUND;
+    let tickets = user.tickets(count, &[(network.signers[0].url(), &signed.answers)], WARM_UP).await?;
     let (single, together) = tickets.split_at(TICKETS);
     // One connection: no ticket ever waits together with another.
     let alone = signer.load("verify-ecash-ticket", single, 1).await?;
-    let batched = signer.load("verify-ecash-ticket", together, AT_A_TIME).await?;
-    let [bare, with_decoding] = user.bare_rates(together, AT_A_TIME).await?;
+    let key = user.master_key().await?;
+    // A key builds its tables after some uses, and the signer's has them by now.
+    User::bare_rates(&key, &single[..WARM_UP], 1)?;
+    let mut rounds = [Vec::new(), Vec::new()];
+    for tickets in together.chunks(TICKETS_PER_ROUND) {
+        let batched = signer.load("verify-ecash-ticket", tickets, AT_A_TIME).await?.per_core();
+        for (rounds, library) in rounds.iter_mut().zip(User::bare_rates(&key, tickets, AT_A_TIME)?) {
+            rounds.push([batched, library]);
+        }
+    }
+    let [bare, with_decoding] = rounds.map(median_round);
+    let against = |work: &str, [ours, peer]: [f64; 2]| Row::figure(work, ours, "/s/core").against_rate(Some(peer));
     let row = |work: &str, load: &load::Load| Row::figure(work, load.per_core(), "/s/core");
     Ok(vec![
         row("blind-sign, HTTP, deposit and blacklist asked of a nyxlet", &signed),
         row("ticket verified, HTTP, one at a time", &alone),
-        row("the same, many at a time; peer: verifying alone", &batched).against_rate(Some(bare)),
-        row("the same; peer: decoding the points and verifying", &batched)
-            .against_rate(Some(with_decoding))
-            .at_least_times(0.9),
+        against("the same, many at a time; peer: verifying alone", bare),
+        against("the same; peer: decoding the points and verifying", with_decoding).at_least_times(0.9),
     ])
 }

@@ -107,6 +107,16 @@ pub fn median(mut figures: Vec<f64>) -> f64 {
     figures.get(figures.len() / 2).copied().unwrap_or(f64::NAN)
 }
 
+/// Of rounds with a figure and its baseline each, the one with the median ratio. A core's speed drifts within seconds, so only
+/// figures of the same round are comparable.
+pub fn median_round(mut rounds: Vec<[f64; 2]>) -> [f64; 2] {
+    let ratio = |round: &[f64; 2]| round[0] / round[1];
+    let ratios: Vec<f64> = rounds.iter().map(ratio).collect();
+    tracing::info!("ratios of the rounds: {ratios:.2?}");
+    rounds.sort_by(|one, other| ratio(one).total_cmp(&ratio(other)));
+    rounds.get(rounds.len() / 2).copied().unwrap_or([f64::NAN; 2])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

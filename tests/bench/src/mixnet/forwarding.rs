@@ -21,10 +21,14 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::nym_node::Node;
+use crate::row::median_round;
 
 const AVERAGE_DELAY: Duration = Duration::from_millis(15);
-/// Packets at full speed, and at half of it.
-const PACKETS: [usize; 2] = [60_000, 30_000];
+/// Turns of the node at full speed and of its baseline.
+const ROUNDS: usize = 9;
+/// Enough for a processor time that is counted in hundredths of a second.
+const PACKETS_PER_ROUND: usize = 10_000;
+const PACKETS_AT_HALF_LOAD: usize = 30_000;
 /// Packets that are made or unwrapped together.
 const TOGETHER: usize = 64;
 /// Packets under way at a time: the node drops what finds no room in a queue of 2000.
@@ -36,7 +40,9 @@ const SILENCE: Duration = Duration::from_secs(3);
 pub struct Forwarding {
     /// Packets per second of the node's processor time.
     pub per_core: f64,
-    /// Milliseconds that a packet takes longer than its sender wants, at half that speed.
+    /// The bare unwrap rate in the same round.
+    pub unwrapped: f64,
+    /// Milliseconds that a packet takes longer than its sender wants, at half the node's speed.
     pub median: f64,
     pub p99: f64,
     pub idle_megabytes: f64,
@@ -60,7 +66,7 @@ struct Ends {
 
 impl Forwarding {
     #[allow(clippy::cast_precision_loss, reason = "far below 2^52")]
-    pub async fn measure(programs: &Path) -> Result<Self> {
+    pub async fn measure(programs: &Path, unwrap_rate: impl Fn() -> Result<f64>) -> Result<Self> {
         let mut directory = Directory::start().await;
         let node = Node::start(programs, &directory.url, &["--mode", "mixnode"]).await?;
         let mut ends = Ends::around(&node, &mut directory).await?;
@@ -73,18 +79,20 @@ impl Forwarding {
         }
         let idle_megabytes = node.megabytes()?;
 
-        let packets = ends.make(PACKETS[0])?;
-        let before = node.processor_seconds()?;
-        let (_, received) = ends.pass(&packets, None).await?;
-        let per_core = received.len() as f64 / (node.processor_seconds()? - before);
-        ensure!(
-            received.len() * 100 > PACKETS[0] * 95,
-            "only {} of {} packets came through",
-            received.len(),
-            PACKETS[0]
-        );
+        let mut rounds = Vec::new();
+        for round in 1..=ROUNDS {
+            tracing::info!("forwarding, round {round} of {ROUNDS}");
+            let packets = ends.make(PACKETS_PER_ROUND)?;
+            let before = node.processor_seconds()?;
+            let count = ends.pass(&packets, None).await?.1.len();
+            ensure!(count * 100 > PACKETS_PER_ROUND * 95, "only {count} of {PACKETS_PER_ROUND} packets came through");
+            let unwrapped = unwrap_rate()?;
+            // Read after the baseline's turn, to count work that the node has put off.
+            rounds.push([count as f64 / (node.processor_seconds()? - before), unwrapped]);
+        }
+        let [per_core, unwrapped] = median_round(rounds);
 
-        let packets = ends.make(PACKETS[1])?;
+        let packets = ends.make(PACKETS_AT_HALF_LOAD)?;
         let (sent, received) = ends.pass(&packets, Some(per_core / 2.0)).await?;
         let mut late = Vec::new();
         for (number, arrived) in ends.read(&received)? {
@@ -93,7 +101,7 @@ impl Forwarding {
         }
         late.sort_by(f64::total_cmp);
         let quantile = |percent: usize| late.get(late.len() * percent / 100).copied().context("nothing came through");
-        Ok(Self { per_core, median: quantile(50)?, p99: quantile(99)?, idle_megabytes })
+        Ok(Self { per_core, unwrapped, median: quantile(50)?, p99: quantile(99)?, idle_megabytes })
     }
 }
 

@@ -7,14 +7,14 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use cpu_time::ThreadTime;
 use nym_packets::{
-    AckKey, Acknowledged, Destination, HeaderPlan, Hop, NodeAddress, PacketSecrets, PacketSize, ReplyBlock, SecretKey,
-    Version,
+    AckKey, Acknowledged, Destination, HeaderPlan, Hop, NodeAddress, PacketSize, ReplyBlock, SecretKey, Version,
 };
 use rand::rngs::OsRng;
 use sphinx_packet::header::delays::Delay;
 use sphinx_packet::route::{Destination as PeerDestination, DestinationAddressBytes, Node, NodeAddressBytes};
 use sphinx_packet::{SphinxPacket, SphinxPacketBuilder};
 
+use super::unwrap::unwrap_batch;
 use crate::row::{Row, median};
 
 const HOPS: usize = 4;
@@ -23,8 +23,8 @@ const TOGETHER: usize = 32;
 /// Each side has its turn as often.
 const ROUNDS: usize = 9;
 
-/// The rows, and how many packets a second of processor time unwraps together.
-pub fn measure() -> Result<(Vec<Row>, f64)> {
+/// The rows, and a function that measures how many packets a second of processor time unwraps together.
+pub fn measure() -> Result<(Vec<Row>, impl Fn() -> Result<f64>)> {
     let rng = &mut OsRng;
     let nodes: [_; HOPS] = std::array::from_fn(|_| SecretKey::generate(rng));
     let address = NodeAddress::from(SocketAddr::from((Ipv4Addr::LOCALHOST, 1789)));
@@ -39,15 +39,7 @@ pub fn measure() -> Result<(Vec<Row>, f64)> {
         ReplyBlock::new(&plan, &mut OsRng)?.into_packet(&plaintext, PacketSize::Regular)
     };
     let packets = (0..TOGETHER).map(|_| Ok(build()?.packet)).collect::<Result<Vec<_>>>()?;
-    let unwrap = |count: usize| {
-        let mut packets = packets[..count].to_vec();
-        let keyed: Vec<_> = packets.iter().map(|packet| (&nodes[0], packet.as_slice())).collect();
-        let secrets = PacketSecrets::derive_all(&keyed).into_iter().collect::<Result<Vec<_>, _>>()?;
-        let fresh = secrets.iter().zip(packets.iter_mut().map(Vec::as_mut_slice)).collect();
-        let unwrapped = PacketSecrets::process_all(fresh).iter().filter(|unwrapped| unwrapped.is_ok()).count();
-        anyhow::ensure!(unwrapped == count, "a packet was not unwrapped");
-        Ok(packets)
-    };
+    let unwrap = |count: usize| unwrap_batch(&nodes[0], &packets[..count]);
 
     let peer_node = (*nodes[0].as_bytes()).into();
     let peer_unwrap = || {
@@ -88,7 +80,8 @@ pub fn measure() -> Result<(Vec<Row>, f64)> {
         row("packets unwrapped 32 at a time", together, peer_unwraps, 2.2),
         row("packets built with their acks", with_ack, peer_builds, 2.0),
     ];
-    Ok((rows, together))
+    let key = nodes[0].clone();
+    Ok((rows, move || rate(250, TOGETHER, || unwrap_batch(&key, &packets))))
 }
 
 /// Packets per second of processor time.

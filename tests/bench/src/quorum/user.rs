@@ -61,7 +61,7 @@ impl User {
     pub async fn tickets(&self, count: usize, answers: &[(&Url, &[String])], first: usize) -> Result<Vec<Vec<u8>>> {
         let now = self.ecash.ledger().queries().block_time(None).await?.unix_timestamp();
         let day = EcashDay::containing(now)?;
-        let master = PreparedKey::new(self.api.master_verification_key(Some(self.keys.epoch_id)).await?)?;
+        let master = self.master_key().await?;
         let expiration = day.default_expiration()?;
         let dates = self.api.aggregated_expiration_date_signatures(Some(expiration), Some(self.keys.epoch_id)).await?;
         let coins = self.api.aggregated_coin_indices_signatures(Some(self.keys.epoch_id)).await?;
@@ -92,10 +92,14 @@ impl User {
         anyhow::bail!("{} ticketbooks are too few for {count} tickets", self.secrets.len() - first)
     }
 
+    /// The key that verifies tickets.
+    pub async fn master_key(&self) -> Result<PreparedKey> {
+        Ok(PreparedKey::new(self.api.master_verification_key(Some(self.keys.epoch_id)).await?)?)
+    }
+
     /// Tickets that this thread verifies per second of its processor time, in batches: decoded ones, and from their bytes.
     #[allow(clippy::cast_precision_loss, reason = "a few thousand tickets")]
-    pub async fn bare_rates(&self, bodies: &[Vec<u8>], batch: usize) -> Result<[f64; 2]> {
-        let key = PreparedKey::new(self.api.master_verification_key(Some(self.keys.epoch_id)).await?)?;
+    pub fn bare_rates(key: &PreparedKey, bodies: &[Vec<u8>], batch: usize) -> Result<[f64; 2]> {
         let read = |body: &Vec<u8>| Ok(serde_json::from_slice::<VerifyEcashTicketBody>(body)?.credential.to_bytes());
         let encoded = bodies.iter().map(read).collect::<Result<Vec<_>>>()?;
         let started = ThreadTime::now();
@@ -104,12 +108,7 @@ impl User {
         let decoding = started.elapsed();
         let claims: Vec<_> = tickets
             .iter()
-            .map(|ticket| Claim {
-                payment: &ticket.payment,
-                pay_info: &ticket.pay_info,
-                day: ticket.spend_date,
-                key: &key,
-            })
+            .map(|ticket| Claim { payment: &ticket.payment, pay_info: &ticket.pay_info, day: ticket.spend_date, key })
             .collect();
         for claims in claims.chunks(batch) {
             verify_batch(claims, CoinIndexProof::Required, &mut OsRng).into_iter().collect::<Result<(), _>>()?;
