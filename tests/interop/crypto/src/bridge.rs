@@ -1,13 +1,15 @@
-//! The same objects on both sides, carried over by their encodings.
+//! The same objects on both sides, carried over by their encodings. `crate::peer` is the newest published e-cash crate in the
+//! bench, and the version in upstream's SDK in `tests/ecash.rs`, which includes this file.
 
 use anyhow::{Context, Result};
 use bincode::Options;
 use nym_ecash as ours;
-use peer_ecash as peer;
-use peer_ecash::scheme::coin_indices_signatures::AnnotatedCoinIndexSignature;
-use peer_ecash::scheme::expiration_date_signatures::AnnotatedExpirationDateSignature;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+
+use crate::peer;
+use crate::peer::scheme::coin_indices_signatures::AnnotatedCoinIndexSignature;
+use crate::peer::scheme::expiration_date_signatures::AnnotatedExpirationDateSignature;
 
 /// The binary encoding of the network.
 pub fn to_bin<T: Serialize>(value: &T) -> Result<Vec<u8>> {

@@ -6,16 +6,16 @@ use std::hint::black_box;
 use anyhow::Result;
 use nym_ecash as ours;
 use nym_ecash::{CoinIndexProof, EcashDay, PayInfo, TicketType, WithdrawalRequest};
-use peer_ecash as peer;
-use peer_ecash::scheme::coin_indices_signatures::{
-    CoinIndexSignatureShare, aggregate_annotated_indices_signatures, sign_coin_indices,
-};
-use peer_ecash::scheme::expiration_date_signatures::{
-    ExpirationDateSignatureShare, aggregate_annotated_expiration_signatures, sign_expiration_date,
-};
 use rand::rngs::OsRng;
 
 use crate::bridge::{Sets, SharedQuorum, from_bin, shares, to_bin};
+use crate::peer;
+use crate::peer::scheme::coin_indices_signatures::{
+    CoinIndexSignatureShare, aggregate_annotated_indices_signatures, sign_coin_indices,
+};
+use crate::peer::scheme::expiration_date_signatures::{
+    ExpirationDateSignatureShare, aggregate_annotated_expiration_signatures, sign_expiration_date,
+};
 use crate::rows::Row;
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;

@@ -7,3 +7,7 @@ pub mod ecash_rows;
 pub mod report;
 pub mod rows;
 pub mod sphinx_rows;
+#[path = "../../../bench/src/mixnet/unwrap.rs"]
+mod unwrap;
+
+use peer_ecash_2 as peer;

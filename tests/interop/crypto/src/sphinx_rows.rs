@@ -1,14 +1,16 @@
 //! Unwrapping packets, against the newest `sphinx-packet`. `scripts/bench mixnet` compares with the version in upstream's nodes.
 
+use std::hint::black_box;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::Result;
-use nym_packets::{Destination, HeaderPlan, Hop, PacketSecrets, PacketSize, ReplyBlock, SecretKey, Version};
+use nym_packets::{Destination, HeaderPlan, Hop, PacketSize, ReplyBlock, SecretKey, Version};
 use peer_sphinx::SphinxPacket;
 use rand::rngs::OsRng;
 
 use crate::rows::Row;
+use crate::unwrap::unwrap_batch;
 
 /// Measures all rows. Both sides unwrap the same packets.
 pub fn sphinx_rows(done: &mut dyn FnMut(Row)) -> Result<()> {
@@ -25,11 +27,8 @@ pub fn sphinx_rows(done: &mut dyn FnMut(Row)) -> Result<()> {
     };
     for (work, size, goal) in [("unwrap 32 packets one by one", 1, 1.6), ("unwrap 32 packets together", 32, 2.0)] {
         done(Row::measure(work, goal, 100, &mut peer, &mut || {
-            for batch in packets.clone().chunks_mut(size) {
-                let keyed: Vec<_> = batch.iter().map(|packet| (&key, packet.as_slice())).collect();
-                let secrets: Vec<_> = PacketSecrets::derive_all(&keyed).into_iter().flatten().collect();
-                let fresh = secrets.iter().zip(batch.iter_mut().map(Vec::as_mut_slice)).collect();
-                assert_eq!(PacketSecrets::process_all(fresh).iter().flatten().count(), size);
+            for batch in packets.chunks(size) {
+                black_box(unwrap_batch(&key, batch)).expect("the packets are for this key");
             }
         }));
     }

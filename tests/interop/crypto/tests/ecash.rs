@@ -1,7 +1,11 @@
 //! Issuance, sets, spending, identification, Merkle proofs and stored types across the two implementations.
 
+#[path = "../src/bridge.rs"]
+#[allow(dead_code, reason = "shared with the bench")]
+mod bridge;
+
 use anyhow::{Result, anyhow, ensure};
-use interop_crypto::bridge::{Sets, SharedQuorum, from_bin, shares, through_json, to_bin};
+use bridge::{Sets, SharedQuorum, from_bin, shares, through_json, to_bin};
 use nym_curve::{G1, G1Affine, Point};
 use nym_ecash as ours;
 use nym_ecash::{CoinIndexProof, EcashDay, PayInfo, Stored, TicketType};
