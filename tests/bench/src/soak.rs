@@ -21,6 +21,10 @@ const KEY_VALIDITY: u32 = 6;
 const STEP: Duration = Duration::from_secs(20);
 const PATIENCE: Duration = Duration::from_secs(60);
 const PAGE: usize = 200_000;
+/// Parts of the run whose median memory is shown.
+const PARTS: usize = 6;
+/// A client keeps reply keys for a day by default. This still outlasts the node keys of their reply blocks.
+const CLIENT_RETENTION: &str = "\n[core.debug.reply_surbs]\nmaximum_reply_key_age = '5m'\n";
 
 /// The processes of one program, together.
 struct Watched {
@@ -88,6 +92,8 @@ async fn staying_client(options: &Options, network: &Localnet) -> Result<(Proces
     let command = [&home, &*program.to_string_lossy(), "-c", &env_file.to_string_lossy(), "socks5"].map(str::to_owned);
     let made = Command::new("env").args(&command).args(["init", "--id", "soak"]).output().await?;
     ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
+    let config = folder.join(".nym/socks5-clients/soak/config/config.toml");
+    std::fs::write(&config, std::fs::read_to_string(&config)? + CLIENT_RETENTION)?;
     let arguments: Vec<_> =
         command.iter().map(String::as_str).chain(["run", "--id", "soak", "--port", &port]).collect();
     let (client, address) =
@@ -152,6 +158,11 @@ impl Watched {
             flat("MB of memory", thirds(&|sample| sample.megabytes)),
             flat("descriptors", thirds(&|sample| sample.descriptors)),
         ];
+        for part in 1..=PARTS {
+            let [from, to] = [part - 1, part].map(|edge| edge * self.samples.len() / PARTS);
+            let megabytes = median(self.samples[from..to].iter().map(|sample| sample.megabytes).collect());
+            rows.push(Row::figure(format!("{name}: median memory in part {part} of {PARTS}"), megabytes, "MB"));
+        }
         for file in self.samples.last().into_iter().flat_map(|last| last.files.keys()) {
             let [middle, last] = thirds(&|sample| sample.files.get(file).copied().unwrap_or(0.0));
             if last - middle >= minutes {
