@@ -38,6 +38,7 @@ pub async fn measure() -> Result<Vec<Row>> {
 
 /// Returns the bytes and seconds.
 async fn download(millions: u32, rows: &mut Vec<Row>) -> Result<(f64, f64)> {
+    tracing::info!("downloading a week of {millions} million tickets a day, about {millions} min");
     let (key, today, mut random) =
         (SigningKey::from_bytes(&[1; 32]), EcashDay::containing(1_700_000_000)?, StdRng::seed_from_u64(1));
     let (identity, mut logs) = (key.verifying_key(), BTreeMap::new());

@@ -71,7 +71,11 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
             rows.extend([bench.socks().await?, bench.message().await?]);
             anyhow::Ok(())
         };
-        measured.await.with_context(|| format!("on the line {}", line.name))?;
+        let outcome = measured.await.with_context(|| format!("on the line {}", line.name));
+        if let Err(error) = outcome {
+            tracing::error!("{error:#}");
+            rows.push(Row::new(format!("{}: measurements that broke off", line.name), 1.0, "", Goal::AtMost(0.0)));
+        }
     }
     Ok(rows)
 }

@@ -27,6 +27,7 @@ mod vpn;
 use std::fs;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::{Parser, ValueEnum};
@@ -112,6 +113,13 @@ async fn main() -> Result<ExitCode> {
         .with_ansi(false)
         .with_writer(std::io::stderr)
         .init();
+    // Some rows take minutes.
+    std::thread::spawn(|| {
+        for minutes in 1..u32::MAX {
+            std::thread::sleep(Duration::from_secs(60));
+            tracing::info!("still measuring after {minutes} min");
+        }
+    });
     let rows = match options.group {
         Group::Chain => chain::measure(&options).await?,
         Group::Quorum => quorum::measure(&options).await?,

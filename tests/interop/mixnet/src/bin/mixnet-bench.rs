@@ -81,7 +81,8 @@ async fn applications(network: &LocalnetProgram, report: &mut Report) -> Result<
     let goal = 1000.0 * BYTES as f64 / (0.9 * CARRIED_BY_REPLY_BLOCKS);
     let usual = async |sdk| {
         let mut sum = 0.0;
-        for _ in 0..SCHEDULES {
+        for number in 1..=SCHEDULES {
+            eprintln!("paced download {number} of {SCHEDULES}, about 40 s");
             sum += download(sdk, as_usual).await?;
         }
         Ok(sum / f64::from(SCHEDULES))
