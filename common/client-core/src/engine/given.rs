@@ -9,6 +9,8 @@ use rand::{CryptoRng, RngCore};
 
 /// Reply blocks whose keys are remembered: about 40 MB.
 const MOST_KEYS: usize = 1 << 18;
+/// More than the keys can refer to, so that forgetting the others makes room.
+const MAX_CORRESPONDENTS: usize = MOST_KEYS + MOST_KEYS / 2;
 
 /// What answers are known by, and what their senders know this client by.
 #[derive(Debug)]
@@ -34,12 +36,16 @@ impl Given {
         Self { correspondents: HashMap::new(), keys: HashMap::new(), by_age: VecDeque::new(), most_age }
     }
 
-    /// What a recipient knows this client by: everybody something else, always the same.
+    /// What a recipient knows this client by: everybody something else. It changes only if the client has so many recipients
+    /// that it must forget those without reply blocks.
     pub(super) fn correspondent(
         &mut self,
         recipient: Recipient,
         rng: &mut (impl RngCore + CryptoRng),
     ) -> Arc<Correspondent> {
+        if self.correspondents.len() >= MAX_CORRESPONDENTS {
+            self.correspondents.retain(|_, known| Arc::strong_count(known) > 1);
+        }
         let new = || Arc::new(Correspondent { recipient: Some(recipient), tag: SenderTag::random(rng) });
         self.correspondents.entry(recipient).or_insert_with(new).clone()
     }
@@ -78,5 +84,30 @@ impl Given {
     /// The key of an answer, and who had it. Each is good for one.
     pub(super) fn take_key(&mut self, digest: &ReplyKeyDigest) -> Option<(ReplyKey, Arc<Correspondent>)> {
         self.keys.remove(digest)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use nym_packets::PublicKey;
+    use rand::SeedableRng as _;
+
+    use super::*;
+
+    #[test]
+    fn only_recipients_without_reply_blocks_are_forgotten() {
+        let (mut given, rng) = (Given::new(Duration::MAX), &mut rand::rngs::StdRng::seed_from_u64(1));
+        let first = Recipient::from_bytes(&[0; Recipient::LEN]).expect("zero is a point");
+        let tag = {
+            let known = given.correspondent(first, rng);
+            given.new_key(&known, Duration::ZERO, rng);
+            known.tag
+        };
+        for number in 0..MAX_CORRESPONDENTS as u64 {
+            let mut key = [1; 32];
+            key[..8].copy_from_slice(&number.to_le_bytes());
+            given.correspondent(Recipient { encryption: PublicKey::from_bytes(key), ..first }, rng);
+        }
+        assert_eq!((given.correspondents.len(), given.correspondent(first, rng).tag), (2, tag));
     }
 }
