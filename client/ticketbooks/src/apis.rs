@@ -40,7 +40,7 @@ pub trait Apis: Sync {
 
     /// The lengths of a signer's lists of spent tickets. By default there are no lists.
     fn spent_tickets(&self, api: &Url) -> impl Future<Output = Result<SpentTicketsStatus, String>> + Send {
-        std::future::ready(Err(format!("no lists of spent tickets are available from {api}")))
+        std::future::ready(Err(format!("no lists of spent tickets are available from {}", nyxd_client::redacted(api))))
     }
 
     /// A signed segment of the signer's own list of a day, starting at entry `from`.
@@ -50,7 +50,7 @@ pub trait Apis: Sync {
         day: EcashDay,
         from: u64,
     ) -> impl Future<Output = Result<Vec<u8>, String>> + Send {
-        std::future::ready(Err(format!("entry {from} of {day} is not available from {api}")))
+        std::future::ready(Err(format!("entry {from} of {day} is not available from {}", nyxd_client::redacted(api))))
     }
 }
 

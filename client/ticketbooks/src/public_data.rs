@@ -117,8 +117,9 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             match answer.unwrap_or_else(|_| Err(self.no_answer())) {
                 Ok(found) => return Ok(found),
                 Err(reason) => {
+                    let api = nyxd_client::redacted(api);
                     tracing::info!(%api, reason, "no {what}");
-                    tried.push((api.to_string(), reason));
+                    tried.push((api, reason));
                 }
             }
         }

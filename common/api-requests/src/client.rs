@@ -523,6 +523,8 @@ fn date_and_epoch(expiration: Option<EcashDay>, epoch_id: Option<u64>) -> Vec<(&
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
     use super::*;
 
     #[test]

@@ -225,6 +225,8 @@ fn read_bridges(file: &Path) -> anyhow::Result<BridgeParameters> {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
     use serde_json::json;
 
     use super::*;
