@@ -21,7 +21,7 @@ pub async fn measure(programs: &Path) -> Result<Vec<Row>> {
     rows.push(
         Row::figure("packets forwarded by a node; peer: what is unwrapped", forwarding.per_core, "/s/core")
             .against_rate(Some(forwarding.unwrapped))
-            .at_least_times(0.7),
+            .at_least_times(0.87),
     );
     for (which, delay) in [("median", forwarding.median), ("p99", forwarding.p99)] {
         let work = format!("delay beyond the sender's at half load, {which}");
