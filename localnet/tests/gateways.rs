@@ -16,6 +16,7 @@ use mixnet_rig::vpn::{Gateways, paid_gateway};
 use nym_ecash::TicketType;
 use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys, Tickets};
+use nym_node_requests::spent_query::{Request, SPENT_QUERY_PATH, SpentQuery};
 use nym_node_requests::{Authentication, ClientMessage, GatewayMessage, TypedError};
 use nym_packets::SessionKey;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
@@ -105,12 +106,13 @@ async fn a_gateway_that_gets_no_lists_queries_the_signers_for_its_clients() {
     let (folder, user) =
         (tempfile::tempdir().unwrap(), network.user(&network.accounts.users[0], "payer").await.unwrap());
     user.buy(TYPE).await.unwrap();
-    let wallet = user.buyer.store.ticketbooks().await.unwrap()[0].book.wallet();
+    let held = user.buyer.store.ticketbooks().await.unwrap().remove(0);
     let first = Gateway::start(&network, &network.accounts.providers[0], folder.path()).await;
     let second = Gateway::start(&network, &network.accounts.providers[1], folder.path()).await;
     let entry = EntryGateway::plain(second.node.identity(), &[second.config.clients_address]).unwrap();
-    let serial = |index| wallet.serial_number(index).unwrap();
-    let status = async |index, challenge| entry.ticket_status(TicketQuery { serial: serial(index), challenge }).await;
+    let serial = |index| held.book.wallet().serial_number(index).unwrap();
+    let ticket = |index, challenge| TicketQuery { serial: serial(index), epoch_id: held.epoch_id, challenge };
+    let status = async |index, challenge| entry.ticket_status(ticket(index, challenge)).await;
 
     eventually("the gateway's keys", async || status(0, None).await == TicketStatus::Unspent(vec![])).await;
     for gateway in [&first, &second] {
@@ -121,6 +123,17 @@ async fn a_gateway_that_gets_no_lists_queries_the_signers_for_its_clients() {
     }
     let is_attested = async || matches!(status(2, Some([5; 32])).await, TicketStatus::Unspent(all) if all[0].is_valid(&serial(2), &[5; 32]));
     eventually("the signer's attestation", is_attested).await;
+
+    let identity = ed25519_dalek::VerifyingKey::from_bytes(&second.node.identity()).unwrap();
+    let url = format!("http://{}{SPENT_QUERY_PATH}", second.config.clients_address);
+    let post = async |body: &[u8]| reqwest::Client::new().post(&url).body(body.to_vec()).send().await.unwrap();
+    for index in [0, 1, 2] {
+        let (query, body) = SpentQuery::new(&identity, Request::Token, &mut OsRng);
+        let token = query.token(&post(&body).await.bytes().await.unwrap()).unwrap();
+        let (_, body) = SpentQuery::new(&identity, Request::Status(token, ticket(index, Some([5; 32]))), &mut OsRng);
+        assert_eq!(post(&body).await.content_length(), Some(125), "spent or not");
+        assert_eq!(post(&body).await.status(), 429, "a replay");
+    }
     network.discard().await.unwrap();
 }
 

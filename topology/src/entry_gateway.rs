@@ -1,14 +1,13 @@
 //! HTTP requests of a client to its own gateway, on the port for clients (`docs/protocol/topology.md` §7).
 
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::VerifyingKey;
 use nym_api_requests::client::USER_AGENT;
 use nym_io::http::{read_body, send};
-use nym_node_requests::spent_query::{SPENT_QUERY_PATH, SpentQuery, TicketQuery, TicketStatus};
+use nym_node_requests::spent_query::{Request, SPENT_QUERY_PATH, SpentQuery, TicketQuery, TicketStatus, Token};
+use nyxd_client::Proxy;
 use rand::rngs::OsRng;
 use url::Url;
 
@@ -28,7 +27,6 @@ pub struct EntryGateway {
     http: reqwest::Client,
     /// They are tried in this order.
     origins: Vec<Url>,
-    has_answered: Arc<AtomicBool>,
 }
 
 impl EntryGateway {
@@ -48,44 +46,77 @@ impl EntryGateway {
         bs58::encode(self.identity).into_string()
     }
 
-    /// Whether the gateway answers queries about tickets, or has done so as `earlier`.
-    pub async fn probe(&self, earlier: Option<&Self>) -> bool {
-        if earlier
-            .is_some_and(|earlier| earlier.identity == self.identity && earlier.has_answered.load(Ordering::Relaxed))
-        {
-            self.has_answered.store(true, Ordering::Relaxed);
-            return true;
+    /// Whether the gateway takes queries about tickets. `None` if it is unreachable or overloaded.
+    pub async fn takes_queries(&self) -> Option<bool> {
+        match self.token().await {
+            Err(TicketStatus::Unanswered) => None,
+            token => Some(token.is_ok()),
         }
-        // No ticket has this serial number.
-        self.query(TicketQuery { serial: [0; 48], challenge: None }).await != TicketStatus::Unknown
     }
 
     /// Whether the gateway knows this ticket as spent.
     pub async fn ticket_status(&self, ticket: TicketQuery) -> TicketStatus {
-        for _ in 1..MAX_ATTEMPTS {
-            match self.query(ticket).await {
-                TicketStatus::Unanswered if ticket.challenge.is_some() => tokio::time::sleep(RETRY_DELAY).await,
-                status => return status,
-            }
-        }
-        self.query(ticket).await
+        self.ticket_status_with(ticket, || {}).await
     }
 
-    async fn query(&self, ticket: TicketQuery) -> TicketStatus {
-        let Ok(identity) = VerifyingKey::from_bytes(&self.identity) else { return TicketStatus::Unknown };
-        let (query, request) = SpentQuery::new(&identity, ticket, &mut OsRng);
-        for url in self.origins.iter().filter_map(|origin| origin.join(SPENT_QUERY_PATH).ok()) {
-            if let Ok(response) = send(self.http.post(url).timeout(TIMEOUT).body(request.clone())).await
-                // Strangers can overload the gateway or its proxy.
-                && !matches!(response.status().as_u16(), 429 | 502 | 504)
-                && let Ok(body) = read_body(response, MAX_RESPONSE_LENGTH).await
-            {
-                let status = query.status(&body);
-                self.has_answered.fetch_or(status.is_some(), Ordering::Relaxed);
-                return status.unwrap_or(TicketStatus::Unknown);
+    /// The same. The serial number is sent only after the gateway has responded and `before_sending` has run.
+    pub async fn ticket_status_with(&self, ticket: TicketQuery, before_sending: impl Fn()) -> TicketStatus {
+        for attempt in 0..if ticket.challenge.is_some() { MAX_ATTEMPTS } else { 1 } {
+            if attempt > 0 {
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+            let status = match self.token().await {
+                Ok(token) => {
+                    before_sending();
+                    self.request(Request::Status(token, ticket), SpentQuery::status).await
+                }
+                Err(status) => Err(status),
+            };
+            match status {
+                Err(TicketStatus::Unanswered) => {}
+                Ok(status) | Err(status) => return status,
             }
         }
-        if self.has_answered.load(Ordering::Relaxed) { TicketStatus::Unanswered } else { TicketStatus::Unknown }
+        TicketStatus::Unanswered
+    }
+
+    async fn token(&self) -> Result<Token, TicketStatus> {
+        self.request(Request::Token, SpentQuery::token).await
+    }
+
+    /// The error is `Unanswered` for every failure that a flood of the gateway or its proxy can cause, and `Unknown` for the others.
+    async fn request<T>(
+        &self,
+        request: Request,
+        decode: fn(&SpentQuery, &[u8]) -> Option<T>,
+    ) -> Result<T, TicketStatus> {
+        let identity = VerifyingKey::from_bytes(&self.identity).map_err(|_| TicketStatus::Unknown)?;
+        let (query, body) = SpentQuery::new(&identity, request, &mut OsRng);
+        for url in self.origins.iter().filter_map(|origin| origin.join(SPENT_QUERY_PATH).ok()) {
+            match send(self.http.post(url.clone()).timeout(TIMEOUT).body(body.clone())).await {
+                Ok(response) if !is_overload(&url, request, response.status().as_u16()) => {
+                    if let Ok(body) = read_body(response, MAX_RESPONSE_LENGTH).await {
+                        return decode(&query, &body).ok_or(TicketStatus::Unknown);
+                    }
+                }
+                Err(error) if error.is_timeout() || error.is_connect() => {}
+                _ if request == Request::Token && self.has_only_websockets(url).await => {
+                    return Err(TicketStatus::Unknown);
+                }
+                _ => {}
+            }
+        }
+        Err(TicketStatus::Unanswered)
+    }
+
+    /// Older and upstream gateways close the connection after a query, as an overloaded one may. Only they open a WebSocket on this path.
+    async fn has_only_websockets(&self, mut url: Url) -> bool {
+        url.set_path("/api/v1/topology/proof");
+        let upgrade =
+            self.http.get(url).timeout(TIMEOUT).header("connection", "upgrade").header("upgrade", "websocket");
+        let upgrade =
+            upgrade.header("sec-websocket-version", "13").header("sec-websocket-key", "AAAAAAAAAAAAAAAAAAAAAA==");
+        send(upgrade).await.is_ok_and(|response| response.status() == reqwest::StatusCode::SWITCHING_PROTOCOLS)
     }
 
     pub(crate) fn mirrors(&self) -> Vec<Mirror> {
@@ -102,8 +133,18 @@ impl EntryGateway {
         Some(Self {
             identity,
             origins,
-            has_answered: Arc::default(),
-            http: Mirror::client(TIMEOUT, USER_AGENT).pool_idle_timeout(TIMEOUT).build().ok()?,
+            http: Mirror::client(TIMEOUT, USER_AGENT).pool_idle_timeout(TIMEOUT).http1_only().build().ok()?,
         })
+    }
+}
+
+fn is_overload(url: &Url, request: Request, status: u16) -> bool {
+    // The user's own proxy may reach a gateway with a WebSocket and still fail these requests.
+    let is_proxied = || url.scheme() == "http" && Proxy::for_destination(url.authority(), false).is_some();
+    match (status, request) {
+        (408 | 429, _) => true,
+        (500 | 502..=504, Request::Token) => !is_proxied(),
+        // With 503, the gateway says that it cannot tell.
+        _ => matches!(status, 500 | 502 | 504),
     }
 }

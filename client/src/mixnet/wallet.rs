@@ -71,9 +71,6 @@ impl Wallet {
     }
 
     pub(super) fn screened_by(self, entry: Option<EntryGateway>) -> Self {
-        if let Some(entry) = entry.clone() {
-            tokio::spawn(async move { entry.probe(None).await });
-        }
         Self { entry, ..self }
     }
 
@@ -87,9 +84,8 @@ impl Wallet {
     /// # Errors
     /// [`GatewayClientError::BandwidthControllerError`] without tickets, [`GatewayClientError::GatewayError`] if the gateway gives nothing for them.
     pub(super) async fn payment(self: &Arc<Self>) -> GatewayResult<Vec<u8>> {
-        let pay = self.elsewhere(async |wallet| {
-            Ok((wallet.next_payment().await, has_failed_check(wallet.purse.store().await?).await))
-        });
+        let pay = self
+            .elsewhere(async |wallet| Ok((wallet.next_payment().await, has_failed_check(wallet.purse.store().await?))));
         let (payment, needs_check) = pay.await?;
         if needs_check && !self.is_retrying_check.swap(true, Ordering::Relaxed) {
             let wallet = Arc::downgrade(self);

@@ -1,9 +1,9 @@
 //! For this project's programs alone. These items may change in any release.
 //!
 //! Before a payment, a client queries its gateway about the ticket. It reads the signers' lists only if the store is a copy, if the
-//! gateway calls the ticket spent, or if the first ticket of a run gets no attestations (`docs/protocol/spent-tickets.md` §8).
+//! gateway calls the ticket spent, or if a ticketbook's first tickets in a run get no attestations (`docs/protocol/spent-tickets.md` §8).
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -11,18 +11,30 @@ pub use nym_api_requests::attestations::{TicketQuery, TicketStatus};
 use nym_ecash::{EcashDay, IssuedTicketBook, SerialNumber, TicketType};
 use nym_io::backoff::doubled;
 use nyxd_client::Ledger;
+use parking_lot::Mutex;
 
 use crate::spent::Checked;
-use crate::store::{HeldTicketbook, book_key};
+use crate::store::{BookKey, HeldTicketbook, book_key};
 use crate::{Apis, Buyer, Result, Store, TicketbookError};
+
+/// Tickets of each ticketbook that need attestations in a run. One is too few, because a store may be rolled back to tickets that
+/// never reached the signers. Clients give up after losing three in a row.
+const ATTESTED_TICKETS: u64 = 4;
 
 /// What gateways have answered since the store was opened.
 #[derive(Debug, Default)]
 pub(crate) struct Screening {
-    /// The types whose first ticket has been checked. A gateway's answer suffices for later ones.
-    begun: HashSet<TicketType>,
+    /// For each ticketbook, the index from which on a gateway's answer suffices.
+    trusted_from: Mutex<HashMap<BookKey, u64>>,
     /// Tickets that a gateway has called spent, until the signers have decided. A lack of an answer does not clear them.
-    suspects: HashSet<SerialNumber>,
+    suspects: Mutex<HashSet<SerialNumber>>,
+    /// The ticketbooks whose check has failed while a payment waited for it. From then on, it is retried at random times: by
+    /// withholding their answers, servers could otherwise get a request before every payment.
+    unchecked: Mutex<HashSet<BookKey>>,
+    /// The same for those in an application's own storage, each with the end of its tickets.
+    unchecked_elsewhere: Mutex<HashMap<BookKey, (IssuedTicketBook, u64)>>,
+    /// Held by [`check_if_copied`], so that concurrent payments share one check.
+    copy_check: tokio::sync::Mutex<()>,
 }
 
 /// Queries a gateway about the ticket that the next [`Store::payment`] would reveal for the first time, and skips spent tickets if
@@ -30,7 +42,7 @@ pub(crate) struct Screening {
 ///
 /// # Errors
 /// When the store fails. Also if the gateway calls the ticket spent and the signers do not answer: spending it could
-/// reveal the buyer, and skipping it would let a gateway destroy ticketbooks. Also if the first query of a run times out.
+/// reveal the buyer, and skipping it would let a gateway destroy ticketbooks. Also if a query with a challenge is not answered.
 pub async fn screen(
     buyer: &Buyer<impl Ledger, impl Apis>,
     (ticket_type, provider): (TicketType, &[u8; 32]),
@@ -55,7 +67,11 @@ pub async fn screen_book(
     query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
 ) -> Result<bool> {
     let check = async || Ok(buyer.check(&[(book, end)], None).await?.iter().all(Checked::is_complete));
-    Ok(confirm(&buyer.store, book, book.spent_tickets..end, query, check).await?.is_some())
+    let outcome = confirm(&buyer.store, book, book.spent_tickets..end, query, check).await?;
+    if outcome == Some(false) {
+        buyer.store.screening.unchecked_elsewhere.lock().insert(book_key(book, end), (book.clone(), end));
+    }
+    Ok(outcome.is_some())
 }
 
 /// Skips spent tickets if the store was copied or restored, or has an imported ticketbook. No gateway is trusted with that.
@@ -64,15 +80,15 @@ pub async fn screen_book(
 /// # Errors
 /// When the store fails.
 pub async fn check_if_copied(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<bool> {
-    let (books, mut unchecked) = (buyer.store.spendable(today).await?, buyer.store.unchecked.lock().await);
-    // Once per run: by withholding their answers, servers could otherwise get a request before every payment.
+    let Screening { unchecked, copy_check, .. } = &*buyer.store.screening;
+    let (_turn, books) = (copy_check.lock().await, buyer.store.spendable(today).await?);
     let key = |held: &HeldTicketbook| book_key(&held.book, held.total);
-    let (failed, others): (Vec<_>, Vec<_>) = books.into_iter().partition(|held| unchecked.contains(&key(held)));
+    let (failed, others): (Vec<_>, Vec<_>) = books.into_iter().partition(|held| unchecked.lock().contains(&key(held)));
     if buyer.store.are_stamped(&others).await? {
         return Ok(failed.is_empty() || buyer.store.are_stamped(&failed).await?);
     }
     let is_complete = retry_check(buyer, today).await?;
-    unchecked.extend(others.iter().map(key).filter(|_| !is_complete));
+    unchecked.lock().extend(others.iter().map(key).filter(|_| !is_complete));
     Ok(is_complete)
 }
 
@@ -81,16 +97,37 @@ pub async fn check_if_copied(buyer: &Buyer<impl Ledger, impl Apis>, today: Ecash
 /// # Errors
 /// When the store fails.
 pub async fn retry_check(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<bool> {
-    if buyer.store.are_stamped(&buyer.store.spendable(today).await?).await? {
-        return Ok(true);
+    let (store, screening) = (&buyer.store, &buyer.store.screening);
+    let (unchecked, elsewhere) = (screening.unchecked.lock().clone(), screening.unchecked_elsewhere.lock().clone());
+    if !elsewhere.is_empty() || !store.are_stamped(&store.spendable(today).await?).await? {
+        store.allow_retry().await;
+        let books: Vec<_> = elsewhere.values().map(|(book, end)| (book, *end)).collect();
+        let is_complete = buyer.check(&books, None).await?.iter().all(Checked::is_complete);
+        if !is_complete || !buyer.skip_spent_tickets(today).await?.is_complete {
+            return Ok(false);
+        }
     }
-    buyer.store.allow_retry().await;
-    Ok(buyer.skip_spent_tickets(today).await?.is_complete)
+    screening.unchecked.lock().retain(|key| !unchecked.contains(key));
+    screening.unchecked_elsewhere.lock().retain(|key, _| !elsewhere.contains_key(key));
+    Ok(true)
 }
 
-/// Whether [`check_if_copied`] has ever failed since the store was opened.
-pub async fn has_failed_check(store: &Store) -> bool {
-    !store.unchecked.lock().await.is_empty()
+/// Whether a check has failed, and [`retry_check`] has not succeeded since.
+pub fn has_failed_check(store: &Store) -> bool {
+    !store.screening.unchecked.lock().is_empty()
+}
+
+/// Gives up a ticket that must not be spent any more. Returns false if it is not the next one of any ticketbook.
+///
+/// # Errors
+/// When the store fails.
+pub async fn skip_ticket(store: &Store, serial: &[u8], today: EcashDay) -> Result<bool> {
+    for held in store.spendable(today).await? {
+        if held.book.wallet().serial_number(held.used)? == serial {
+            return store.skip_to(held.id, held.used + 1).await;
+        }
+    }
+    Ok(false)
 }
 
 /// Repeats `attempt` until it returns true. The delays grow from at most 30 seconds to at most six hours.
@@ -113,26 +150,26 @@ async fn confirm(
     query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
     check: impl AsyncFnOnce() -> Result<bool>,
 ) -> Result<Option<bool>> {
-    let (serial, ticket_type, epoch_id) =
-        (book.wallet().serial_number(tickets.start)?, book.ticketbook_type, book.epoch_id);
-    let key = book_key(book, tickets.end);
+    let (serial, epoch_id) = (book.wallet().serial_number(tickets.start)?, book.epoch_id);
+    let (key, Screening { trusted_from, suspects, unchecked, .. }) = (book_key(book, tickets.end), &*store.screening);
     // It does not wait for a check that is under way, by which a signer could otherwise time the payment.
     let is_checked = store.checks.try_lock().is_ok_and(|checks| checks.get(&key).is_some_and(Checked::is_complete));
-    let challenge = (!is_checked && !store.screening.lock().begun.contains(&ticket_type)).then(rand::random);
+    let is_trusted = trusted_from.lock().get(&key).is_some_and(|from| tickets.start >= *from);
+    let challenge = (!is_checked && !is_trusted).then(rand::random);
     let refusal = |reason: &str| {
         let tried = vec![("the gateway".to_owned(), format!("{reason}, so try again later"))];
         TicketbookError::Unavailable { what: "spent tickets", epoch_id, tried }
     };
-    let mut status = query(TicketQuery { serial, challenge }).await;
-    if !matches!(status, TicketStatus::Unspent(_)) && store.screening.lock().suspects.contains(&serial) {
+    let mut status = query(TicketQuery { serial, epoch_id, challenge }).await;
+    if !matches!(status, TicketStatus::Unspent(_)) && suspects.lock().contains(&serial) {
         status = TicketStatus::Spent;
     }
     match (status, challenge) {
         (TicketStatus::Spent, _) => {
-            store.screening.lock().suspects.insert(serial);
+            suspects.lock().insert(serial);
             store.reset_spent_check().await;
             check().await?.then_some(()).ok_or_else(|| refusal("it reports the next ticket as spent"))?;
-            store.screening.lock().suspects.remove(&serial);
+            suspects.lock().remove(&serial);
             Ok(Some(true))
         }
         (_, None) => Ok(is_checked.then_some(true)),
@@ -144,14 +181,17 @@ async fn confirm(
                 let attestation = attestations.iter().find(|attestation| attestation.signer == signer);
                 attestation.is_some_and(|attestation| attestation.is_valid(&serial, &challenge))
             };
-            let outcome = if store.is_quorum(epoch_id, attests).await? { None } else { Some(check().await?) };
-            if outcome == Some(false) {
-                // From here on, the check is retried at random times and not before payments.
-                store.unchecked.lock().await.push(key);
-                store.remove_stamp(book).await?;
+            if store.is_quorum(epoch_id, attests).await? {
+                trusted_from.lock().entry(key).or_insert(tickets.start + ATTESTED_TICKETS);
+                return Ok(None);
             }
-            store.screening.lock().begun.insert(ticket_type);
-            Ok(outcome)
+            let is_complete = check().await?;
+            if !is_complete {
+                store.remove_stamp(book).await?;
+                unchecked.lock().insert(key);
+            }
+            trusted_from.lock().insert(key, 0);
+            Ok(Some(is_complete))
         }
     }
 }

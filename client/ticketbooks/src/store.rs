@@ -166,11 +166,8 @@ pub struct Store {
     /// What was used last of each epoch. Decoding it costs more than a payment, and what is verified never changes.
     pub(crate) decoded: Arc<Mutex<HashMap<u64, Arc<PublicData>>>>,
     pub(crate) checks: Arc<tokio::sync::Mutex<Checks>>,
-    /// The ticketbooks whose check has failed while a payment waited for it.
-    #[cfg_attr(not(feature = "internals"), allow(dead_code, reason = "only this project's clients use it"))]
-    pub(crate) unchecked: Arc<tokio::sync::Mutex<Vec<BookKey>>>,
     #[cfg(feature = "internals")]
-    pub(crate) screening: Arc<Mutex<crate::internals::Screening>>,
+    pub(crate) screening: Arc<crate::internals::Screening>,
     /// None for a store in memory.
     stamp_file: Option<PathBuf>,
 }
@@ -218,7 +215,6 @@ impl Store {
             _anchor: None,
             decoded: Arc::default(),
             checks: Arc::default(),
-            unchecked: Arc::default(),
             #[cfg(feature = "internals")]
             screening: Arc::default(),
         };
@@ -248,7 +244,6 @@ impl Store {
             _anchor: Some(Arc::new(Mutex::new(anchor))),
             decoded: Arc::default(),
             checks: Arc::default(),
-            unchecked: Arc::default(),
             #[cfg(feature = "internals")]
             screening: Arc::default(),
         };

@@ -12,7 +12,7 @@ use localnet::{Localnet, Setup};
 use nym_api_requests::directory::AnnouncedNode;
 use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment, SCORES_KEY};
 use nym_mixnet_contract::types::{NodeId, NymNode, RoleAssignment};
-use nym_node_requests::spent_query::{SpentQuery, TicketQuery, TicketStatus};
+use nym_node_requests::spent_query::{TicketQuery, TicketStatus};
 use nym_node_requests::{Signed, SignedDescription};
 use nym_topology::internals::{DescriptionList, EntryGateway, ThroughGateway as _, serve_lists};
 use nym_topology::{Asker, Cache, Sources, Topology};
@@ -283,25 +283,24 @@ pub async fn a_client_queries_only_the_height_that_the_endpoint_has_named(
 }
 
 #[tokio::test]
-async fn an_overloaded_gateway_leaves_a_query_unanswered_only_if_it_has_answered_before() {
-    let key = || ed25519_dalek::SigningKey::from_bytes(&[1; 32]);
-    let answer = move |State(status): State<Arc<Mutex<StatusCode>>>, request: axum::body::Bytes| async move {
-        let status = *status.lock().unwrap();
-        let (query, _) = SpentQuery::open(&key(), &request).unwrap();
-        query.respond(&TicketStatus::Spent, &mut rand::rngs::OsRng).filter(|_| status.is_success()).ok_or(status)
-    };
-    let (listener, status) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), Arc::new(Mutex::new(StatusCode::OK)));
-    let gateway = EntryGateway::plain(key().verifying_key().to_bytes(), &[listener.local_addr().unwrap()]).unwrap();
-    let router: Router = Router::new().fallback(answer).with_state(status.clone());
-    tokio::spawn(axum::serve(listener, router).into_future());
-    for (code, expected) in [
-        (429, TicketStatus::Unknown),
-        (502, TicketStatus::Unknown),
-        (200, TicketStatus::Spent),
-        (429, TicketStatus::Unanswered),
-        (502, TicketStatus::Unanswered),
+async fn an_overloaded_gateway_is_not_taken_for_one_without_queries() {
+    let identity = ed25519_dalek::SigningKey::from_bytes(&[1; 32]).verifying_key().to_bytes();
+    // 502 is a proxy's response to a closed connection.
+    for (code, is_old, expected) in [
+        (429, false, TicketStatus::Unanswered),
+        (502, false, TicketStatus::Unanswered),
+        (503, false, TicketStatus::Unanswered),
+        (502, true, TicketStatus::Unknown),
+        (404, false, TicketStatus::Unknown),
     ] {
-        *status.lock().unwrap() = StatusCode::from_u16(code).unwrap();
-        assert_eq!(gateway.ticket_status(TicketQuery { serial: [7; 48], challenge: None }).await, expected, "{code}");
+        let mut routes = axum::routing::post(move || std::future::ready(StatusCode::from_u16(code).unwrap()));
+        if is_old {
+            routes = routes.get(async |upgrade: axum::extract::WebSocketUpgrade| upgrade.on_upgrade(async |_| {}));
+        }
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let gateway = EntryGateway::plain(identity, &[listener.local_addr().unwrap()]).unwrap();
+        tokio::spawn(axum::serve(listener, Router::new().route("/{*path}", routes)).into_future());
+        let ticket = TicketQuery { serial: [7; 48], epoch_id: 0, challenge: None };
+        assert_eq!(gateway.ticket_status_with(ticket, || panic!("it has sent no token")).await, expected, "{code}");
     }
 }

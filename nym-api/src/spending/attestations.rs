@@ -1,5 +1,7 @@
 //! Attesting that tickets are unspent (`docs/protocol/spent-tickets.md` §8).
 
+use std::collections::HashMap;
+
 use nym_api_requests::ErrorCode;
 use nym_api_requests::attestations::{Attestation, AttestationRequest, AttestationResponse, MAX_TICKETS};
 use nym_api_requests::filter::fingerprint;
@@ -17,7 +19,8 @@ impl Spending {
         self.context.require_signer()?;
         let mut listed: Vec<_> = tickets.iter().map(|ticket| ticket.serial).collect();
         listed.retain(|serial| self.spent_tickets.shards.is_on_record(fingerprint(serial)));
-        let (records, mut responses) = (self.storage.recorded(&listed).await?, Vec::new());
+        let records = if listed.is_empty() { HashMap::new() } else { self.storage.recorded(&listed).await? };
+        let mut responses = Vec::new();
         for AttestationRequest { serial, challenge } in tickets {
             responses.push(if records.contains_key(serial) {
                 AttestationResponse::Spent

@@ -10,7 +10,7 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::internals::{TicketQuery, TicketStatus, check_if_copied, retry_check, screen};
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus, check_if_copied, retry_check, screen, skip_ticket};
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
 use nym_topology::internals::is_development;
@@ -274,6 +274,11 @@ impl Account {
     ) -> Result<bool> {
         let Some(checker) = self.checker() else { return Ok(true) };
         Ok(screen(checker, (ticket_type(kind), &gateway), self.today().await?, query).await?)
+    }
+
+    /// Gives up this ticket, and returns whether it was still unspent.
+    pub(crate) async fn skip_ticket(&self, serial: &[u8]) -> Result<bool> {
+        Ok(skip_ticket(&self.store, serial, self.today().await?).await?)
     }
 
     /// Checks a copied store with the signers, and returns whether that is done.

@@ -2,9 +2,11 @@
 //! never wait for it.
 
 mod outage;
+mod screening;
 mod selection;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,11 +15,11 @@ use nym_keyfiles::FileLock;
 use nym_netstack::Stack;
 use nym_netstack::internals::Mask;
 use nym_topology::Topology;
-use nym_topology::internals::EntryGateway;
 use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
 use outage::Connections;
 use rand::rngs::OsRng;
+use screening::Screening;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
@@ -78,11 +80,7 @@ pub(crate) struct Client {
     pub(crate) exports: bool,
     /// A gateway was topped up.
     pub(crate) spent: Notify,
-    /// The store may be a copy that the signers' lists have not confirmed.
-    pub(crate) unchecked: Notify,
     pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
-    /// The entry, if it tells whether a ticket was spent.
-    pub(crate) screener: RefCell<Option<EntryGateway>>,
     /// Tickets of this run, for entries and for exits,
     pub(crate) paid: [Cell<u64>; 2],
     /// and how many of each the person has asked for.
@@ -95,6 +93,9 @@ pub(crate) struct Client {
     /// Whether the daemon's device shares the tunnel.
     has_device: bool,
     connections: RefCell<Option<Connections>>,
+    screening: Screening,
+    /// The other entries that were probed during outages.
+    witnesses: RefCell<BTreeSet<String>>,
     /// The gateways of the WireGuard tunnel that is up.
     serving: RefCell<Option<[Listed; 2]>>,
     machine: RefCell<Machine>,
@@ -196,9 +197,9 @@ impl Client {
             status: watch::Sender::default(),
             exports,
             spent: Notify::new(),
-            unchecked: Notify::new(),
             topology: directory.topology.subscribe(),
-            screener: RefCell::default(),
+            screening: Screening::default(),
+            witnesses: RefCell::default(),
             paid: Default::default(),
             wished: Cell::new(0),
             used: Used::default(),
@@ -266,7 +267,14 @@ impl Client {
     async fn serve(&self, directory: &mut Directory, wanted: &Wanted, anew: bool) -> Result<Infallible> {
         self.leave_mixnet().await;
         let pair = Box::pin(self.select(directory, &wanted.choice, &wanted.route, anew)).await?;
-        let pair = pair.each_ref();
+        tokio::select! {
+            biased;
+            never = self.renew_roles(&pair) => match never {},
+            failure = self.carry(directory, wanted, pair.each_ref()) => failure,
+        }
+    }
+
+    async fn carry(&self, directory: &mut Directory, wanted: &Wanted, pair: [&Listed; 2]) -> Result<Infallible> {
         if let Some(timing) = wanted.route.mixnet {
             self.connections.take();
             return mixnet::serve(self, directory, pair, timing).await;
@@ -283,15 +291,9 @@ impl Client {
         let mut mtu = self.account.home.options()?.mtu;
         let (mut entry, mut exit) =
             (Tab::open(self, Kind::Entry, &first.gateway), Tab::open(self, Kind::Exit, &second.gateway));
-        let earlier = self.screener.borrow().clone();
-        let screener = match first
-            .http(by_bridge)
-            .filter(|_| first.gateway.vpn.demands_tickets || second.gateway.vpn.demands_tickets)
-        {
-            Some(http) => http.probe(earlier.as_ref()).await.then_some(http),
-            None => None,
-        };
-        self.screener.replace(screener);
+        if first.gateway.vpn.demands_tickets || second.gateway.vpn.demands_tickets {
+            Box::pin(self.prepare_screening(first, by_bridge)).await?;
+        }
         entry.provide().await?;
         exit.provide().await?;
         // Before anybody is paid.
@@ -357,10 +359,10 @@ impl Client {
         result
     }
 
-    async fn complete_checks(&self) {
-        loop {
-            self.unchecked.notified().await;
-            nym_ticketbooks::internals::retry_at_random_times(|| self.account.retry_check()).await;
+    /// For records that precede no payment. After a failure they still hold until the client ends.
+    fn store_sessions(&self) {
+        if let Err(error) = self.sessions.borrow().store(&self.account.home) {
+            tracing::warn!(%error, "cannot save what the gateways have seen");
         }
     }
 

@@ -25,6 +25,7 @@ mod options;
 pub mod program;
 mod proxy;
 mod registration;
+mod roles;
 pub mod sessions;
 mod status;
 mod tab;

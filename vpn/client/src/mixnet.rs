@@ -134,6 +134,7 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
         Err(error) => return Err(refusal(client, &entry.gateway, error).await?),
     };
     client.note(|machine, _| machine.registered());
+    client.record_role(Kind::Exit, &exit.gateway);
     let patience = Patience { connect: PATIENCE, ..Patience::default() };
     let stream = IpMixStream::connect(mixnet, exit.router.into_iter().collect(), patience).await;
     let stream = stream.map_err(|error| exit.gateway.fault(Kind::Exit, format_args!("gives no tunnel: {error}")))?;
@@ -141,14 +142,15 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
     let stack = tunnel.stack().await.map_err(io::Error::other)?;
     client.last_mixnet.replace(Some(tunnel));
 
-    let hop = |gateway: &Gateway| HopStatus {
+    let hop = |kind: Kind, gateway: &Gateway| HopStatus {
+        warning: client.role_warning(kind, gateway).map(str::to_owned),
         identity: gateway.identity(),
         country: gateway.country(),
         ..Default::default()
     };
-    client
-        .status
-        .send_modify(|status| (status.entry, status.exit) = (Some(hop(&entry.gateway)), Some(hop(&exit.gateway))));
+    client.status.send_modify(|status| {
+        (status.entry, status.exit) = (Some(hop(Kind::Entry, &entry.gateway)), Some(hop(Kind::Exit, &exit.gateway)))
+    });
     client.open(stack.clone(), &exit.gateway, None);
     tokio::select! {
         () = broken(client, &stack) => {}
@@ -173,6 +175,7 @@ async fn broken(client: &Client, stack: &Stack) {
 async fn keep_stock(client: &Client, timing: Timing) -> Result<Infallible> {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is positive, and below 10^8")]
     let cover = (timing.idle_rate().max(USUAL_RATE) * PACKET * STOCKTAKING.as_secs_f64()) as u64;
+    let role_warning = client.status.borrow().entry.as_ref().and_then(|entry| entry.warning.clone());
     loop {
         let ((left, spent), may_buy) = (take_stock(client).await?, client.settings.borrow().auto_buy);
         let mut warning = (left <= FEW_TICKETS).then(|| format!("tickets left for the mixnet: {left}"));
@@ -182,7 +185,8 @@ async fn keep_stock(client: &Client, timing: Timing) -> Result<Infallible> {
         client.status.send_if_modified(|status| {
             let Some(entry) = &mut status.entry else { return false };
             entry.tickets += spent;
-            std::mem::replace(&mut entry.warning, warning) != entry.warning || spent > 0
+            std::mem::replace(&mut entry.warning, warning.or_else(|| role_warning.clone())) != entry.warning
+                || spent > 0
         });
         sleep(STOCKTAKING).await;
         client.mixnet.cover.update(|bytes| bytes + cover);

@@ -32,7 +32,11 @@ pub(crate) async fn register(
     bridge: Option<&nym_bridge::Client>,
 ) -> Result<[Hop; 2]> {
     let may_fall_back = entry.client.settings.borrow().legacy;
-    let mut outer = match soon(dial(entry, bridge)).await {
+    let outer = soon(dial(entry, bridge)).await;
+    if outer.is_ok() || may_fall_back {
+        [&*entry, &*exit].into_iter().for_each(|tab| tab.client.record_role(tab.kind, tab.gateway));
+    }
+    let mut outer = match outer {
         Ok(outer) => outer,
         Err(error) if may_fall_back => {
             tracing::warn!(%error, "registering through the mixnet: this tunnel has no pre-shared key");

@@ -10,6 +10,7 @@ use zeroize::{ZeroizeOnDrop, Zeroizing};
 
 use crate::gateways::{Gateway, Standing};
 use crate::meter::Meter;
+use crate::roles::Roles;
 use crate::{Error, Home, Kind, Result, ticket_type};
 
 /// Seconds after which a key is not taken for a new tunnel: a gateway can link all that is done with it.
@@ -20,10 +21,6 @@ const GRUDGE: u64 = TICKETBOOK_LIFE;
 /// Gateways in one place that may take a ticket for nothing within a key's life. Then the fault may be elsewhere, as with a
 /// firewall against UDP, and no further one is paid.
 const MOST_IN_VAIN: usize = 3;
-/// Seconds for which a probed gateway could tell by the timing that a new client of its exit is this machine.
-const PROBE_LIFE: u64 = 3600;
-/// Gateways that are probed within that time. Each is lost as an exit, but a single one might be down.
-const MAX_PROBED: usize = 2;
 
 /// All sessions of a folder. Times are Unix seconds.
 #[derive(Default, Serialize, Deserialize)]
@@ -31,9 +28,17 @@ pub struct Sessions {
     sessions: Vec<Session>,
     /// By identity: when, and what they did.
     cheats: BTreeMap<String, (i64, String)>,
-    /// By identity: when they were last probed during an outage, which shows them this machine's address.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    probed: BTreeMap<String, i64>,
+    #[serde(default, skip_serializing_if = "Roles::is_empty")]
+    pub(crate) roles: Roles,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) queried: Option<QueriedTicket>,
+}
+
+/// The last exit ticket about which an entry was queried.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct QueriedTicket {
+    pub(crate) serial: Vec<u8>,
+    pub(crate) entry: [u8; 32],
 }
 
 /// A key at a gateway.
@@ -97,7 +102,7 @@ impl Sessions {
             (session.is_counted, session.has_served) = (false, true);
         }
         all.cheats.clear();
-        all.probed.clear();
+        all.roles = Roles::default();
         all.store(home)
     }
 
@@ -175,21 +180,6 @@ impl Sessions {
         self.living(kind, now).any(|session| session.gateway == identity)
     }
 
-    pub(crate) fn was_probed(&self, identity: &str, now: i64) -> bool {
-        self.probed.get(identity).is_some_and(|at| now.abs_diff(*at) < PROBE_LIFE)
-    }
-
-    pub(crate) fn may_probe(&self, identity: &str, now: i64) -> bool {
-        let counts = |other: &&String| self.was_probed(other, now) && !self.has_used(Kind::Entry, other, now);
-        let has_room = self.probed.keys().filter(counts).count() < MAX_PROBED;
-        !self.has_used(Kind::Exit, identity, now) && (has_room || self.was_probed(identity, now))
-    }
-
-    pub(crate) fn note_probe(&mut self, identity: String, now: i64) {
-        self.probed.retain(|_, at| now.abs_diff(*at) < PROBE_LIFE);
-        self.probed.insert(identity, now);
-    }
-
     pub(crate) fn store(&self, home: &Home) -> Result<()> {
         let text = Zeroizing::new(serde_json::to_vec(self).expect("it is a plain structure"));
         Ok(write_private(&home.path(Self::FILE), &text)?)
@@ -229,17 +219,6 @@ impl Session {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_outage_shows_the_address_to_two_gateways_at_most_and_to_no_exit() {
-        let mut sessions = Sessions::default();
-        sessions.put(&Session::new(Kind::Exit, "exit".into(), false, 0));
-        assert!(!sessions.may_probe("exit", 0) && sessions.may_probe("c", 0));
-        ["a", "b"].into_iter().for_each(|identity| sessions.note_probe(identity.into(), 0));
-        assert!(sessions.may_probe("a", 3599) && !sessions.may_probe("c", 3599) && sessions.may_probe("c", 3600));
-        sessions.put(&Session::new(Kind::Entry, "a".into(), false, 0));
-        assert!(sessions.may_probe("c", 0), "the new entry needs two others again");
-    }
 
     #[test]
     fn only_the_payment_of_a_key_that_has_carried_nothing_moves_to_the_next_key() {

@@ -4,7 +4,6 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use nym_ecash::CredentialSpendingData;
-use nym_ticketbooks::internals::TicketStatus;
 use nym_ticketbooks::is_redated;
 use nym_vpn_requests::{Error as Unanswered, Refusal};
 use nyxd_client::machine_time;
@@ -31,6 +30,8 @@ pub(crate) struct Tab<'a> {
     pub(crate) is_carrying: bool,
     /// Set once a payment could be linked to this machine.
     pub(crate) timing_warning: Option<&'static str>,
+    /// Set if the gateway has just had the other role.
+    pub(crate) role_warning: Option<&'static str>,
 }
 
 impl<'a> Tab<'a> {
@@ -38,7 +39,8 @@ impl<'a> Tab<'a> {
     pub(crate) fn open(client: &'a Client, kind: Kind, gateway: &'a Gateway) -> Self {
         let (identity, now) = (gateway.identity(), machine_time());
         let session = client.sessions.borrow().open(kind, identity, client.exports, now);
-        Self { client, gateway, kind, session, is_carrying: false, timing_warning: None }
+        let role_warning = client.role_warning(kind, gateway);
+        Self { client, gateway, kind, session, is_carrying: false, timing_warning: None, role_warning }
     }
 
     /// Bytes for a ticket.
@@ -48,13 +50,6 @@ impl<'a> Tab<'a> {
 
     /// Makes sure of a first ticket, so that no gateway waits for a purchase, and the other one is not paid in vain.
     pub(crate) async fn provide(&self) -> Result<()> {
-        if self.gateway.vpn.demands_tickets {
-            let has_screener = self.client.screener.borrow().is_some();
-            // Also if no ticket is due: signers that are asked just before a top-up could link it to this address.
-            if !self.client.account.skip_spent(has_screener).await? && has_screener {
-                self.client.unchecked.notify_one();
-            }
-        }
         let is_due = self.gateway.vpn.demands_tickets && self.session.tickets == 0;
         if is_due && self.client.account.left(ticket_type(self.kind)).await? == 0 {
             return self.buy().await;
@@ -82,24 +77,7 @@ impl<'a> Tab<'a> {
                     "tickets are being spent without application traffic: disconnect, and choose other gateways";
                 return Err(Error::NoGateway(advice.into()));
             }
-            // The exit is not queried: by calling a ticket spent, it could make this client contact the signers.
-            let (screener, mut answer) = (self.client.screener.borrow().clone(), None);
-            let query = async |ticket| {
-                let Some(screener) = &screener else { return TicketStatus::Unknown };
-                answer.insert(screener.ticket_status(ticket).await).clone()
-            };
-            let is_checked = match (Box::pin(account.screen(kind, key, query)).await, screener) {
-                (Err(_), Some(entry)) if answer == Some(TicketStatus::Unanswered) => {
-                    let reason = "does not answer a query about the next ticket".to_owned();
-                    return Err(Error::Gateway { kind: Kind::Entry, identity: entry.identity(), reason });
-                }
-                (outcome, _) => outcome?,
-            };
-            self.session.is_unchecked =
-                !is_checked || matches!(answer, Some(TicketStatus::Unknown | TicketStatus::Unanswered));
-            if self.session.is_unchecked && self.client.screener.borrow().is_some() {
-                self.client.unchecked.notify_one();
-            }
+            self.session.is_unchecked = !self.client.screen(kind, self.gateway).await?;
             let mut payment = account.payment(kind, key).await;
             if matches!(payment, Err(Error::NoTickets(_))) {
                 self.buy().await?;

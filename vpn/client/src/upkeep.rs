@@ -176,7 +176,11 @@ impl<'a> Keeper<'a> {
         let paid = self.fill(self.reserve()).await;
         let is_paid = paid.is_ok();
         self.shown.warning = match paid {
-            Ok(()) => self.shortage().await?.or(self.tab.timing_warning.map(str::to_owned)),
+            Ok(()) => {
+                let risks = [self.tab.timing_warning, self.tab.role_warning].into_iter().flatten().map(str::to_owned);
+                let warnings = self.shortage().await?.into_iter().chain(risks);
+                warnings.reduce(|first, second| format!("{first}; {second}"))
+            }
             Err(error) if self.expected < EMPTY || matches!(error, Error::Cheated { .. }) => return Err(error),
             Err(error) => Some(error.to_string()),
         };

@@ -8,6 +8,7 @@ use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicket
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
 use nym_ticketbooks::Store;
+use nym_ticketbooks::internals::{check_if_copied, has_failed_check, retry_at_random_times, retry_check, screen};
 
 use super::own_store::OwnStore;
 use super::purse::issuers_of_today;
@@ -96,7 +97,7 @@ async fn a_gateway_that_lies_cannot_make_a_restored_store_spend_a_ticket_twice()
     let mut start_contacts_signers = async || {
         let store = Store::open(&file).await.unwrap();
         let (buyer, lie) = (quorum.buyer(store.clone()), async |query| attested(&ALL, query));
-        nym_ticketbooks::internals::screen(&buyer, (TYPE, &PROVIDER), quorum.day().await, lie).await.unwrap();
+        screen(&buyer, (TYPE, &PROVIDER), quorum.day().await, lie).await.unwrap();
         let paid = store.payment(TYPE, &PROVIDER, quorum.now().await).await.unwrap();
         store.answered(TYPE, &PROVIDER).await.unwrap();
         store.close().await;
@@ -119,12 +120,12 @@ async fn a_gateway_that_lies_cannot_make_a_restored_store_spend_a_ticket_twice()
 }
 
 #[tokio::test]
-async fn the_first_payment_of_a_run_needs_the_signers_attestations_or_their_lists() {
+async fn the_first_four_payments_of_a_run_need_the_signers_attestations_or_their_lists() {
     let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
     let start = async || quorum.buyer(Store::open(&folder.path().join("tickets.db")).await.unwrap());
     let book = start().await.issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
     let has_downloaded = || !std::mem::take(&mut quorum.state.lock().spent.positions).is_empty();
-    let (screen, today) = (nym_ticketbooks::internals::screen, quorum.day().await);
+    let today = quorum.day().await;
     let answer = |gateway: fn(TicketQuery) -> TicketStatus| async move |query| gateway(query);
     let lies: [fn(TicketQuery) -> TicketStatus; 6] = [
         |query| attested(&[], query),
@@ -147,9 +148,13 @@ async fn the_first_payment_of_a_run_needs_the_signers_attestations_or_their_list
     }
 
     let buyer = runs.last().unwrap();
-    let silence = screen(buyer, (TYPE, &PROVIDER), today, answer(|_| TicketStatus::Unanswered)).await;
-    assert!(matches!(silence, Err(nym_ticketbooks::TicketbookError::Unavailable { .. })));
-    for gateway in [|query| attested(&[4, 2, 3], query), |_| TicketStatus::Unanswered, lies[0], lies[5]] {
+    for _ in 0..4 {
+        let silence = screen(buyer, (TYPE, &PROVIDER), today, answer(|_| TicketStatus::Unanswered)).await;
+        assert!(matches!(silence, Err(nym_ticketbooks::TicketbookError::Unavailable { .. })));
+        assert!(screen(buyer, (TYPE, &PROVIDER), today, answer(|query| attested(&[4, 2, 3], query))).await.unwrap());
+        buyer.store.reserve(TYPE, 1, today).await.unwrap();
+    }
+    for gateway in [|_| TicketStatus::Unanswered, lies[0], lies[5]] {
         assert!(screen(buyer, (TYPE, &PROVIDER), today, answer(gateway)).await.unwrap());
     }
     assert!(!has_downloaded());
@@ -169,15 +174,52 @@ async fn the_first_payment_of_a_run_needs_the_signers_attestations_or_their_list
     assert!(screen(buyer, (TYPE, &PROVIDER), today, answer(|_| TicketStatus::Unanswered)).await.is_err());
     assert!(!screen(restarted, (TYPE, &PROVIDER), today, answer(lies[0])).await.unwrap());
     quorum.state.lock().signing.clear();
-    list(&quorum, &ALL, [ticket(&book, 9)]).await;
-    assert!(nym_ticketbooks::internals::retry_check(restarted, today).await.unwrap());
-    assert_eq!(restarted.store.ticketbooks().await.unwrap()[0].used, 10);
+    list(&quorum, &ALL, [ticket(&book, 19)]).await;
+    assert!(retry_check(restarted, today).await.unwrap());
+    assert_eq!(restarted.store.ticketbooks().await.unwrap()[0].used, 20);
+}
+
+#[tokio::test]
+async fn each_ticketbook_needs_attestations_of_its_own() {
+    let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
+    let start = async || quorum.buyer(Store::open(&folder.path().join("tickets.db")).await.unwrap());
+    for number in [1, 2] {
+        start().await.issue(&user(number), TYPE, &mut |_| {}).await.unwrap();
+    }
+    let (buyer, today) = (start().await, quorum.day().await);
+    screen(&buyer, (TYPE, &PROVIDER), today, async |query| attested(&ALL, query)).await.unwrap();
+    buyer.store.reserve(TYPE, 50 + 9, today).await.unwrap();
+    let second = async || buyer.store.usable(TYPE, today).await.unwrap().remove(0);
+    list(&quorum, &ALL, [ticket(&second().await.book, 9)]).await;
+    screen(&buyer, (TYPE, &PROVIDER), today, async |query| attested(&[], query)).await.unwrap();
+    assert_eq!(second().await.used, 10);
+}
+
+#[tokio::test]
+async fn a_failed_check_of_an_applications_own_storage_is_retried() {
+    let ((quorum, book), purse) = (bought(issuers_of_today().await).await, Purse::new(OwnStore::default()));
+    purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
+    let (buyer, today) = (quorum.buyer(purse.store().await.unwrap().clone()), quorum.day().await);
+    let pay = async || {
+        let lie = async |query| attested(&[], query);
+        let paid = purse.screened_payment(&buyer, (TYPE, &PROVIDER), quorum.now().await, lie).await.unwrap();
+        purse.answered(TYPE, &PROVIDER).await.unwrap();
+        fingerprint(&CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers()[0])
+    };
+    [2, 3, 4].into_iter().for_each(|signer| quorum.set(signer, Signing::Offline));
+    assert_eq!(pay().await, ticket(&book, 0));
+    assert!(has_failed_check(&buyer.store) && !retry_check(&buyer, today).await.unwrap());
+
+    quorum.state.lock().signing.clear();
+    list(&quorum, &ALL, [ticket(&book, 5)]).await;
+    assert!(retry_check(&buyer, today).await.unwrap() && !has_failed_check(&buyer.store));
+    assert_eq!(pay().await, ticket(&book, 6));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_check_is_retried_until_it_succeeds() {
     let attempts = std::cell::Cell::new(0);
-    nym_ticketbooks::internals::retry_at_random_times(async || attempts.replace(attempts.get() + 1) == 99).await;
+    retry_at_random_times(async || attempts.replace(attempts.get() + 1) == 99).await;
     assert_eq!(attempts.get(), 100);
 }
 
@@ -230,7 +272,6 @@ async fn an_unreachable_quorum_is_not_asked_before_every_payment() {
 
 #[tokio::test]
 async fn a_failed_check_of_a_copy_is_repeated_but_not_before_a_payment() {
-    use nym_ticketbooks::internals::{check_if_copied, retry_check};
     let (quorum, book) = bought(Issuers::new(4).await).await;
     list(&quorum, &ALL, [ticket(&book, 3)]).await;
     for is_chain_unreachable in [true, false] {
@@ -295,7 +336,7 @@ fn identity(signer: u64) -> SigningKey {
     SigningKey::from_bytes(&[signer.try_into().unwrap(); 32])
 }
 
-fn attested(signers: &[u64], TicketQuery { serial, challenge }: TicketQuery) -> TicketStatus {
+fn attested(signers: &[u64], TicketQuery { serial, challenge, .. }: TicketQuery) -> TicketStatus {
     let attest = |signer: &u64| Some(Attestation::new(&identity(*signer), &serial, &challenge?));
     TicketStatus::Unspent(signers.iter().filter_map(attest).collect())
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use nym_admission::{Peer, RateLimit};
-use nym_api_requests::KeyGeneration;
 use nym_api_requests::attestations::{
     Attestation, AttestationRequest, AttestationResponse, MAX_TICKETS, TicketQuery, TicketStatus,
 };
@@ -58,29 +57,30 @@ impl Lookups {
 impl Payments {
     /// A client that hears anything but "unspent" contacts the signers, and one signer can fill or stall the filter. So the gateway
     /// queries the signers in those cases too, and not only if the client wants attestations.
-    pub(crate) async fn ticket_status(
-        &self,
-        TicketQuery { serial, challenge }: TicketQuery,
-        peer: Peer,
-    ) -> TicketStatus {
+    /// Also returns how many attestations the client needs.
+    pub(crate) async fn ticket_status(&self, ticket: TicketQuery, peer: Peer) -> (TicketStatus, usize) {
+        let (TicketQuery { serial, epoch_id, challenge }, generations) = (ticket, self.keys.accepted());
+        let generation = generations.iter().find(|generation| generation.epoch_id == epoch_id);
+        let needed = challenge.and(generation).map_or(0, |generation| generation.threshold);
         if self.ledger.lock().ticket(&serial).is_some() {
-            return TicketStatus::Spent;
+            return (TicketStatus::Spent, needed);
         }
-        let by_filter = Some(self.is_suspect(&serial).await).filter(|_| self.spent.is_current());
-        let (mut by_signers, mut attestations) = (None, Vec::new());
-        if by_filter != Some(false) || challenge.is_some() {
-            let request = AttestationRequest { serial, challenge: challenge.unwrap_or_default() };
-            match self.lookups.add(request, peer) {
-                Some(responses) => by_signers = self.is_on_record(request, responses, &mut attestations).await,
-                None if challenge.is_some() => return TicketStatus::Unanswered,
-                None => {}
+        let by_filter = match (self.is_suspect(&serial).await, self.spent.is_current()) {
+            (_, false) => TicketStatus::Unknown,
+            (true, _) => TicketStatus::Spent,
+            (false, _) => TicketStatus::Unspent(Vec::new()),
+        };
+        let needs_signers = challenge.is_some() || !matches!(by_filter, TicketStatus::Unspent(_));
+        let Some(generation) = generation.filter(|_| needs_signers) else { return (by_filter, needed) };
+        let request = AttestationRequest { serial, challenge: challenge.unwrap_or_default() };
+        let by_signers = match self.lookups.add(request, peer) {
+            Some(responses) => {
+                let members: Vec<_> = generation.signers.iter().filter_map(|signer| signer.identity).collect();
+                collect((&members, generation.threshold), request, responses).await
             }
-        }
-        match by_signers.or(by_filter) {
-            Some(true) => TicketStatus::Spent,
-            Some(false) => TicketStatus::Unspent(if challenge.is_some() { attestations } else { Vec::new() }),
-            None => TicketStatus::Unknown,
-        }
+            None => challenge.map(|_| TicketStatus::Unanswered),
+        };
+        (by_signers.unwrap_or(by_filter), needed)
     }
 
     /// Sends the batches. It never ends.
@@ -96,8 +96,8 @@ impl Payments {
     }
 
     async fn query_signers(self: Arc<Self>, batch: Vec<Lookup>) {
-        let (generations, tickets) = (self.keys.accepted(), Vec::from_iter(batch.iter().map(|lookup| lookup.0)));
-        let signers = generations.iter().take(1).flat_map(|in_service| &in_service.signers);
+        let (generation, tickets) = (self.keys.in_service(), Vec::from_iter(batch.iter().map(|lookup| lookup.0)));
+        let signers = generation.iter().flat_map(|generation| &generation.signers);
         let mut requests = Vec::new();
         for (identity, signer) in signers.filter_map(|signer| Some((signer.identity?, signer))) {
             let (request, batch) = (self.provider.attestations(&tickets, signer), &batch);
@@ -109,41 +109,52 @@ impl Payments {
         }
         join_all(requests).await;
     }
+}
 
-    /// Collects attestations for each accepted key generation, because the gateway does not know which has signed the ticket.
-    async fn is_on_record(
-        &self,
-        ticket: AttestationRequest,
-        mut responses: mpsc::UnboundedReceiver<Response>,
-        valid: &mut Vec<Attestation>,
-    ) -> Option<bool> {
-        let (generations, deadline) = (self.keys.accepted(), Instant::now() + LOOKUP_TIMEOUT);
-        let (witnesses, mut records) = (generations.first()?.threshold.min(WITNESSES), 0);
-        while records < witnesses && !generations.iter().all(|generation| is_attested(generation, valid)) {
-            let Ok(Some(response)) = timeout_at(deadline, responses.recv()).await else { break };
-            match response {
-                (_, AttestationResponse::Spent) => records += 1,
-                (signer, AttestationResponse::Unspent { signature }) => {
-                    let attestation = Attestation { signer, signature };
-                    let is_new = valid.iter().all(|earlier| earlier.signer != signer);
-                    if is_new && attestation.is_valid(&ticket.serial, &ticket.challenge) {
-                        valid.push(attestation);
-                    }
+/// Only signers of the ticket's own key generation can clear it: it may have been spent before the others joined.
+async fn collect(
+    (members, threshold): (&[[u8; 32]], usize),
+    ticket: AttestationRequest,
+    mut responses: mpsc::UnboundedReceiver<Response>,
+) -> Option<TicketStatus> {
+    let (deadline, mut records, mut valid) = (Instant::now() + LOOKUP_TIMEOUT, 0, Vec::<Attestation>::new());
+    while valid.len() < threshold {
+        match timeout_at(deadline, responses.recv()).await.ok()?? {
+            (_, AttestationResponse::Spent) => records += 1,
+            (signer, AttestationResponse::Unspent { signature }) => {
+                let attestation = Attestation { signer, signature };
+                let is_new = valid.iter().all(|earlier| earlier.signer != signer);
+                if members.contains(&signer) && is_new && attestation.is_valid(&ticket.serial, &ticket.challenge) {
+                    valid.push(attestation);
                 }
             }
         }
-        Some(records >= witnesses).filter(|is_spent| *is_spent || is_attested(&generations[0], valid))
+        if records >= threshold.min(WITNESSES) {
+            return Some(TicketStatus::Spent);
+        }
     }
-}
-
-fn is_attested(generation: &KeyGeneration, attestations: &[Attestation]) -> bool {
-    let is_member = |identity: [u8; 32]| generation.signers.iter().any(|signer| signer.identity == Some(identity));
-    attestations.iter().filter(|attestation| is_member(attestation.signer)).count() >= generation.threshold
+    Some(TicketStatus::Unspent(valid))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn signers_that_have_joined_later_cannot_clear_a_ticket() {
+        let ticket = AttestationRequest { serial: [1; 48], challenge: [2; 32] };
+        let attest = |number| Attestation::new(&[number; 32].into(), &ticket.serial, &ticket.challenge);
+        let members = [1, 2, 3].map(|number| attest(number).signer);
+        for (signers, is_cleared) in [([4, 5, 1], false), ([1, 1, 4], false), ([4, 1, 2], true)] {
+            let (sender, responses) = mpsc::unbounded_channel();
+            for Attestation { signer, signature } in signers.map(attest) {
+                assert!(sender.send((signer, AttestationResponse::Unspent { signature })).is_ok());
+            }
+            drop(sender);
+            let expected = is_cleared.then(|| TicketStatus::Unspent(vec![attest(1), attest(2)]));
+            assert_eq!(collect((&members, 2), ticket, responses).await, expected);
+        }
+    }
 
     #[test]
     fn one_network_cannot_fill_a_batch() {

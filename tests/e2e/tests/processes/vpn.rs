@@ -3,6 +3,7 @@
 #[path = "../../../../vpn/client/tests/vpnc/person.rs"]
 mod person;
 mod restored;
+mod unanswered;
 
 use std::time::{Duration, Instant};
 

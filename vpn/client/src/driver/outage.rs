@@ -21,6 +21,8 @@ const MAX_OUTAGE: Duration = Duration::from_secs(600);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Between probes of other entries. The one that is under way when the link returns shows a second gateway this machine's address.
 const WITNESS_INTERVAL: Duration = Duration::from_secs(30);
+/// Each of them is lost as an exit for a while, but a single one might be down.
+const MAX_WITNESSES: usize = 2;
 
 /// The applications' connections under one key at one exit. They fail when this is dropped.
 pub(super) struct Connections {
@@ -77,10 +79,7 @@ impl Client {
                 return;
             } else if Instant::now() >= next_witness {
                 next_witness = Instant::now() + WITNESS_INTERVAL;
-                if let Some(witness) = self.other_entry(directory, wanted, pair).await {
-                    if !self.begin_probe(&witness) {
-                        return;
-                    }
+                if let Some(witness) = self.next_witness(directory, wanted, pair).await {
                     is_online = responds(&witness, by_bridge).await;
                 }
                 has_been_offline |= !is_online;
@@ -89,15 +88,24 @@ impl Client {
         }
     }
 
-    /// Whether the probe is allowed and on record. It is recorded beforehand, because a gateway can see it without responding.
-    fn begin_probe(&self, witness: &Listed) -> bool {
-        let (mut sessions, identity, now) =
-            (self.sessions.borrow_mut(), witness.gateway.identity(), nyxd_client::machine_time());
-        if !sessions.may_probe(&identity, now) {
-            return false;
+    /// An entry that could replace that of this pair. It is recorded beforehand, because it can see a probe without responding.
+    async fn next_witness(&self, directory: &Directory, wanted: &Wanted, pair: &[Listed; 2]) -> Option<Listed> {
+        let mut others = directory.last_list();
+        others.retain(|other| pair.iter().all(|used| used.gateway.key != other.gateway.key));
+        let was_probed = |other: &Listed| {
+            let identity = other.gateway.identity();
+            self.witnesses.borrow().contains(&identity)
+                && self.sessions.borrow().roles.has(Kind::Entry, &identity, nyxd_client::machine_time())
+                && wanted.choice.entry.is_met_by(&other.gateway)
+                && other.serves(Kind::Entry, &wanted.route)
+        };
+        if others.iter().filter(|other| was_probed(other)).count() >= MAX_WITNESSES {
+            others.retain(was_probed);
         }
-        sessions.note_probe(identity, now);
-        sessions.store(&self.account.home).is_ok()
+        let witness = self.any_entry(&others, wanted).await?;
+        self.witnesses.borrow_mut().insert(witness.gateway.identity());
+        self.record_role(Kind::Entry, &witness.gateway);
+        Some(witness)
     }
 }
 

@@ -1,16 +1,31 @@
 //! Choosing the gateways of an attempt, if possible without contacting anybody but the entry (`docs/protocol/topology.md` §7).
 
+use std::convert::Infallible;
 use std::time::Duration;
 
 use nyxd_client::machine_time;
+use rand::rngs::OsRng;
 
 use super::{Client, Wanted};
+use crate::access::has_route;
 use crate::gateways::{Choice, Directory, Gateway, Listed, Standing, Wish};
 use crate::options::Route;
-use crate::{Kind, Result, mixnet};
+use crate::roles::opposite;
+use crate::{Kind, Result, State, mixnet};
 
 /// For so long a stored list serves WireGuard, whose keys do not rotate, if the entry gives no newer one.
 const MAX_LIST_AGE: Duration = Duration::from_secs(48 * 3600);
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
+
+/// How gateways are ranked, besides what the user has chosen.
+#[derive(Clone, Copy)]
+struct Ranking<'a> {
+    route: &'a Route,
+    /// Gateways that have been paid get no preference.
+    anew: bool,
+    /// For the entry and for the exit: whether it may be a gateway that still has the other role.
+    allows_conflict: [bool; 2],
+}
 
 impl Client {
     /// The entry and the exit.
@@ -23,11 +38,50 @@ impl Client {
     ) -> Result<[Listed; 2]> {
         let pair = match self.select_privately(directory, choice, route, anew).await {
             Some(pair) => pair?,
-            None => self.choose(&directory.list(route.needs_features()).await?, choice, route, anew).await?,
+            None => {
+                let listed = directory.list(route.needs_features()).await?;
+                self.choose(&listed, choice, self.ranking(&listed, choice, route, anew)).await?
+            }
         };
+        self.record_role(Kind::Entry, &pair[0].gateway);
         directory.use_entry(&pair[0], route);
         self.note(|machine, _| machine.chosen(pair[0].gateway.identity()));
         Ok(pair)
+    }
+
+    /// What the user must know if their choice has put this gateway into this role.
+    pub(crate) fn role_warning(&self, kind: Kind, gateway: &Gateway) -> Option<&'static str> {
+        let warning = self.has_conflict(kind, &gateway.identity()).then_some(
+            "this gateway has been both entry and exit within an hour, so it could link your IP address to your traffic",
+        );
+        warning.inspect(|warning| tracing::warn!(%kind, "{warning}"))
+    }
+
+    /// Call it just before the gateway is contacted.
+    pub(crate) fn record_role(&self, kind: Kind, gateway: &Gateway) {
+        // A machine without a link tries one entry after another, and none of them sees that.
+        let is_reachable = kind == Kind::Exit || gateway.addresses.iter().any(|address| has_route(*address));
+        if is_reachable && self.sessions.borrow_mut().roles.renew(kind, gateway.identity(), machine_time(), &mut OsRng)
+        {
+            self.store_sessions();
+        }
+    }
+
+    /// Keeps the roles of a tunnel's gateways on record, however it ends.
+    pub(super) async fn renew_roles(&self, [entry, exit]: &[Listed; 2]) -> Infallible {
+        loop {
+            tokio::time::sleep(RENEWAL_INTERVAL).await;
+            self.record_role(Kind::Entry, &entry.gateway);
+            if matches!(self.machine.borrow().state(), State::Connected { .. }) {
+                self.record_role(Kind::Exit, &exit.gateway);
+            }
+        }
+    }
+
+    /// One of these that may be an entry. Paid ones get no preference, so that a dead one is not chosen each time.
+    pub(super) async fn any_entry(&self, listed: &[Listed], Wanted { choice, route, .. }: &Wanted) -> Option<Listed> {
+        let standing = self.standing(Ranking { route, anew: true, allows_conflict: [false; 2] }).await.ok()?;
+        route.entry(choice, listed, &standing).cloned()
     }
 
     /// `None` if the stored list will not do.
@@ -39,16 +93,18 @@ impl Client {
         anew: bool,
     ) -> Option<Result<[Listed; 2]>> {
         let (stored, age) = directory.stored(route.needs_features())?;
+        let ranking = self.ranking(&stored, choice, route, anew);
         // Nothing that an exit does may lead to a direct request, so an entry is chosen even if no exit is usable.
-        let pair = self.choose(&stored, choice, route, anew).await;
+        let pair = self.choose(&stored, choice, ranking).await;
         let entry = match &pair {
             Ok([entry, _]) => entry.clone(),
-            Err(_) => match route.entry(choice, &stored, &self.standing(choice, route, anew).await.ok()?) {
-                Some(entry) => entry.clone(),
+            Err(_) => match self.entry_without_exit(&stored, choice, ranking).await {
+                Some(entry) => entry,
                 // An exit can get its entry barred by flooding it. Only an entry that the list lacks needs a new list.
                 None => return route.entry(choice, &stored, &|_, _| Standing::New).map(|_| pair),
             },
         };
+        self.record_role(Kind::Entry, &entry.gateway);
         let Some(mut listed) = directory.list_through(&entry, route).await else {
             // An entry that has failed is chosen for want of others, and may have moved.
             let has_failed = self.machine.borrow().avoided().contains_key(&entry.gateway.identity());
@@ -56,36 +112,30 @@ impl Client {
             return (!uses_mixnet && age < MAX_LIST_AGE && !has_failed).then_some(pair);
         };
         let same_entry = Choice { entry: Wish::Id(entry.gateway.identity()), ..choice.clone() };
-        let pair = self.choose(&listed, &same_entry, route, anew).await;
+        let ranking = self.ranking(&listed, choice, route, anew);
+        let pair = self.choose(&listed, &same_entry, ranking).await;
         if pair.as_ref().is_ok_and(|[entry, _]| choice.entry.is_met_by(&entry.gateway)) {
             return Some(pair);
         }
         // It has seen this machine's address, so it must not become the exit.
         listed.retain(|other| other.gateway.key != entry.gateway.key);
-        Some(self.choose(&listed, choice, route, anew).await.map_err(|error| pair.err().unwrap_or(error)))
+        Some(self.choose(&listed, choice, ranking).await.map_err(|error| pair.err().unwrap_or(error)))
     }
 
-    /// One that could replace the entry of this pair, and if possible one that may be probed.
-    pub(super) async fn other_entry(
-        &self,
-        directory: &Directory,
-        wanted: &Wanted,
-        pair: &[Listed; 2],
-    ) -> Option<Listed> {
-        let Wanted { choice, route, .. } = wanted;
-        let mut listed = directory.last_list();
-        listed.retain(|other| pair.iter().all(|used| used.gateway.key != other.gateway.key));
-        // Among all alike, so that a second dead gateway does not prolong the wait.
-        let standing = self.standing(choice, route, true).await.ok()?;
-        let any = route.entry(choice, &listed, &standing).cloned();
-        listed.retain(|other| self.sessions.borrow().may_probe(&other.gateway.identity(), machine_time()));
-        route.entry(choice, &listed, &standing).cloned().or(any)
+    /// If possible, it is one that could not become the exit anyway.
+    async fn entry_without_exit(&self, listed: &[Listed], choice: &Choice, ranking: Ranking<'_>) -> Option<Listed> {
+        let (standing, route, mut others) = (self.standing(ranking).await.ok()?, ranking.route, listed.to_vec());
+        others.retain(|one| {
+            let is_wanted = one.serves(Kind::Exit, route) && choice.exit.is_met_by(&one.gateway);
+            !is_wanted || self.has_conflict(Kind::Exit, &one.gateway.identity())
+        });
+        route.entry(choice, &others, &standing).or_else(|| route.entry(choice, listed, &standing)).cloned()
     }
 
     /// The last pair comes first, because connections may still be open at its exit, and then other gateways that have been paid.
     /// Neither holds if they are chosen `anew`.
-    async fn choose(&self, listed: &[Listed], choice: &Choice, route: &Route, anew: bool) -> Result<[Listed; 2]> {
-        let standing = self.standing(choice, route, anew).await?;
+    async fn choose(&self, listed: &[Listed], choice: &Choice, ranking: Ranking<'_>) -> Result<[Listed; 2]> {
+        let (standing, route) = (self.standing(ranking).await?, ranking.route);
         let latest = [Kind::Entry, Kind::Exit].map(|kind| self.sessions.borrow().latest(kind, machine_time()));
         let if_latest = |kind: Kind, gateway: &Gateway| match standing(kind, gateway) {
             Standing::Known if latest[kind as usize] == Some(gateway.identity()) => Standing::Known,
@@ -95,35 +145,46 @@ impl Client {
         Ok(pair.map(Listed::clone))
     }
 
-    async fn standing(
-        &self,
-        choice: &Choice,
-        route: &Route,
-        anew: bool,
-    ) -> Result<impl Fn(Kind, &Gateway) -> Standing> {
+    /// A conflict is allowed only if the user's choice leaves no pair without it. Failures do not count, because gateways can
+    /// cause each other's.
+    fn ranking<'a>(&self, listed: &[Listed], choice: &Choice, route: &'a Route, anew: bool) -> Ranking<'a> {
+        let has_pair = |allows_conflict: &[bool; 2]| {
+            let standing = |kind: Kind, gateway: &Gateway| {
+                let is_barred = !allows_conflict[kind as usize] && self.has_conflict(kind, &gateway.identity());
+                if is_barred { Standing::Barred(String::new()) } else { Standing::New }
+            };
+            route.pair(choice, listed, &standing).is_ok()
+        };
+        let fewest = [[false, false], [true, false], [false, true], [true, true]].into_iter().find(has_pair);
+        let is_named = [&choice.entry, &choice.exit].map(|wish| matches!(wish, Wish::Id(_)));
+        Ranking { route, anew, allows_conflict: fewest.unwrap_or(is_named) }
+    }
+
+    fn has_conflict(&self, kind: Kind, identity: &str) -> bool {
+        self.sessions.borrow().roles.has(opposite(kind), identity, machine_time())
+    }
+
+    async fn standing(&self, ranking: Ranking<'_>) -> Result<impl Fn(Kind, &Gateway) -> Standing> {
+        let Ranking { route, anew, allows_conflict } = ranking;
         let visits = if route.mixnet.is_some() { Some(mixnet::visits(&self.account).await?) } else { None };
         Ok(move |kind, gateway: &Gateway| {
-            let (sessions, now) = (self.sessions.borrow(), machine_time());
-            if let Some((_, how)) = sessions.cheats(now).find(|(who, _)| **who == gateway.identity()) {
+            let (sessions, identity, now) = (self.sessions.borrow(), gateway.identity(), machine_time());
+            if let Some((_, how)) = sessions.cheats(now).find(|(who, _)| **who == identity) {
                 return Standing::Barred(how.clone());
             }
-            let is_free_exit = kind == Kind::Exit && !matches!(choice.exit, Wish::Id(_));
-            if is_free_exit && sessions.was_probed(&gateway.identity(), now) {
-                return Standing::Barred(
-                    "has seen this machine's address within the last hour, and could link it to your traffic"
-                        .to_owned(),
-                );
+            if !allows_conflict[kind as usize] && self.has_conflict(kind, &identity) {
+                let risk = "within the last hour, and could link your IP address to your traffic";
+                return Standing::Barred(format!("has been used as an {} {risk}", opposite(kind)));
             }
             let stored = match &visits {
-                Some(visits) if kind == Kind::Entry && visits.join(gateway.identity()).exists() => Standing::Known,
+                Some(visits) if kind == Kind::Entry && visits.join(&identity).exists() => Standing::Known,
                 Some(_) => Standing::New,
                 None => sessions.standing(kind, gateway, self.exports, now),
             };
-            let failed = self.machine.borrow().avoided().get(&gateway.identity()).map(|(at, _)| Standing::Failed(*at));
-            // A former entry has seen the address too. Barring it would leave a small network without a pair.
-            let was_entry =
-                is_free_exit && stored == Standing::New && sessions.has_used(Kind::Entry, &gateway.identity(), now);
-            let failed = failed.or(was_entry.then_some(Standing::Failed(Duration::ZERO)));
+            let failed = self.machine.borrow().avoided().get(&identity).map(|(at, _)| Standing::Failed(*at));
+            // A change of its role would make the balance there unusable.
+            let has_other_key = stored == Standing::New && sessions.has_used(opposite(kind), &identity, now);
+            let failed = failed.or(has_other_key.then_some(Standing::Failed(Duration::ZERO)));
             failed.into_iter().chain(anew.then_some(Standing::New)).fold(stored, Standing::max)
         })
     }

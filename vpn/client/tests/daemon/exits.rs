@@ -62,8 +62,8 @@ async fn daily_use(uses_kernel: bool) {
         // The only other gateway in that country was probed during the outage.
         let change = format!("nym-vpnc disconnect; nym-vpnc gateway set --entry-id {entry} --exit-country CH");
         machine.run(&change).await;
-        assert!(!machine.output("nym-vpnc connect --wait --timeout 20").await.status.success());
-        machine.run("nym-vpnc gateway pardon; nym-vpnc connect --wait").await;
+        let warning = machine.vpnc("connect --wait").await["exit"]["warning"].to_string();
+        assert!(warning.contains("both entry and exit"), "{warning}");
     }
 }
 
@@ -148,26 +148,27 @@ async fn a_kernel_exit_carries_errors_and_fragments_and_maps_a_socket_to_one_por
 #[ignore = "needs root"]
 async fn a_server_cannot_link_two_tunnels_by_the_clocks_of_tcp() {
     let (_internet, mut machine, _servers) = Internet::with_far_hosts(true).await;
-    machine.start_daemon().await;
     let mut offsets = Vec::new();
     let wg_quick = "nym-vpnc --folder daemon tunnel export .; sed -i /^DNS/d nym-exit.conf
                     for hop in entry exit; do wg-quick up ./nym-$hop.conf >/dev/null 2>&1; done";
     // Under the same key, the exit adds the same offsets, so the difference is the daemon's.
     let same_key = r#"sed -i 's/"is_exported":false/"is_exported":true/g' daemon/sessions.json"#;
-    let new_key = "rm daemon/sessions.json nym-*.conf";
-    for (own, connect) in [
-        ("nym0", "nym-vpnc connect --wait".to_owned()),
-        ("nym-exit", format!("{same_key}; {wg_quick}")),
-        ("nym-exit", format!("{new_key}; {wg_quick}")),
-    ] {
-        machine.run(&connect).await;
+    for own in ["nym0", "nym-exit", "nym0", "nym-exit"] {
+        if own == "nym0" {
+            machine.run("rm -f daemon/sessions.json nym-*.conf").await;
+            machine.start_daemon().await;
+            machine.run("nym-vpnc connect --wait").await;
+        } else {
+            machine.run(&format!("{same_key}; {wg_quick}")).await;
+        }
         let script = format!(
             "rm -f *.syn; for device in {own} wan; do
                 place=; [ $device = {own} ] || place='ip netns exec far'
                 $place tcpdump -Z root -i $device -nc 1 --immediate-mode 'tcp[13] = 2' >$device.syn 2>&1 &
                 until grep -qs listening $device.syn; do sleep 0.05; done
             done
-            ping -qc 1 -w 20 {0} >/dev/null; ! curl -s --local-port 20000 {0}:9; wait; grep -hoP '(seq|TS val) \\K[0-9]+' *.syn",
+            until ping -qc 1 -W 1 {0} >/dev/null; do sleep 0.05; done
+            ! curl -s --local-port 20000 {0}:9; wait; grep -hoP '(seq|TS val) \\K[0-9]+' *.syn",
             FAR[0]
         );
         let numbers: Vec<u32> = machine.run(&script).await.lines().map(|number| number.parse().unwrap()).collect();
@@ -182,7 +183,9 @@ async fn a_server_cannot_link_two_tunnels_by_the_clocks_of_tcp() {
             machine.run("for hop in exit entry; do wg-quick down ./nym-$hop.conf; done").await;
         }
     }
-    assert_eq!(std::collections::BTreeSet::from_iter(&offsets).len(), 6, "{offsets:?}");
+    // The daemon's and the exit's offset, for each key and clock.
+    let parts = [0, 1, 4, 5].map(|at| [u32::wrapping_sub(offsets[at], offsets[at + 2]), offsets[at + 2]]).concat();
+    assert_eq!(std::collections::BTreeSet::from_iter(&parts).len(), 8, "{parts:?}");
     assert_eq!(
         machine.run("nym-vpnc --folder daemon --json account summary | grep -o 'tickets_left.: *3' | wc -l").await,
         "2"

@@ -9,6 +9,7 @@ mod payments;
 mod person;
 mod proxies;
 mod released;
+mod roles;
 mod tap;
 
 use std::sync::LazyLock;

@@ -137,10 +137,10 @@ async fn gateways_know(network: &Localnet, file: &Path) {
     let store = Store::open(file).await.unwrap();
     for held in store.ticketbooks().await.unwrap().iter().filter(|held| held.used > 0) {
         let serial = held.book.wallet().serial_number(held.used - 1).unwrap();
+        let ticket = TicketQuery { serial, epoch_id: held.epoch_id, challenge: None };
         for (node, entry) in topology.nodes.iter().filter_map(|node| Some((node, node.entry.as_ref()?))) {
             let gateway = EntryGateway::plain(node.identity, &[(node.ip_addresses[0], entry.ws_port).into()]).unwrap();
-            let knows =
-                async || gateway.ticket_status(TicketQuery { serial, challenge: None }).await == TicketStatus::Spent;
+            let knows = async || gateway.ticket_status(ticket).await == TicketStatus::Spent;
             test_support::eventually_within(std::time::Duration::from_secs(300), "a gateway's filter", knows).await;
         }
     }
