@@ -5,14 +5,15 @@ import { Message } from "../read/protobuf.js";
 import { stored } from "../read/settings.js";
 import { byHash, transaction } from "../read/transactions.js";
 
+const UNKNOWN = "The result of the transaction is unknown. It may have taken effect, or still may: check before you send it again.";
 const PATIENCE_MS = 60_000;
 const POLL_MS = 500;
 const POLLS_PER_BROADCAST = 10;
 /**
- * SDK codes that reject the bytes themselves: encoding, signature, gas, memo, fee and size. Any other rejection may answer a
- * proxy's second attempt, after the first was accepted.
+ * SDK codes that reject the bytes themselves: encoding, signature, gas, memo and size. Any other rejection may answer a
+ * proxy's second attempt, after the first was accepted. That includes an insufficient fee, because each node has its own minimum.
  */
-const INVALID = [2, 4, 11, 12, 13, 21];
+const INVALID = [2, 4, 11, 12, 21];
 
 /** The bytes in base64, and the blocks that can hold them. @typedef {{ tx: string, first: number, last: number }} Signed */
 /** @typedef {{ chainId: string, address: string }} Account */
@@ -20,7 +21,7 @@ const INVALID = [2, 4, 11, 12, 13, 21];
 /** A transaction has taken effect, or still may. Whoever signs it again may pay twice. */
 export class Unsettled extends Error {
   /** @param {string} hash */
-  constructor(hash, message = "The result of the transaction is unknown. It may have taken effect, or still may: check before you send it again.") {
+  constructor(hash, message = UNKNOWN) {
     super(message);
     this.hash = hash;
   }
@@ -34,7 +35,7 @@ export async function deliver(ask, account, signed) {
   stored.set(keyOf(account), JSON.stringify(signed));
   const checked = await broadcast(ask, signed);
   const tx = checked?.codespace === "sdk" && INVALID.includes(checked.code) ? "dead" : await follow(ask, signed);
-  if (tx === "unknown") throw new Unsettled(hashOf(signed));
+  if (tx === "unknown") throw new Unsettled(hashOf(signed), checked?.code ? `${UNKNOWN} One node rejected it: ${checked.log}` : UNKNOWN);
   forget(account, signed);
   if (tx === "dead") throw new Error(`The transaction had no effect, and you can send it again. ${checked?.code ? `Chain error: ${checked.log}` : ""}`);
   if (tx.outcome?.code) throw new Error(`The transaction failed, and only its fee was paid: ${tx.outcome.log}`);

@@ -70,7 +70,8 @@ async function submit({ address: sender, publicKey, chainId, sign }, amino, prot
   });
   const trial = await ask.module("/cosmos.tx.v1beta1.Service/Simulate", { 2: assemble({ signed: draft, signature: new Uint8Array(64) }) }, "trial");
   const gas = Math.ceil(Number(trial.one(1).number(2)) * GAS_MARGIN);
-  if (gas > MOST_GAS + (amino.length - 1) * MOST_GAS_PER_FURTHER_MESSAGE) throw new Error(`The node asks for ${gas} gas, far more than this transaction needs: choose another under Sources.`);
+  const mostGas = Math.min(MOST_GAS + (amino.length - 1) * MOST_GAS_PER_FURTHER_MESSAGE, MAX_FEE / UNYM_PER_GAS);
+  if (gas > mostGas) throw new Error(`The node asks for ${gas} gas, far more than this transaction needs: choose another under Sources.`);
   const answer = await sign({ ...draft, fee: feeFor(gas, await priceOf(ask, gas)) });
   if (String(answer.signed.timeout_height) !== String(last)) throw new Error("Nothing was sent: the wallet did not sign the timeout height. Update it.");
   // Checked here because, after a broadcast, a lack of funds can also mean that the transaction has spent them.
@@ -78,16 +79,42 @@ async function submit({ address: sender, publicKey, chainId, sign }, amino, prot
     const [held] = (await ask.module("/cosmos.bank.v1beta1.Query/Balance", { 1: sender, 2: denom }, "bank module")).coins(1);
     if (BigInt(held?.amount ?? 0) < BigInt(amount)) throw new Error(`Nothing was sent: insufficient funds for the fee of ${amount}${denom}.`);
   }
+  checkFee(answer.signed.fee, await minimumPrices(ask));
   return deliver(ask, { chainId, address: sender }, { tx: base64(assemble(answer)), first: height + 1, last });
 }
 
 /** @param {Coin[]} list */
 const coins = (list) => list.map(({ denom, amount }) => ({ 1: denom, 2: amount }));
 
-/** A node raises its minimum while blocks are full. Older nodes do not report it. @param {Reading} reading @param {number} gas */
-async function priceOf(reading, gas) {
+/** A node raises its minimum while blocks are full. Older nodes do not report it. @param {Reading} reading @returns {Promise<Coin[]>} */
+async function minimumPrices(reading) {
   const prices = await reading.module("/cosmos.base.node.v1beta1.Service/Config", {}, "gas price").then((config) => config.text(1), () => "");
-  const minimum = Number(/(?:^|,)([\d.]+)unym(?:,|$)/.exec(prices)?.[1]);
+  return [...prices.matchAll(/(?:^|,)(\d{1,60}(?:\.\d{1,18})?)([a-z][^,]*)/gi)].map(([, amount, denom]) => ({ amount, denom }));
+}
+
+/**
+ * Refuses a fee that covers none of the node's prices. Only before a broadcast is that certain to be final.
+ * nyxd reports a raised price doubled (docs/protocol/transactions.md §6), so half of such a price may be enough.
+ * @param {SignDoc["fee"]} fee @param {Coin[]} prices
+ */
+function checkFee({ amount: paid, gas }, prices) {
+  const cost = (/** @type {Coin} */ { amount }, divisor = 1n) => {
+    const [whole, fraction = ""] = amount.split(".");
+    const unit = divisor * 10n ** BigInt(fraction.length);
+    return (BigInt(whole + fraction) * BigInt(gas) + unit - 1n) / unit;
+  };
+  const covers = (/** @type {Coin} */ price) => {
+    const mayBeRaised = price.denom !== "unym" || Number(price.amount) > 2 * UNYM_PER_GAS;
+    return BigInt(paid.find(({ denom }) => denom === price.denom)?.amount ?? 0) >= cost(price, mayBeRaised ? 2n : 1n);
+  };
+  if (!prices.length || prices.some(covers)) return;
+  const [got, required] = [paid.map(({ amount, denom }) => amount + denom), prices.map((price) => cost(price) + price.denom)];
+  throw new Error(`Nothing was sent: insufficient fees; got: ${got.join()} required: ${required.join()}: insufficient fee. Raise it in the wallet, or try later.`);
+}
+
+/** @param {Reading} reading @param {number} gas */
+async function priceOf(reading, gas) {
+  const minimum = Number((await minimumPrices(reading)).find(({ denom }) => denom === "unym")?.amount);
   return minimum > UNYM_PER_GAS && minimum <= Math.min(MAX_GAS_PRICE, MAX_FEE / gas) ? minimum : UNYM_PER_GAS;
 }
 

@@ -6,6 +6,8 @@ import { json } from "node:stream/consumers";
 import { after, beforeEach, test } from "node:test";
 
 import { decodeTxRaw } from "@cosmjs/proto-signing";
+import { ConfigResponse } from "cosmjs-types/cosmos/base/node/v1beta1/query";
+import { SimulateResponse } from "cosmjs-types/cosmos/tx/v1beta1/service";
 import { Mixnet, Secp256k1HdWallet, Sender, unym } from "nyx-contracts";
 
 import { startLocalnet } from "../../../tests/interop/js/localnet.mjs";
@@ -55,12 +57,43 @@ const pays = (count, name, body) => test(name, async (t) => {
   assert.equal((await paid()) - before, count);
 });
 
+/** Replaces the node's answer to one query. */
+function answers(path, type, fields) {
+  const value = Buffer.from(type.encode(type.fromPartial(fields)).finish()).toString("base64");
+  faults.abci_query = async (call) => {
+    const answer = await forward(call);
+    if (call.params.path.endsWith(path)) Object.assign(answer.result.response, { code: 0, value });
+    return answer;
+  };
+}
+const reportsMinimum = (minimumGasPrice) => answers("Service/Config", ConfigResponse, { minimumGasPrice });
+const simulates = (gasUsed) => answers("Service/Simulate", SimulateResponse, { gasInfo: { gasUsed } });
+
+/** Collects the fee of each broadcast. */
+function broadcastFees(answer = forward) {
+  const fees = [];
+  faults.broadcast_tx_sync = (call) => {
+    const { amount, gasLimit } = decodeTxRaw(Buffer.from(call.params.tx, "base64")).authInfo.fee;
+    fees.push({ amount: Number(amount[0]?.amount), gas: Number(gasLimit) });
+    return answer(call);
+  };
+  return fees;
+}
+
+/** As `senders`, with a fee for a million gas that the program or the wallet has chosen. */
+const withFee = {
+  client: async (amount) => (await clientOf(rpc)).execute.delegate({ node_id: 1 }, { funds: unym(1), fee: { amount, gas: "1000000" } }),
+  explorer: (amount) => explorer.send(
+    { address, publicKey, chainId, sign: (draft) => sign({ ...draft, fee: { amount, gas: "1000000" } }) }, { delegate: { node_id: 1 } }, unym(1)),
+};
+
 for (const [name, send] of Object.entries(senders)) {
   for (const [fault, answer] of Object.entries({
     "a repeated broadcast": forward,
     "a lost answer": () => undefined,
     "a sequence error for the second attempt": (call) => rejectWith(32, call),
     "a lack of funds for the second attempt": (call) => rejectWith(5, call),
+    "an insufficient fee for the second attempt": (call) => rejectWith(13, call),
   })) {
     pays(1, `${name}: succeeds without an index after ${fault}`, async () => {
       faults.broadcast_tx_sync = (call) => forward(call).then(() => answer(call));
@@ -73,28 +106,36 @@ for (const [name, send] of Object.entries(senders)) {
     await send();
   });
 
-  for (const [minimum, price] of [["0.500000000000000000", 0.5], ["1.5", 0.025]]) {
-    pays(1, `${name}: pays ${price} for gas at a node whose minimum is ${minimum}`, async () => {
-      const prices = `9unyx,${minimum}unym`;
-      const value = Buffer.from([10, prices.length, ...Buffer.from(prices)]).toString("base64");
-      faults.abci_query = async (call) => {
-        const answer = await forward(call);
-        if (call.params.path.endsWith("Service/Config")) answer.result.response.value = value;
-        return answer;
-      };
-      let fee;
-      faults.broadcast_tx_sync = (call) => {
-        fee = decodeTxRaw(Buffer.from(call.params.tx, "base64")).authInfo.fee;
-        return forward(call);
-      };
+  for (const [minimum, price] of [["9unyx,0.500000000000000000unym", 0.5], ["", 0.025]]) {
+    pays(1, `${name}: pays ${price} for gas at a node whose minimum is "${minimum}"`, async () => {
+      reportsMinimum(minimum);
+      const fees = broadcastFees();
       await send();
-      assert.equal(Number(fee.amount[0].amount), Math.ceil(Number(fee.gasLimit) * price));
+      assert.equal(fees[0].amount, Math.ceil(fees[0].gas * price));
     });
   }
 
-  pays(0, `${name}: reports a fee that is too low`, async () => {
-    faults.broadcast_tx_sync = (call) => rejectWith(13, call);
-    await assert.rejects(send(), /code 13/);
+  pays(0, `${name}: reports a fee that is too low without a broadcast`, async () => {
+    const fees = broadcastFees();
+    const error = { message: /insufficient fees; got: \w* required: \d+unym: insufficient fee/, ...(name === "client" && { code: 13, codespace: "sdk" }) };
+    for (const amount of [unym(24_999), []]) await assert.rejects(withFee[name](amount), error);
+    reportsMinimum("1.5unym");
+    await assert.rejects(send(), error);
+    assert.deepEqual(fees, []);
+  });
+
+  pays(2, `${name}: sends a fee of exactly the minimum, which is half of a raised price as reported`, async () => {
+    await withFee[name](unym(25_000));
+    reportsMinimum("9unyx,0.14unym");
+    await withFee[name](unym(70_000));
+    await assert.rejects(withFee[name](unym(69_999)), /insufficient fee/);
+  });
+
+  pays(0, `${name}: refuses an excessive gas estimate`, async () => {
+    simulates(190_476_191n);
+    const fees = broadcastFees((call) => rejectWith(2, call));
+    await assert.rejects(send(), /The node asks for \d+ gas/);
+    assert.deepEqual(fees, []);
   });
 
   pays(0, `${name}: reports no effect once another transaction has its sequence`, async () => {
@@ -114,6 +155,29 @@ for (const [name, send] of Object.entries(senders)) {
     await assert.rejects(send(), /(no|without) effect/);
   });
 }
+
+for (const method of ["signAndBroadcast", "signAndBroadcastSync"]) {
+  test(`client: ${method} cuts the gas margin at a fee of 5 NYM`, async () => {
+    simulates(190_476_190n);
+    const fees = broadcastFees((call) => rejectWith(2, call));
+    const { chain } = await Sender.connect(rpc, wallet);
+    const message = { typeUrl: "/cosmos.bank.v1beta1.MsgSend", value: { fromAddress: address, toAddress: address, amount: unym(1) } };
+    for (const fee of ["auto", 2]) await assert.rejects(chain[method](address, [message], fee), { code: 2 });
+    assert.deepEqual(fees, Array(2).fill({ amount: 5_000_000, gas: 200_000_000 }));
+  });
+}
+
+test("explorer: many messages do not lift the gas limit above a fee of 5 NYM", async () => {
+  simulates(140_000_000n);
+  broadcastFees((call) => rejectWith(2, call));
+  const messages = Array(500).fill({ withdraw_delegator_reward: { node_id: 1 } });
+  await assert.rejects(explorer.send({ address, publicKey, chainId, sign }, messages, []), /The node asks for \d+ gas/);
+});
+
+pays(0, "client: an unexpected rejection of the fee gives an unknown outcome, with the node's reason", async () => {
+  faults.broadcast_tx_sync = (call) => rejectWith(13, call);
+  await assert.rejects(senders.client({ timeoutMs: 2000 }), { name: "TimeoutError", message: /code 13/ });
+});
 
 pays(0, "client: a node that never answers gives an unknown outcome, with the hash that was stored", async () => {
   let stored;
