@@ -102,7 +102,6 @@ impl Sessions {
             (session.is_counted, session.has_served) = (false, true);
         }
         all.cheats.clear();
-        all.roles = Roles::default();
         all.store(home)
     }
 

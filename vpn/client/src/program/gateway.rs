@@ -23,7 +23,7 @@ pub enum Command {
     /// Select the entry, the exit or both; an active tunnel reconnects
     #[command(arg_required_else_help = true)]
     Set(Set),
-    /// Stop avoiding gateways that took tickets without providing service, or that had the other role within the last hour
+    /// Stop avoiding gateways that took tickets without providing service
     Pardon,
 }
 

@@ -19,19 +19,22 @@ async fn keeps_failing(person: &Person, dead: &Tap) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_former_exit_does_not_replace_a_dead_entry_until_it_is_pardoned() {
+async fn a_former_exit_does_not_replace_a_dead_entry_unless_the_user_names_it() {
     let mut configs = vec![gateway("CH"), gateway("JP"), gateway("US")];
     let entry = Tap::before(&mut configs[ENTRY]).await;
-    let (_gateways, person) = world(configs, None).await;
+    let (gateways, person) = world(configs, None).await;
     person.connects().await;
     person.types("gateway set --exit-country US").await;
     person.connects().await;
     person.types("disconnect").await;
     person.types("gateway set --entry-random --exit-random").await;
+    person.types("gateway pardon").await;
     keeps_failing(&person, &entry).await;
 
-    person.types("gateway pardon").await;
-    assert_eq!(person.connects().await.entry.unwrap().warning, None);
+    person.types(&format!("gateway set --entry-id {}", identity(&gateways, EXIT))).await;
+    let status = person.connects().await;
+    assert!(status.entry.unwrap().warning.unwrap().contains("both entry and exit"));
+    assert_eq!(status.exit.unwrap().identity, identity(&gateways, OTHER));
 }
 
 #[tokio::test(flavor = "multi_thread")]
