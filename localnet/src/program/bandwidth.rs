@@ -27,9 +27,9 @@ pub const GATEWAY: usize = 2;
 /// worth, to the unit, unless it was paid less than a day ago, in an earlier run.
 pub async fn pay(network: &Localnet, was_paid: bool) -> Result<((), Outcome), LocalnetError> {
     let Localnet { accounts, chain, quorum, .. } = network;
-    let (operator, pool) = (&accounts.operators[GATEWAY].address, quorum.ecash.address());
+    let operator = &accounts.operators[GATEWAY].address;
     let (price, height) = (quorum.ecash.default_deposit().await?.amount.u128(), network.queries().height().await?);
-    let (deposits, earned) = (chain.balance(pool).await?, chain.balance(operator).await?);
+    let (deposits, earned) = (deposited(network).await?, chain.balance(operator).await?);
 
     let mut client = paying(network, client(network)?, &accounts.users[2], GATEWAY).await?.connect_to_mixnet().await?;
     let mut wrong = Vec::new();
@@ -43,14 +43,15 @@ pub async fn pay(network: &Localnet, was_paid: bool) -> Result<((), Outcome), Lo
     }
 
     let worth = price / u128::from(TICKETBOOK_SIZE);
-    let is_paid = || async { Ok(chain.balance(pool).await? == deposits + price - worth) };
+    let is_paid =
+        || async { Ok(chain.balance(operator).await? == earned + worth - fees(network, operator, height).await?) };
     if !until(Instant::now() + PATIENCE, is_paid).await? {
-        let held = chain.balance(pool).await?;
-        wrong.push(format!("the deposits should be {}{DENOM} and are {held}{DENOM}", deposits + price - worth));
-    }
-    let (expected, has) = (earned + worth - fees(network, operator, height).await?, chain.balance(operator).await?);
-    if has != expected {
+        let (expected, has) = (earned + worth - fees(network, operator, height).await?, chain.balance(operator).await?);
         wrong.push(format!("the gateway's account should have {expected}{DENOM} and has {has}{DENOM}"));
+    }
+    let total = deposited(network).await?;
+    if total != deposits + price {
+        wrong.push(format!("deposits and payouts should total {}{DENOM} and are {total}{DENOM}", deposits + price));
     }
     let role = &accounts.operators[GATEWAY].role;
     Ok(((), Outcome::of(&wrong, format!("{} from the deposits to {role} for a ticket", nym(worth)))))
@@ -68,6 +69,16 @@ pub async fn paying(
     let words = payer.mnemonic.to_string();
     client.create_bandwidth_client(words, TicketType::V1MixnetEntry).await?.acquire().await?;
     Ok(client)
+}
+
+/// What the contract holds and has paid out, together. Other gateways can be paid at any moment.
+async fn deposited(Localnet { chain, quorum, .. }: &Localnet) -> Result<u128, LocalnetError> {
+    loop {
+        let (paid, held) = (quorum.ecash.pool().await?.total_paid, chain.balance(quorum.ecash.address()).await?);
+        if paid == quorum.ecash.pool().await?.total_paid {
+            return Ok(held + paid.amount.u128());
+        }
+    }
 }
 
 /// What an account has paid for its transactions after a block.
