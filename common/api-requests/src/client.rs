@@ -218,6 +218,10 @@ impl NymApiClient {
     /// # Errors
     /// [`ClientError`]; a ticket that is not accepted is no error of this kind.
     pub async fn present_ecash_ticket(&self, body: &VerifyEcashTicketBody) -> Result<PresentedTicket> {
+        self.present_body(body).await
+    }
+
+    pub(crate) async fn present_body(&self, body: &impl Serialize) -> Result<PresentedTicket> {
         let (url, response) =
             self.respond(self.request(Method::POST, "v1/ecash/verify-ecash-ticket")?.json(body)).await?;
         let payable = header(&response, PAYABLE_HEADER).and_then(|payable| payable.parse().ok());

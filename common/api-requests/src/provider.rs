@@ -13,15 +13,16 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
 use nyxd_client::ecash::contract::types::Payment;
 use nyxd_client::{QuorumContracts, SigningClient};
 use parking_lot::Mutex;
+use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
 use self::batches::BatchStatus;
 use self::payee::Payee;
 use crate::client::http_client;
-use crate::ecash::{BatchRedeemTicketsBody, PresentedTicket, VerifyEcashTicketBody};
+use crate::ecash::{BatchRedeemTicketsBody, PresentedTicket};
 use crate::filter::{FollowError, MergedAggregates};
 use crate::quorum::Signer;
-use crate::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient};
+use crate::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient, PayeeStatement};
 
 /// Deadline of a question to a signer.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -92,12 +93,33 @@ impl ProviderClient {
         credential: CredentialSpendingData,
         signer: &Signer,
     ) -> Result<PresentedTicket, ProviderError> {
-        let body = VerifyEcashTicketBody {
-            credential,
-            gateway_cosmos_addr: self.account(),
-            payee_statement: self.statement().await?,
-        };
-        let presented = self.api(signer).present_ecash_ticket(&body).await?;
+        self.present_any(&credential, signer).await
+    }
+
+    /// The same with a payment that was encoded once for all signers. For this project's programs alone.
+    ///
+    /// # Errors
+    /// As [`Self::present`].
+    #[cfg(feature = "internals")]
+    pub async fn present_encoded(
+        &self,
+        credential: &serde_json::value::RawValue,
+        signer: &Signer,
+    ) -> Result<PresentedTicket, ProviderError> {
+        self.present_any(credential, signer).await
+    }
+
+    async fn present_any(&self, credential: impl Serialize, signer: &Signer) -> Result<PresentedTicket, ProviderError> {
+        /// `VerifyEcashTicketBody`, with either form of the payment.
+        #[derive(Serialize)]
+        struct Body<C> {
+            credential: C,
+            gateway_cosmos_addr: String,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            payee_statement: Option<PayeeStatement>,
+        }
+        let body = Body { credential, gateway_cosmos_addr: self.account(), payee_statement: self.statement().await? };
+        let presented = self.api(signer).present_body(&body).await?;
         if let Some(payable) = presented.payable
             && body.payee_statement.is_some()
             && payable != crate::Payable::Yes

@@ -1,6 +1,6 @@
 //! Taking tickets for bandwidth, and the tasks that turn them into payouts (`docs/protocol/payouts.md`).
 
-mod decoded;
+mod encoded;
 mod falls;
 mod keys;
 mod payouts;
@@ -101,7 +101,7 @@ pub(crate) struct Payments {
     pace: Pace,
     keys: Keys,
     spent: SpentTickets,
-    decoded: decoded::Decoded,
+    encoded: encoded::Encoded,
     lookups: screening::Lookups,
     /// Held during a refresh of `spent`.
     refreshing: tokio::sync::Mutex<()>,
@@ -190,7 +190,7 @@ impl Payments {
             clock,
             pace,
             spent: SpentTickets::default(),
-            decoded: decoded::Decoded::default(),
+            encoded: encoded::Encoded::default(),
             lookups: screening::Lookups::new(),
             refreshing: tokio::sync::Mutex::default(),
             spent_deadline: Mutex::new(Instant::now()),
@@ -244,7 +244,7 @@ impl Payments {
         }
         let serial = payment.serial;
         payer
-            .exchange(payment, sale, self.ledger.clone(), &self.store, |data| self.decoded.insert(serial, data))
+            .exchange(payment, sale, self.ledger.clone(), &self.store, |data| self.encoded.insert(serial, &data))
             .await?;
         self.news.send_replace(());
         Ok(())

@@ -10,6 +10,7 @@ use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ClientError, ErrorCode, ProviderError};
 use nym_ecash::{CredentialSpendingData, SerialNumber};
 use nym_io::clock;
+use serde_json::value::to_raw_value;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -93,16 +94,19 @@ impl Payments {
     }
 
     async fn present(&self, serial: SerialNumber, signer: &Signer) -> Result<(), Failure> {
-        let slot = self.decoded.slot(serial);
-        let decode = async || {
+        let slot = self.encoded.slot(serial);
+        let load = async || {
             let unwritten = self.ledger.lock().unwritten_payment(&serial);
             let bytes = match unwritten {
                 Some(bytes) => bytes,
                 None => self.store.payment(serial).await.ok_or(Failure::Ticket)?,
             };
-            self.compute(move || CredentialSpendingData::from_bytes(&bytes).ok()).await.flatten().ok_or(Failure::Ticket)
+            self.compute(move || to_raw_value(&CredentialSpendingData::from_bytes(&bytes).ok()?).ok())
+                .await
+                .flatten()
+                .ok_or(Failure::Ticket)
         };
-        let opinion = match self.provider.present(slot.get_or_try_init(decode).await?.clone(), signer).await {
+        let opinion = match self.provider.present_encoded(slot.get_or_try_init(load).await?, signer).await {
             Ok(answer) if answer.is_on_record() => Opinion::Accepted,
             Ok(answer) if answer.is_too_late() => return Err(Failure::Ticket),
             Ok(_) => Opinion::Refused,

@@ -1,24 +1,26 @@
-//! The latest payments in decoded form. Each would otherwise be read from the database, and have its 13 points checked, for every signer.
+//! The latest payments as JSON. Each would otherwise be read from the database, and have its 13 points checked and encoded, for every signer.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use nym_ecash::{CredentialSpendingData, SerialNumber};
 use parking_lot::Mutex;
+use serde_json::value::{RawValue, to_raw_value};
 use tokio::sync::OnceCell;
 
 /// About 4 kB each. A signer that lags by more has its payments decoded again.
 const MAX_PAYMENTS: usize = 512;
 
-type Slot = Arc<OnceCell<CredentialSpendingData>>;
+type Slot = Arc<OnceCell<Box<RawValue>>>;
 
 #[derive(Default)]
-pub(super) struct Decoded(Mutex<VecDeque<(SerialNumber, Slot)>>);
+pub(super) struct Encoded(Mutex<VecDeque<(SerialNumber, Slot)>>);
 
-impl Decoded {
+impl Encoded {
     /// Call it for each payment that the ledger takes, and for no other. It supersedes an earlier one with this ticket.
-    pub(super) fn insert(&self, serial: SerialNumber, payment: CredentialSpendingData) {
-        push(&mut self.0.lock(), serial, payment.into());
+    pub(super) fn insert(&self, serial: SerialNumber, payment: &CredentialSpendingData) {
+        let cell = OnceCell::new_with(to_raw_value(payment).ok());
+        push(&mut self.0.lock(), serial, cell);
     }
 
     /// All callers with this ticket share it. If it is empty, they fill it from the database.
@@ -29,11 +31,7 @@ impl Decoded {
     }
 }
 
-fn push(
-    latest: &mut VecDeque<(SerialNumber, Slot)>,
-    serial: SerialNumber,
-    cell: OnceCell<CredentialSpendingData>,
-) -> Slot {
+fn push(latest: &mut VecDeque<(SerialNumber, Slot)>, serial: SerialNumber, cell: OnceCell<Box<RawValue>>) -> Slot {
     let slot = Arc::new(cell);
     latest.truncate(MAX_PAYMENTS - 1);
     latest.push_front((serial, slot.clone()));
@@ -46,14 +44,14 @@ mod tests {
 
     #[test]
     fn a_ticket_has_its_newest_slot_until_others_displace_it() {
-        let decoded = Decoded::default();
-        let is_current = |slot| Arc::ptr_eq(slot, &decoded.slot([1; 48]));
-        let first = decoded.slot([1; 48]);
+        let encoded = Encoded::default();
+        let is_current = |slot| Arc::ptr_eq(slot, &encoded.slot([1; 48]));
+        let first = encoded.slot([1; 48]);
         assert!(is_current(&first));
-        let second = push(&mut decoded.0.lock(), [1; 48], OnceCell::new());
+        let second = push(&mut encoded.0.lock(), [1; 48], OnceCell::new());
         for _ in 0..MAX_PAYMENTS {
             assert!(is_current(&second));
-            push(&mut decoded.0.lock(), [2; 48], OnceCell::new());
+            push(&mut encoded.0.lock(), [2; 48], OnceCell::new());
         }
         assert!(!is_current(&first) && !is_current(&second));
     }
