@@ -124,6 +124,11 @@ async fn a_gateway_that_gets_no_lists_queries_the_signers_for_its_clients() {
     let is_attested = async || matches!(status(2, Some([5; 32])).await, TicketStatus::Unspent(all) if all[0].is_valid(&serial(2), &[5; 32]));
     eventually("the signer's attestation", is_attested).await;
 
+    let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let addresses = [silent.local_addr().unwrap(), silent.local_addr().unwrap(), second.config.clients_address];
+    let entry = EntryGateway::plain(second.node.identity(), &addresses).unwrap();
+    assert_eq!(entry.ticket_status(ticket(1, None)).await, TicketStatus::Spent, "after two dead addresses");
+
     let identity = ed25519_dalek::VerifyingKey::from_bytes(&second.node.identity()).unwrap();
     let url = format!("http://{}{SPENT_QUERY_PATH}", second.config.clients_address);
     let post = async |body: &[u8]| reqwest::Client::new().post(&url).body(body.to_vec()).send().await.unwrap();

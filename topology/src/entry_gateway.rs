@@ -66,9 +66,11 @@ impl EntryGateway {
                 tokio::time::sleep(RETRY_DELAY).await;
             }
             let status = match self.token().await {
-                Ok(token) => {
+                Ok((token, origin)) => {
                     before_sending();
-                    self.request(Request::Status(token, ticket), SpentQuery::status).await
+                    // Trying dead addresses again could outlast the token.
+                    let (origin, request) = (std::slice::from_ref(origin), Request::Status(token, ticket));
+                    self.request(origin, request, SpentQuery::status).await.map(|(status, _)| status)
                 }
                 Err(status) => Err(status),
             };
@@ -80,23 +82,25 @@ impl EntryGateway {
         TicketStatus::Unanswered
     }
 
-    async fn token(&self) -> Result<Token, TicketStatus> {
-        self.request(Request::Token, SpentQuery::token).await
+    async fn token(&self) -> Result<(Token, &Url), TicketStatus> {
+        self.request(&self.origins, Request::Token, SpentQuery::token).await
     }
 
     /// The error is `Unanswered` for every failure that a flood of the gateway or its proxy can cause, and `Unknown` for the others.
-    async fn request<T>(
+    async fn request<'a, T>(
         &self,
+        origins: &'a [Url],
         request: Request,
         decode: fn(&SpentQuery, &[u8]) -> Option<T>,
-    ) -> Result<T, TicketStatus> {
+    ) -> Result<(T, &'a Url), TicketStatus> {
         let identity = VerifyingKey::from_bytes(&self.identity).map_err(|_| TicketStatus::Unknown)?;
         let (query, body) = SpentQuery::new(&identity, request, &mut OsRng);
-        for url in self.origins.iter().filter_map(|origin| origin.join(SPENT_QUERY_PATH).ok()) {
+        for origin in origins {
+            let Ok(url) = origin.join(SPENT_QUERY_PATH) else { continue };
             match send(self.http.post(url.clone()).timeout(TIMEOUT).body(body.clone())).await {
                 Ok(response) if !is_overload(&url, request, response.status().as_u16()) => {
                     if let Ok(body) = read_body(response, MAX_RESPONSE_LENGTH).await {
-                        return decode(&query, &body).ok_or(TicketStatus::Unknown);
+                        return decode(&query, &body).zip(Some(origin)).ok_or(TicketStatus::Unknown);
                     }
                 }
                 Err(error) if error.is_timeout() || error.is_connect() => {}
