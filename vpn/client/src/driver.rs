@@ -96,6 +96,8 @@ pub(crate) struct Client {
     screening: Screening,
     /// The other entries that were probed during outages.
     witnesses: RefCell<BTreeSet<String>>,
+    /// Whether a failed gateway is tried again while others are barred by their roles.
+    lacks_gateways: Cell<bool>,
     /// The gateways of the WireGuard tunnel that is up.
     serving: RefCell<Option<[Listed; 2]>>,
     machine: RefCell<Machine>,
@@ -200,6 +202,7 @@ impl Client {
             topology: directory.topology.subscribe(),
             screening: Screening::default(),
             witnesses: RefCell::default(),
+            lacks_gateways: Cell::default(),
             paid: Default::default(),
             wished: Cell::new(0),
             used: Used::default(),
@@ -316,6 +319,7 @@ impl Client {
 
     /// Lets applications use a tunnel. One through the mixnet has no `key` at its exit.
     pub(crate) fn open(&self, stack: Stack, exit: &Gateway, key: Option<&StaticSecret>) {
+        self.record_role(Kind::Exit, exit);
         let names = Arc::new(Names::new(stack.clone(), self.rules.clone(), key.is_none()));
         let mask = Mask::new(&key.map_or_else(rand::random, |key| key.to_bytes()));
         self.way.send_replace(Way::Open(Sockets { stack, names, mask, used: self.used.clone() }));
@@ -351,6 +355,11 @@ impl Client {
         let avoided = machine.avoided().iter().map(|(who, (_, how))| (who, how)).chain(sessions.cheats(machine_time()));
         self.status.send_modify(|status| {
             status.state = machine.state().clone();
+            if let (State::Waiting { reason }, true) = (&mut status.state, self.lacks_gateways.get()) {
+                reason.push_str(
+                    "; a recent entry or exit takes the other role only if you name it with `nym-vpnc gateway set`",
+                );
+            }
             status.avoided = avoided.map(|(who, how)| (who.clone(), how.clone())).collect();
             if !matches!(status.state, State::Connected { .. }) {
                 (status.entry, status.exit) = (None, None);

@@ -144,6 +144,11 @@ impl Machine {
         pause.unwrap_or_default().mul_f64(rng.gen_range(0.75..=1.0))
     }
 
+    /// That of the last attempt.
+    pub(crate) fn entry(&self) -> &str {
+        &self.entry
+    }
+
     pub(crate) fn blameless_until(&self) -> Duration {
         self.blameless_until
     }

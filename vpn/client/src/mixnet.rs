@@ -134,7 +134,6 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
         Err(error) => return Err(refusal(client, &entry.gateway, error).await?),
     };
     client.note(|machine, _| machine.registered());
-    client.record_role(Kind::Exit, &exit.gateway);
     let patience = Patience { connect: PATIENCE, ..Patience::default() };
     let stream = IpMixStream::connect(mixnet, exit.router.into_iter().collect(), patience).await;
     let stream = stream.map_err(|error| exit.gateway.fault(Kind::Exit, format_args!("gives no tunnel: {error}")))?;

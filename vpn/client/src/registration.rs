@@ -34,7 +34,11 @@ pub(crate) async fn register(
     let may_fall_back = entry.client.settings.borrow().legacy;
     let outer = soon(dial(entry, bridge)).await;
     if outer.is_ok() || may_fall_back {
-        [&*entry, &*exit].into_iter().for_each(|tab| tab.client.record_role(tab.kind, tab.gateway));
+        entry.client.record_role(Kind::Entry, entry.gateway);
+        // A new key has no traffic to link. If it counted, an entry could bar all its replacements by failing to reach them.
+        if exit.session.has_served {
+            exit.client.record_role(Kind::Exit, exit.gateway);
+        }
     }
     let mut outer = match outer {
         Ok(outer) => outer,

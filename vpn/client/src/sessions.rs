@@ -179,6 +179,12 @@ impl Sessions {
         self.living(kind, now).any(|session| session.gateway == identity)
     }
 
+    /// The use of an exported key is not seen, so its gateway keeps the role while the key is current.
+    pub(crate) fn has_role(&self, kind: Kind, identity: &str, now: i64) -> bool {
+        self.roles.has(kind, identity, now)
+            || self.find(kind, identity, true, now).is_some_and(|session| session.has_served)
+    }
+
     pub(crate) fn store(&self, home: &Home) -> Result<()> {
         let text = Zeroizing::new(serde_json::to_vec(self).expect("it is a plain structure"));
         Ok(write_private(&home.path(Self::FILE), &text)?)
@@ -218,6 +224,15 @@ impl Session {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_gateway_of_an_exported_key_keeps_its_role_for_a_day() {
+        for is_exported in [false, true] {
+            let mut sessions = Sessions::default();
+            sessions.put(&Session { has_served: true, ..Session::new(Kind::Exit, "exit".into(), is_exported, 0) });
+            assert_eq!([86_399, 86_400].map(|now| sessions.has_role(Kind::Exit, "exit", now)), [is_exported, false]);
+        }
+    }
 
     #[test]
     fn only_the_payment_of_a_key_that_has_carried_nothing_moves_to_the_next_key() {

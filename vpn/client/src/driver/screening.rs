@@ -46,7 +46,11 @@ struct Failures {
 }
 
 impl Failures {
-    fn add(&mut self, entry: [u8; 32]) {
+    fn add(&mut self, entry: [u8; 32], now: i64) {
+        // Nothing is sent there between payments, so the port counts as open until the first failure.
+        if self.count == 0 {
+            self.last_response = self.last_response.and(Some(now));
+        }
         self.count += 1;
         self.changes += usize::from(self.last_entry.replace(entry) != Some(entry));
     }
@@ -111,7 +115,7 @@ impl Client {
         };
         let is_checked = match (Box::pin(self.account.screen(kind, gateway.key, query)).await, &entry) {
             (Err(_), Some(entry)) if answer == Some(TicketStatus::Unanswered) => {
-                screening.failures.borrow_mut().add(screening.identity.get());
+                screening.failures.borrow_mut().add(screening.identity.get(), machine_time());
                 let reason = "does not answer a query about the next ticket on its port for clients".to_owned();
                 return Err(Error::Gateway { kind: Kind::Entry, identity: entry.identity(), reason });
             }
@@ -155,11 +159,11 @@ mod tests {
 
     #[test]
     fn one_entry_that_has_responded_causes_no_direct_request_for_an_hour() {
-        let mut failures = Failures { last_response: Some(0), ..Failures::default() };
-        (0..100).for_each(|_| failures.add([1; 32]));
-        failures.add([2; 32]);
+        let mut failures = Failures { last_response: Some(-86_400), ..Failures::default() };
+        (0..100).for_each(|now| failures.add([1; 32], now));
+        failures.add([2; 32], 100);
         assert!(!failures.are_local(3599) && failures.are_local(3600));
-        failures.add([1; 32]);
-        assert!(failures.are_local(0));
+        failures.add([1; 32], 100);
+        assert!(failures.are_local(100));
     }
 }

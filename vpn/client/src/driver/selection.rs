@@ -44,6 +44,13 @@ impl Client {
             }
         };
         self.record_role(Kind::Entry, &pair[0].gateway);
+        let lacks = |kind: Kind, wish: &Wish| {
+            let is_barred =
+                |one: &Listed| wish.is_met_by(&one.gateway) && self.has_conflict(kind, &one.gateway.identity());
+            self.machine.borrow().avoided().contains_key(&pair[kind as usize].gateway.identity())
+                && directory.last_list().iter().any(|one| one.serves(kind, route) && is_barred(one))
+        };
+        self.lacks_gateways.set(lacks(Kind::Entry, &choice.entry) || lacks(Kind::Exit, &choice.exit));
         directory.use_entry(&pair[0], route);
         self.note(|machine, _| machine.chosen(pair[0].gateway.identity()));
         Ok(pair)
@@ -57,7 +64,7 @@ impl Client {
         warning.inspect(|warning| tracing::warn!(%kind, "{warning}"))
     }
 
-    /// Call it just before the gateway is contacted.
+    /// Call it before an entry is contacted, and before an exit sees traffic or a key that has carried some.
     pub(crate) fn record_role(&self, kind: Kind, gateway: &Gateway) {
         // A machine without a link tries one entry after another, and none of them sees that.
         let is_reachable = kind == Kind::Exit || gateway.addresses.iter().any(|address| has_route(*address));
@@ -161,7 +168,7 @@ impl Client {
     }
 
     fn has_conflict(&self, kind: Kind, identity: &str) -> bool {
-        self.sessions.borrow().roles.has(opposite(kind), identity, machine_time())
+        self.sessions.borrow().has_role(opposite(kind), identity, machine_time())
     }
 
     async fn standing(&self, ranking: Ranking<'_>) -> Result<impl Fn(Kind, &Gateway) -> Standing> {
@@ -181,6 +188,9 @@ impl Client {
                 Some(_) => Standing::New,
                 None => sessions.standing(kind, gateway, self.exports, now),
             };
+            // Each further entry sees the address and is lost as an exit, so an exit's failure does not change the entry.
+            let is_kept = kind == Kind::Entry && stored == Standing::New && self.machine.borrow().entry() == identity;
+            let stored = if is_kept { Standing::Known } else { stored };
             let failed = self.machine.borrow().avoided().get(&identity).map(|(at, _)| Standing::Failed(*at));
             // A change of its role would make the balance there unusable.
             let has_other_key = stored == Standing::New && sessions.has_used(opposite(kind), &identity, now);

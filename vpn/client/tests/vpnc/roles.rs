@@ -9,13 +9,15 @@ use crate::{ENTRY, EXIT, identity, world};
 
 const OTHER: usize = 2;
 
-/// Enough attempts to have tried every pair.
-async fn keeps_failing(person: &Person, dead: &Tap) {
+/// Waits for enough attempts to have tried every pair, and returns the status.
+async fn keeps_failing(person: &Person, dead: &Tap) -> String {
     dead.cut(Cut::Port);
     person.types("connect").await;
     let status = person.sees(|now| dead.connections_seen() >= 4 || matches!(now.state, State::Connected { .. })).await;
     assert_eq!(status.exit, None);
+    let status = person.sees(|now| matches!(now.state, State::Waiting { .. })).await;
     person.types("disconnect").await;
+    status.to_string()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -45,9 +47,38 @@ async fn an_entry_that_has_failed_does_not_replace_a_dead_exit_unless_the_user_c
     keeps_failing(&person, &entry).await;
     entry.cut(Cut::Nowhere);
     person.types(&format!("gateway set --entry-id {} --exit-random", identity(&gateways, OTHER))).await;
-    keeps_failing(&person, &exit).await;
+    assert!(keeps_failing(&person, &exit).await.contains("only if you name it"));
     assert_eq!(entry.connections_seen(), 0);
 
     person.types("gateway set --exit-country CH").await;
     assert!(person.connects().await.exit.unwrap().warning.unwrap().contains("both entry and exit"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn exits_that_were_never_reached_can_replace_the_entry() {
+    let mut configs = vec![gateway("CH"), gateway("JP"), gateway("JP")];
+    let mut taps = Vec::new();
+    for config in &mut configs {
+        taps.push(Tap::before(config).await);
+    }
+    let (_gateways, person) = world(configs, None).await;
+    taps[OTHER].cut(Cut::Port);
+    taps[EXIT].cut(Cut::Port);
+    person.types("connect").await;
+    tokio::join!(taps[EXIT].has_cut(), taps[OTHER].has_cut());
+    taps.iter().zip([Cut::Port, Cut::Nowhere, Cut::Nowhere]).for_each(|(tap, cut)| tap.cut(cut));
+    person.types("gateway set --entry-random").await;
+    assert_eq!(person.connects().await.entry.unwrap().warning, None);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dead_exit_does_not_show_the_address_to_further_entries() {
+    let mut configs = vec![gateway("CH"), gateway("JP"), gateway("CH"), gateway("CH")];
+    let mut taps = Vec::new();
+    for config in &mut configs {
+        taps.push(Tap::before(config).await);
+    }
+    let (_gateways, person) = world(configs, None).await;
+    keeps_failing(&person, &taps.remove(EXIT)).await;
+    assert_eq!(taps.iter().filter(|tap| tap.connections_seen() > 0).count(), 1);
 }
