@@ -73,7 +73,8 @@ impl Bench<'_> {
         let mut rows = vec![
             Row::figure(name("download by TUN; peer: wireguard-go twice"), plain, "Mbit/s")
                 .against_rate(Some(peer))
-                .at_least_times(1.0),
+                // Under loss, TCP limits both, and the timing of the losses decides.
+                .at_least_times(if line.loss > 0.0 { 0.8 } else { 2.5 }),
             Row::figure(name("the same by QUIC; peer: without"), quic, "Mbit/s")
                 .against_rate(Some(plain))
                 .at_least_times(0.6),
