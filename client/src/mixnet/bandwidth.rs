@@ -218,9 +218,9 @@ mod tests {
         let wallet = Arc::new(Wallet::new(purse, [1; 32], nym_network::NymNetworkDetails::new("test")));
         // The purse is empty, so a payment that is allowed fails for that reason.
         let is_allowed = async || !matches!(wallet.payment().await, Err(GatewayClientError::GatewayError(_)));
-        for _ in 0..4 {
+        for has_enough in [false, false, true, true] {
             assert!(is_allowed().await);
-            let _no_such_payment = wallet.answered(true).await;
+            let _no_such_payment = wallet.answered(has_enough).await;
         }
         assert!(!is_allowed().await);
         wallet.count(100_000_000);

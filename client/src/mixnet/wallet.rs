@@ -99,7 +99,7 @@ impl Wallet {
         let in_vain = if has_enough { 0 } else { self.in_vain.load(Ordering::Relaxed) + 1 };
         self.in_vain.store(in_vain, Ordering::Relaxed);
         self.refusals.store(0, Ordering::Relaxed);
-        self.paid.fetch_add(u64::from(has_enough), Ordering::Relaxed);
+        self.paid.fetch_add(1, Ordering::Relaxed);
         self.elsewhere(async move |wallet| {
             if !has_enough {
                 // Another copy of the store may have been used since the last check.
