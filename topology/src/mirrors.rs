@@ -124,7 +124,9 @@ impl Mirrors {
         if self.is_client && !lists.is_empty() {
             descriptions.excluded = conflicts::among(&Vec::from_iter(&lists), &registry.bonds, rotation);
             conflicts::report(&descriptions.excluded, "they are not used");
-            descriptions.excluded.extend(unconfirmed(descriptions, &lists, registry, rotation).unwrap_or_default());
+            let unconfirmed = conflicts::unconfirmed(&descriptions.signed(), &lists, rotation);
+            let servers = lists.iter().filter(|list| !list.announced.is_empty()).count();
+            descriptions.excluded.extend(excludable(unconfirmed, &expected(registry), servers));
         }
         are_served
     }
@@ -142,7 +144,7 @@ impl Mirrors {
             |descriptions: &Descriptions, one_in| is_thin(&groups, &descriptions.nodes(registry, rotation), one_in);
         let (is_client, needs_third) = (self.is_client, self.is_client && self.apis.len() > 1);
         let is_confirmed = |descriptions: &Descriptions, lists: &[List]| {
-            !is_client || unconfirmed(descriptions, lists, registry, rotation).is_some()
+            !is_client || are_most_confirmed(descriptions, lists, &groups, rotation)
         };
         descriptions.take(lists, registry, asker);
         for _ in 0..self.apis.len() {
@@ -234,17 +236,26 @@ async fn list_of(api: &NymApiClient, mirror: &mut Mirror, base: Base<'_>) -> Opt
     }
 }
 
-/// The nodes whose description fewer than two of these lists have. `None` if a client cannot do without so many.
-fn unconfirmed(
-    descriptions: &Descriptions,
-    lists: &[List],
-    registry: &Registry,
-    rotation: u32,
-) -> Option<BTreeSet<NodeId>> {
+/// Whether two of these lists agree on nine tenths of each group.
+fn are_most_confirmed(descriptions: &Descriptions, lists: &[List], groups: &[BTreeSet<NodeId>], rotation: u32) -> bool {
     let unconfirmed = conflicts::unconfirmed(&descriptions.signed(), lists, rotation);
-    let mut groups = expected(registry).into_iter();
-    (lists.len() > 1 && groups.all(|group| DOUBTFUL * group.intersection(&unconfirmed).count() <= group.len()))
-        .then_some(unconfirmed)
+    lists.len() > 1 && groups.iter().all(|group| DOUBTFUL * group.intersection(&unconfirmed).count() <= group.len())
+}
+
+/// The nodes that only one of so many lists describes, and that a client can do without. One of two servers could remove nodes by
+/// omitting them, and one of three cannot. The last group is that of the nodes without a role.
+fn excludable(mut unconfirmed: BTreeSet<NodeId>, groups: &[BTreeSet<NodeId>], lists: usize) -> BTreeSet<NodeId> {
+    let (needed, one_in) = match lists {
+        ..=1 => return BTreeSet::new(),
+        2 => (groups.len(), DOUBTFUL),
+        _ => (groups.len() - 1, UNACCEPTABLE),
+    };
+    for group in &groups[..needed] {
+        if one_in * group.intersection(&unconfirmed).count() > group.len() {
+            unconfirmed.retain(|node_id| !group.contains(node_id));
+        }
+    }
+    unconfirmed
 }
 
 /// The nodes that the chain says are working: those of each active role, and the rest with a good score.
@@ -263,4 +274,16 @@ fn expected(registry: &Registry) -> Vec<BTreeSet<NodeId>> {
 fn is_thin(groups: &[BTreeSet<NodeId>], nodes: &[Node], one_in: usize) -> bool {
     let usable: BTreeSet<_> = nodes.iter().filter(|node| node.packet_key.is_some()).map(|node| node.node_id).collect();
     groups.iter().any(|group| one_in * group.difference(&usable).count() > group.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unconfirmed_nodes_of_one_group_do_not_end_the_check_of_the_others() {
+        let groups = [0..10, 10..20, 20..22, 30..33].map(BTreeSet::from_iter);
+        let excluded = |lists| Vec::from_iter(excludable([0, 10, 11, 20, 21, 30, 31, 32].into(), &groups, lists));
+        assert_eq!([1, 2, 3].map(excluded), [vec![], vec![0], vec![0, 10, 11, 30, 31, 32]]);
+    }
 }
