@@ -171,9 +171,12 @@ impl Checker<'_> {
         let multisig: Multisig = self.contract("multisig");
         let (votes, members) = match multisig.threshold().await? {
             ThresholdResponse::AbsoluteCount { weight, total_weight } => (weight, total_weight),
-            ThresholdResponse::AbsolutePercentage { percentage, total_weight }
-            | ThresholdResponse::ThresholdQuorum { threshold: percentage, total_weight, .. } => {
+            ThresholdResponse::AbsolutePercentage { percentage, total_weight } => {
                 (votes_needed(total_weight, percentage), total_weight)
+            }
+            // At its expiry, a proposal needs that share only of those who have voted.
+            ThresholdResponse::ThresholdQuorum { threshold, quorum, total_weight } => {
+                (votes_needed(votes_needed(total_weight, quorum), threshold), total_weight)
             }
         };
         let (mut report, shares) = (Report::default(), shares_needed(members));
