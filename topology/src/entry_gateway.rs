@@ -1,6 +1,8 @@
 //! HTTP requests of a client to its own gateway, on the port for clients (`docs/protocol/topology.md` §7).
 
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::VerifyingKey;
@@ -27,6 +29,8 @@ pub struct EntryGateway {
     http: reqwest::Client,
     /// They are tried in this order.
     origins: Vec<Url>,
+    /// From then on it is known to take queries, and only its own encrypted responses count.
+    has_sent_token: Arc<AtomicBool>,
 }
 
 impl EntryGateway {
@@ -41,9 +45,9 @@ impl EntryGateway {
         Self::new(identity, vec![format!("https://{}:{port}/", url::Host::parse(host).ok()?).parse().ok()?])
     }
 
-    /// Its identity key, in base58.
-    pub fn identity(&self) -> String {
-        bs58::encode(self.identity).into_string()
+    /// It has sent a token before, so a response that says otherwise is forged.
+    pub fn expect_queries(&self) {
+        self.has_sent_token.store(true, Ordering::Relaxed);
     }
 
     /// Whether the gateway takes queries about tickets. `None` if it is unreachable or overloaded.
@@ -65,52 +69,52 @@ impl EntryGateway {
             if attempt > 0 {
                 tokio::time::sleep(RETRY_DELAY).await;
             }
-            let status = match self.token().await {
-                Ok((token, origin)) => {
-                    before_sending();
-                    // Trying dead addresses again could outlast the token.
-                    let (origin, request) = (std::slice::from_ref(origin), Request::Status(token, ticket));
-                    self.request(origin, request, SpentQuery::status).await.map(|(status, _)| status)
-                }
-                Err(status) => Err(status),
+            let (token, origin) = match self.token().await {
+                Ok(token) => token,
+                Err(TicketStatus::Unanswered) => continue,
+                Err(status) => return status,
             };
-            match status {
-                Err(TicketStatus::Unanswered) => {}
-                Ok(status) | Err(status) => return status,
+            before_sending();
+            if let Some(status) = self.status(origin, Request::Status(token, ticket)).await {
+                return status;
             }
         }
         TicketStatus::Unanswered
     }
 
     async fn token(&self) -> Result<(Token, &Url), TicketStatus> {
-        self.request(&self.origins, Request::Token, SpentQuery::token).await
+        let token = self.request_token().await;
+        let takes_queries = self.has_sent_token.fetch_or(token.is_ok(), Ordering::Relaxed);
+        token.map_err(|status| if takes_queries { TicketStatus::Unanswered } else { status })
     }
 
     /// The error is `Unanswered` for every failure that a flood of the gateway or its proxy can cause, and `Unknown` for the others.
-    async fn request<'a, T>(
-        &self,
-        origins: &'a [Url],
-        request: Request,
-        decode: fn(&SpentQuery, &[u8]) -> Option<T>,
-    ) -> Result<(T, &'a Url), TicketStatus> {
-        let identity = VerifyingKey::from_bytes(&self.identity).map_err(|_| TicketStatus::Unknown)?;
-        let (query, body) = SpentQuery::new(&identity, request, &mut OsRng);
-        for origin in origins {
-            let Ok(url) = origin.join(SPENT_QUERY_PATH) else { continue };
-            match send(self.http.post(url.clone()).timeout(TIMEOUT).body(body.clone())).await {
-                Ok(response) if !is_overload(&url, request, response.status().as_u16()) => {
+    async fn request_token(&self) -> Result<(Token, &Url), TicketStatus> {
+        for origin in &self.origins {
+            let (query, request) = self.request(origin, Request::Token).ok_or(TicketStatus::Unknown)?;
+            match send(request).await {
+                Ok(response) if !is_overload(origin, response.status().as_u16()) => {
                     if let Ok(body) = read_body(response, MAX_RESPONSE_LENGTH).await {
-                        return decode(&query, &body).zip(Some(origin)).ok_or(TicketStatus::Unknown);
+                        return query.token(&body).zip(Some(origin)).ok_or(TicketStatus::Unknown);
                     }
                 }
                 Err(error) if error.is_timeout() || error.is_connect() => {}
-                _ if request == Request::Token && self.has_only_websockets(url).await => {
-                    return Err(TicketStatus::Unknown);
-                }
+                _ if self.has_only_websockets(origin.clone()).await => return Err(TicketStatus::Unknown),
                 _ => {}
             }
         }
         Err(TicketStatus::Unanswered)
+    }
+
+    /// From the origin that has sent the token, because trying dead addresses again could outlast it.
+    async fn status(&self, origin: &Url, request: Request) -> Option<TicketStatus> {
+        let (query, request) = self.request(origin, request)?;
+        query.status(&read_body(send(request).await.ok()?, MAX_RESPONSE_LENGTH).await.ok()?)
+    }
+
+    fn request(&self, origin: &Url, request: Request) -> Option<(SpentQuery, reqwest::RequestBuilder)> {
+        let (query, body) = SpentQuery::new(&VerifyingKey::from_bytes(&self.identity).ok()?, request, &mut OsRng);
+        Some((query, self.http.post(origin.join(SPENT_QUERY_PATH).ok()?).timeout(TIMEOUT).body(body)))
     }
 
     /// Older and upstream gateways close the connection after a query, as an overloaded one may. Only they open a WebSocket on this path.
@@ -137,18 +141,14 @@ impl EntryGateway {
         Some(Self {
             identity,
             origins,
+            has_sent_token: Arc::default(),
             http: Mirror::client(TIMEOUT, USER_AGENT).pool_idle_timeout(TIMEOUT).http1_only().build().ok()?,
         })
     }
 }
 
-fn is_overload(url: &Url, request: Request, status: u16) -> bool {
+fn is_overload(url: &Url, status: u16) -> bool {
     // The user's own proxy may reach a gateway with a WebSocket and still fail these requests.
     let is_proxied = || url.scheme() == "http" && Proxy::for_destination(url.authority(), false).is_some();
-    match (status, request) {
-        (408 | 429, _) => true,
-        (500 | 502..=504, Request::Token) => !is_proxied(),
-        // With 503, the gateway says that it cannot tell.
-        _ => matches!(status, 500 | 502 | 504),
-    }
+    matches!(status, 408 | 429) || matches!(status, 500 | 502..=504) && !is_proxied()
 }

@@ -118,8 +118,8 @@ impl SpentQuery {
         self.encrypt(&token, rng)
     }
 
-    /// The body of the response to [`Request::Status`], if the gateway can tell. Whatever the status, it has the length of one with
-    /// `threshold` attestations.
+    /// The body of the response to [`Request::Status`], unless that stays unanswered. Whatever the status, it has the length of one
+    /// with `threshold` attestations.
     pub fn respond(
         &self,
         status: &TicketStatus,
@@ -132,7 +132,8 @@ impl SpentQuery {
             TicketStatus::Unspent(attestations) => {
                 [0].into_iter().chain(attestations.iter().flat_map(encode)).collect()
             }
-            TicketStatus::Unknown | TicketStatus::Unanswered => return None,
+            TicketStatus::Unknown => vec![2],
+            TicketStatus::Unanswered => return None,
         };
         plaintext.resize(1 + threshold * ATTESTATION_LENGTH, 0);
         Some(self.encrypt(&plaintext, rng))
@@ -151,6 +152,7 @@ impl SpentQuery {
         };
         match &self.decrypt(response)?[..] {
             [1, ..] => Some(TicketStatus::Spent),
+            [2, ..] => Some(TicketStatus::Unknown),
             [0, rest @ ..] => {
                 let attestations = rest.chunks(ATTESTATION_LENGTH).filter(|bytes| *bytes != [0; ATTESTATION_LENGTH]);
                 attestations.map(decode).collect::<Option<_>>().map(TicketStatus::Unspent)
@@ -199,7 +201,12 @@ mod tests {
             assert_eq!(received, request);
             assert_eq!(query.token(&opened.respond_with_token([5; 8], rng)), Some([5; 8]));
             let attestations = vec![Attestation::new(&gateway, &[7; 48], &[8; 32]); 2];
-            for status in [TicketStatus::Spent, TicketStatus::Unspent(vec![]), TicketStatus::Unspent(attestations)] {
+            for status in [
+                TicketStatus::Spent,
+                TicketStatus::Unknown,
+                TicketStatus::Unspent(vec![]),
+                TicketStatus::Unspent(attestations),
+            ] {
                 let response = opened.respond(&status, 2, rng).unwrap();
                 assert_eq!((query.status(&response), response.len()), (Some(status), 12 + 1 + 2 * 96 + 16));
             }

@@ -253,7 +253,10 @@ pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, s
         tokio::spawn(axum::serve(listener, Router::new().fallback(pass_on)).into_future());
         assert_eq!(client.read_from_gateway().await.is_some(), forged.is_none(), "{forged:?}");
     }
-    localnet::next_epoch(network).await.unwrap();
+    // The signer may already have approved the next epoch's list.
+    while commitment(network).await.descriptions.is_some() {
+        localnet::next_epoch(network).await.unwrap();
+    }
     nodes_follow(network).await;
     endpoint.says(|_, answer| Some(answer));
 }
@@ -302,5 +305,36 @@ async fn an_overloaded_gateway_is_not_taken_for_one_without_queries() {
         tokio::spawn(axum::serve(listener, Router::new().route("/{*path}", routes)).into_future());
         let ticket = TicketQuery { serial: [7; 48], epoch_id: 0, challenge: None };
         assert_eq!(gateway.ticket_status_with(ticket, || panic!("it has sent no token")).await, expected, "{code}");
+    }
+}
+
+#[tokio::test]
+async fn after_a_token_only_the_gateway_itself_can_say_that_it_cannot_tell() {
+    use nym_node_requests::spent_query::{Request, SpentQuery};
+
+    let identity = || ed25519_dalek::SigningKey::from_bytes(&[1; 32]);
+    for forged in [None, Some(200), Some(404), Some(502), Some(503)] {
+        let respond = async move |State(has_token): State<Arc<Mutex<bool>>>, body: axum::body::Bytes| {
+            let ((query, request), rng) = (SpentQuery::open(&identity(), &body).unwrap(), &mut rand::rngs::OsRng);
+            match (request, forged) {
+                (Request::Token, _) if std::mem::replace(&mut *has_token.lock().unwrap(), true) => {
+                    Err(StatusCode::NOT_FOUND)
+                }
+                (Request::Token, _) => Ok(query.respond_with_token([1; 8], rng)),
+                (_, None) => Ok(query.respond(&TicketStatus::Unknown, 0, rng).unwrap()),
+                (_, Some(code)) => Err(StatusCode::from_u16(code).unwrap()),
+            }
+        };
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let gateway = EntryGateway::plain(identity().verifying_key().to_bytes(), &[listener.local_addr().unwrap()]);
+        tokio::spawn(axum::serve(listener, Router::new().fallback(respond).with_state(Arc::default())).into_future());
+        let (gateway, ticket) = (gateway.unwrap(), TicketQuery { serial: [7; 48], epoch_id: 0, challenge: None });
+        let expected = forged.map_or(TicketStatus::Unknown, |_| TicketStatus::Unanswered);
+        assert_eq!(gateway.ticket_status(ticket).await, expected, "{forged:?}");
+        assert_eq!(
+            gateway.clone().ticket_status(ticket).await,
+            TicketStatus::Unanswered,
+            "404 instead of a second token"
+        );
     }
 }

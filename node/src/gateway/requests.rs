@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use nym_admission::Peer;
-use nym_node_requests::spent_query::{Request, SPENT_QUERY_PATH, SpentQuery, TicketStatus, Token};
+use nym_node_requests::spent_query::{Request, SPENT_QUERY_PATH, SpentQuery, Token};
 use nym_topology::Cache;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
@@ -56,10 +56,7 @@ async fn spent_query(
         return Err(StatusCode::TOO_MANY_REQUESTS);
     }
     let (status, threshold) = payments.ticket_status(ticket, client_behind(peer, &headers)).await;
-    if status == TicketStatus::Unanswered {
-        return Err(StatusCode::TOO_MANY_REQUESTS);
-    }
-    query.respond(&status, threshold, &mut OsRng).ok_or(StatusCode::SERVICE_UNAVAILABLE)
+    query.respond(&status, threshold, &mut OsRng).ok_or(StatusCode::TOO_MANY_REQUESTS)
 }
 
 /// The unused tokens, by their first two bytes. A new one replaces its predecessor, which limits their number.
