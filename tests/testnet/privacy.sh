@@ -83,6 +83,6 @@ vpn_without_queries() {
     on o2 nym-vpnc connect --wait --timeout 300 >&2
     on o2 nym-vpnc disconnect >/dev/null
     holds '[.sessions[].tickets] == [1, 1]' cat "$folder/sessions.json" >/dev/null || fail "the VPN has not paid both hops"
-    grep -q "waiting one to two minutes" "$folder/nym-vpnc.log" || fail "the VPN has not waited"
-    ! sed -n '/waiting one to two minutes/,$p' "$folder/nym-vpnc.log" | grep "closely follows" || fail "the VPN has paid too soon"
+    grep -q "waiting up to three minutes" "$folder/nym-vpnc.log" || fail "the VPN has not waited"
+    ! sed -n '/waiting up to three minutes/,$p' "$folder/nym-vpnc.log" | grep "closely follows" || fail "the VPN has paid too soon"
 }

@@ -28,13 +28,22 @@ pub(crate) struct Screening {
     trusted_from: Mutex<HashMap<BookKey, u64>>,
     /// Tickets that a gateway has called spent, until the signers have decided. A lack of an answer does not clear them.
     suspects: Mutex<HashSet<SerialNumber>>,
-    /// The ticketbooks whose check has failed while a payment waited for it. From then on, it is retried at random times: by
+    /// The ticketbooks for whose check a payment has waited. No further payment does, unless a gateway calls a ticket spent: by
     /// withholding their answers, servers could otherwise get a request before every payment.
-    unchecked: Mutex<HashSet<BookKey>>,
-    /// The same for those in an application's own storage, each with the end of its tickets.
-    unchecked_elsewhere: Mutex<HashMap<BookKey, (IssuedTicketBook, u64)>>,
+    attempted: Mutex<HashSet<BookKey>>,
+    /// Those whose check has failed, and is retried at random times. One in an application's own storage is kept here, with the
+    /// end of its tickets.
+    unchecked: Mutex<HashMap<BookKey, Option<(IssuedTicketBook, u64)>>>,
     /// Held by [`check_if_copied`], so that concurrent payments share one check.
     copy_check: tokio::sync::Mutex<()>,
+}
+
+impl Screening {
+    /// Another copy of the store may have been used.
+    pub(crate) fn reset(&self) {
+        self.trusted_from.lock().clear();
+        self.attempted.lock().clear();
+    }
 }
 
 /// Queries a gateway about the ticket that the next [`Store::payment`] would reveal for the first time, and skips spent tickets if
@@ -45,15 +54,29 @@ pub(crate) struct Screening {
 /// reveal the buyer, and skipping it would let a gateway destroy ticketbooks. Also if a query with a challenge is not answered.
 pub async fn screen(
     buyer: &Buyer<impl Ledger, impl Apis>,
-    (ticket_type, provider): (TicketType, &[u8; 32]),
+    wanted: (TicketType, &[u8; 32]),
     today: EcashDay,
     query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
 ) -> Result<bool> {
-    let is_current = check_if_copied(buyer, today).await?;
+    screen_with(buyer, wanted, today, query, async || {}).await
+}
+
+/// The same. The signers are contacted only after `before_check` has run.
+///
+/// # Errors
+/// As [`screen`].
+pub async fn screen_with(
+    buyer: &Buyer<impl Ledger, impl Apis>,
+    (ticket_type, provider): (TicketType, &[u8; 32]),
+    today: EcashDay,
+    query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
+    before_check: impl AsyncFn(),
+) -> Result<bool> {
+    let is_current = check_if_copied(buyer, today, &before_check).await?;
     let Some(held) = next_book(&buyer.store, ticket_type, provider, today).await? else {
         return Ok(true);
     };
-    let check = async || Ok(buyer.skip_spent_tickets(today).await?.is_complete);
+    let check = async || check_store(buyer, today, before_check).await;
     Ok(confirm(&buyer.store, &held.book, held.used..held.total, query, check).await?.unwrap_or(is_current))
 }
 
@@ -66,12 +89,14 @@ pub async fn screen_book(
     (book, end): (&IssuedTicketBook, u64),
     query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
 ) -> Result<bool> {
-    let check = async || Ok(buyer.check(&[(book, end)], None).await?.iter().all(Checked::is_complete));
-    let outcome = confirm(&buyer.store, book, book.spent_tickets..end, query, check).await?;
-    if outcome == Some(false) {
-        buyer.store.screening.unchecked_elsewhere.lock().insert(book_key(book, end), (book.clone(), end));
-    }
-    Ok(outcome.is_some())
+    let (key, Screening { attempted, unchecked, .. }) = (book_key(book, end), &*buyer.store.screening);
+    let check = async || {
+        let is_complete = buyer.check(&[(book, end)], None).await?.iter().all(Checked::is_complete);
+        attempted.lock().insert(key);
+        unchecked.lock().extend((!is_complete).then(|| (key, Some((book.clone(), end)))));
+        Ok(is_complete)
+    };
+    Ok(confirm(&buyer.store, book, book.spent_tickets..end, query, check).await?.is_some())
 }
 
 /// Skips spent tickets if the store was copied or restored, or has an imported ticketbook. No gateway is trusted with that.
@@ -79,36 +104,53 @@ pub async fn screen_book(
 ///
 /// # Errors
 /// When the store fails.
-pub async fn check_if_copied(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<bool> {
+pub async fn check_if_copied(
+    buyer: &Buyer<impl Ledger, impl Apis>,
+    today: EcashDay,
+    before_check: impl AsyncFnOnce(),
+) -> Result<bool> {
     let Screening { unchecked, copy_check, .. } = &*buyer.store.screening;
     let (_turn, books) = (copy_check.lock().await, buyer.store.spendable(today).await?);
-    let key = |held: &HeldTicketbook| book_key(&held.book, held.total);
-    let (failed, others): (Vec<_>, Vec<_>) = books.into_iter().partition(|held| unchecked.lock().contains(&key(held)));
+    let (failed, others): (Vec<_>, Vec<_>) =
+        books.into_iter().partition(|held| unchecked.lock().contains_key(&key_of(held)));
     if buyer.store.are_stamped(&others).await? {
         return Ok(failed.is_empty() || buyer.store.are_stamped(&failed).await?);
     }
-    let is_complete = retry_check(buyer, today).await?;
-    unchecked.lock().extend(others.iter().map(key).filter(|_| !is_complete));
-    Ok(is_complete)
+    check_store(buyer, today, before_check).await
 }
 
-/// Repeats [`check_if_copied`]. Call it through [`retry_at_random_times`], and never because a payment is due.
+/// The same for a client whose gateway takes no queries. It checks each ticketbook once in a run.
+///
+/// # Errors
+/// When the store fails.
+pub async fn check_once(
+    buyer: &Buyer<impl Ledger, impl Apis>,
+    today: EcashDay,
+    before_check: impl AsyncFnOnce(),
+) -> Result<bool> {
+    let store = &buyer.store;
+    let is_due = |key: BookKey| !is_checked(store, &key) && !store.screening.attempted.lock().contains(&key);
+    if store.spendable(today).await?.iter().map(key_of).any(is_due) {
+        return check_store(buyer, today, before_check).await;
+    }
+    Ok(!has_failed_check(store))
+}
+
+/// Repeats the checks that have failed. Call it through [`retry_at_random_times`], and never because a payment is due.
 ///
 /// # Errors
 /// When the store fails.
 pub async fn retry_check(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<bool> {
-    let (store, screening) = (&buyer.store, &buyer.store.screening);
-    let (unchecked, elsewhere) = (screening.unchecked.lock().clone(), screening.unchecked_elsewhere.lock().clone());
-    if !elsewhere.is_empty() || !store.are_stamped(&store.spendable(today).await?).await? {
-        store.allow_retry().await;
-        let books: Vec<_> = elsewhere.values().map(|(book, end)| (book, *end)).collect();
+    let unchecked = buyer.store.screening.unchecked.lock().clone();
+    if !unchecked.is_empty() {
+        buyer.store.allow_retry().await;
+        let books: Vec<_> = unchecked.values().flatten().map(|(book, end)| (book, *end)).collect();
         let is_complete = buyer.check(&books, None).await?.iter().all(Checked::is_complete);
         if !is_complete || !buyer.skip_spent_tickets(today).await?.is_complete {
             return Ok(false);
         }
     }
-    screening.unchecked.lock().retain(|key| !unchecked.contains(key));
-    screening.unchecked_elsewhere.lock().retain(|key, _| !elsewhere.contains_key(key));
+    buyer.store.screening.unchecked.lock().retain(|key, _| !unchecked.contains_key(key));
     Ok(true)
 }
 
@@ -151,9 +193,8 @@ async fn confirm(
     check: impl AsyncFnOnce() -> Result<bool>,
 ) -> Result<Option<bool>> {
     let (serial, epoch_id) = (book.wallet().serial_number(tickets.start)?, book.epoch_id);
-    let (key, Screening { trusted_from, suspects, unchecked, .. }) = (book_key(book, tickets.end), &*store.screening);
-    // It does not wait for a check that is under way, by which a signer could otherwise time the payment.
-    let is_checked = store.checks.try_lock().is_ok_and(|checks| checks.get(&key).is_some_and(Checked::is_complete));
+    let (key, Screening { trusted_from, suspects, attempted, .. }) = (book_key(book, tickets.end), &*store.screening);
+    let is_checked = is_checked(store, &key);
     let is_trusted = trusted_from.lock().get(&key).is_some_and(|from| tickets.start >= *from);
     let challenge = (!is_checked && !is_trusted).then(rand::random);
     let refusal = |reason: &str| {
@@ -170,12 +211,11 @@ async fn confirm(
             store.reset_spent_check().await;
             check().await?.then_some(()).ok_or_else(|| refusal("it reports the next ticket as spent"))?;
             suspects.lock().remove(&serial);
-            Ok(Some(true))
+            return Ok(Some(true));
         }
-        (_, None) => Ok(is_checked.then_some(true)),
-        (TicketStatus::Unknown, _) => check().await.map(Some),
+        (_, None) => return Ok(is_checked.then_some(true)),
         // A direct request would show the client's address at a time that an attacker has chosen.
-        (TicketStatus::Unanswered, _) => Err(refusal("it does not answer a query about the next ticket")),
+        (TicketStatus::Unanswered, _) => return Err(refusal("it does not answer a query about the next ticket")),
         (TicketStatus::Unspent(attestations), Some(challenge)) => {
             let attests = |signer: &[u8]| {
                 let attestation = attestations.iter().find(|attestation| attestation.signer == signer);
@@ -185,15 +225,42 @@ async fn confirm(
                 trusted_from.lock().entry(key).or_insert(tickets.start + ATTESTED_TICKETS);
                 return Ok(None);
             }
-            let is_complete = check().await?;
-            if !is_complete {
-                store.remove_stamp(book).await?;
-                unchecked.lock().insert(key);
-            }
-            trusted_from.lock().insert(key, 0);
-            Ok(Some(is_complete))
         }
+        (TicketStatus::Unknown, _) => {}
     }
+    if attempted.lock().contains(&key) {
+        return Ok(None);
+    }
+    check().await.map(Some)
+}
+
+/// Reads the signers' lists while a payment waits. After a failure, the store counts as a copy until a retry succeeds.
+async fn check_store(
+    buyer: &Buyer<impl Ledger, impl Apis>,
+    today: EcashDay,
+    before_check: impl AsyncFnOnce(),
+) -> Result<bool> {
+    let (store, books) = (&buyer.store, buyer.store.spendable(today).await?);
+    if !books.iter().all(|held| is_checked(store, &key_of(held))) {
+        before_check().await;
+    }
+    store.allow_retry().await;
+    let is_complete = buyer.skip_spent_tickets(today).await?.is_complete;
+    for held in books.iter().filter(|_| !is_complete) {
+        store.remove_stamp(&held.book).await?;
+        store.screening.unchecked.lock().insert(key_of(held), None);
+    }
+    store.screening.attempted.lock().extend(books.iter().map(key_of));
+    Ok(is_complete)
+}
+
+/// It does not wait for a check that is under way, by which a signer could otherwise time a payment.
+fn is_checked(store: &Store, key: &BookKey) -> bool {
+    store.checks.try_lock().is_ok_and(|checks| checks.get(key).is_some_and(Checked::is_complete))
+}
+
+fn key_of(held: &HeldTicketbook) -> BookKey {
+    book_key(&held.book, held.total)
 }
 
 /// The ticketbook from which the next payment takes a new ticket.

@@ -190,6 +190,8 @@ impl Store {
     /// Makes the next [`Buyer::skip_spent_tickets`] read the lists again, for instance after a provider has called a ticket spent.
     pub async fn reset_spent_check(&self) {
         self.checks.lock().await.clear();
+        #[cfg(feature = "internals")]
+        self.screening.reset();
     }
 
     /// For a ticketbook that was just paid for, of which no copy can exist.

@@ -82,6 +82,7 @@ export class SendingClient extends SigningCosmWasmClient {
       const balance = await this.getBalance(signedFee?.granter || signedFee?.payer || address, denom);
       if (BigInt(balance.amount) < BigInt(amount)) throw rejection(INSUFFICIENT_FUNDS, `insufficient funds for the fee of ${amount}${denom}`);
     }
+    // Signing can take minutes, so the prices are read again.
     if (signedFee) checkFee(signedFee, await this.#minimumPrices());
     const hash = toHex(sha256(bytes)).toUpperCase();
     const signed = { hash, bytes, firstBlock: height + 1, lastBlock: Number(body.timeoutHeight) || Infinity };

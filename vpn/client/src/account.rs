@@ -10,7 +10,9 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::internals::{TicketQuery, TicketStatus, check_if_copied, retry_check, screen, skip_ticket};
+use nym_ticketbooks::internals::{
+    TicketQuery, TicketStatus, check_if_copied, check_once, has_failed_check, retry_check, screen_with, skip_ticket,
+};
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
 use nym_topology::internals::is_development;
@@ -253,32 +255,36 @@ impl Account {
         self.buying.try_lock().is_err()
     }
 
-    /// Skips the tickets that another copy of the folder has spent. False if the quorum could not tell which those are.
-    /// If a gateway can be queried, only a copy of the store needs that.
-    pub(crate) async fn skip_spent(&self, has_screener: bool) -> Result<bool> {
-        let Some(checker) = self.checker() else { return Ok(true) };
-        let today = self.today().await?;
-        Ok(if has_screener {
-            check_if_copied(checker, today).await?
+    /// Skips the tickets that another copy of the folder has spent. If a gateway can be queried, only a copy of the store needs that.
+    pub(crate) async fn skip_spent(&self, has_screener: bool, before_check: impl AsyncFnOnce()) -> Result<()> {
+        let Some(checker) = self.checker() else { return Ok(()) };
+        if has_screener {
+            check_if_copied(checker, self.today().await?, before_check).await?;
         } else {
-            checker.skip_spent_tickets(today).await?.is_complete
-        })
+            check_once(checker, self.today().await?, before_check).await?;
+        }
+        Ok(())
     }
 
-    /// The same before a payment to this gateway, unless the entry's answer to `query` suffices.
+    /// The same before a payment to this gateway, unless the entry's answer to `query` suffices. False if nobody could tell.
     pub(crate) async fn screen(
         &self,
         kind: Kind,
         gateway: [u8; 32],
         query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
+        before_check: impl AsyncFn(),
     ) -> Result<bool> {
         let Some(checker) = self.checker() else { return Ok(true) };
-        Ok(screen(checker, (ticket_type(kind), &gateway), self.today().await?, query).await?)
+        Ok(screen_with(checker, (ticket_type(kind), &gateway), self.today().await?, query, before_check).await?)
     }
 
     /// Gives up this ticket, and returns whether it was still unspent.
     pub(crate) async fn skip_ticket(&self, serial: &[u8]) -> Result<bool> {
         Ok(skip_ticket(&self.store, serial, self.today().await?).await?)
+    }
+
+    pub(crate) fn has_failed_check(&self) -> bool {
+        has_failed_check(&self.store)
     }
 
     /// Checks a copied store with the signers, and returns whether that is done.
@@ -289,7 +295,12 @@ impl Account {
 
     /// What the user must know of a payment that is made now.
     pub(crate) fn timing_warning(&self) -> Option<&'static str> {
-        nyxd_client::internals::timing_warning().filter(|_| !is_development(&self.network.details))
+        nyxd_client::internals::timing_warning().filter(|_| !self.is_development())
+    }
+
+    /// A development network has nothing to hide.
+    pub(crate) fn is_development(&self) -> bool {
+        is_development(&self.network.details)
     }
 
     fn checker(&self) -> Option<&Buyer<QueryClient, HttpApis>> {

@@ -1,6 +1,7 @@
 //! Does what the [`Machine`] wants: attempts, tunnels and pauses, on a thread that may wait for the disk. Packets and proxies
 //! never wait for it.
 
+mod delay;
 mod outage;
 mod screening;
 mod selection;
@@ -11,6 +12,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use delay::Delays;
 use nym_keyfiles::FileLock;
 use nym_netstack::Stack;
 use nym_netstack::internals::Mask;
@@ -48,6 +50,8 @@ const LONGEST_DELAY: Duration = Duration::from_secs(15);
 const FAREWELL: Duration = Duration::from_secs(10);
 /// With it, both layers of WireGuard fit into one QUIC datagram on a path of 1500 bytes.
 const BRIDGED_MTU: u16 = 1280;
+/// Delays after which an attempt starts again: one for the store, and one for each hop's ticket.
+const MAX_DELAYS: u64 = 3;
 
 /// A client that keeps a tunnel up, and offers it as a proxy, until it is dropped.
 pub struct Vpn {
@@ -94,6 +98,7 @@ pub(crate) struct Client {
     has_device: bool,
     connections: RefCell<Option<Connections>>,
     screening: Screening,
+    delays: Delays,
     /// The other entries that were probed during outages.
     witnesses: RefCell<BTreeSet<String>>,
     /// Whether a failed gateway is tried again while others are barred by their roles.
@@ -201,6 +206,7 @@ impl Client {
             spent: Notify::new(),
             topology: directory.topology.subscribe(),
             screening: Screening::default(),
+            delays: Delays::default(),
             witnesses: RefCell::default(),
             lacks_gateways: Cell::default(),
             paid: Default::default(),
@@ -223,8 +229,9 @@ impl Client {
             tokio::select! {
                 () = Box::pin(self.run(directory, wanted)) => {}
                 () = Box::pin(self.buy_ahead()) => {}
-                () = Box::pin(self.complete_checks()) => {}
+                never = Box::pin(self.complete_checks()) => match never {},
             }
+            self.end_check();
             self.way.send_replace(Way::Closed);
             self.leave_mixnet().await;
             self.account.settled().await;
@@ -244,6 +251,7 @@ impl Client {
             let mut wishes = news.clone();
             self.note(Machine::begin);
             self.serving.take();
+            self.end_check();
             let error = tokio::select! {
                 Err(error) = self.serve(&mut directory, &wanted, anew) => error,
                 _ = wishes.wait_for(|now| *now != wanted) => continue,
@@ -290,19 +298,32 @@ impl Client {
     }
 
     /// One attempt with WireGuard.
-    pub(crate) async fn connect<'a>(&'a self, [first, second]: [&'a Listed; 2], by_bridge: bool) -> Result<Tunnel<'a>> {
+    pub(crate) async fn connect<'a>(&'a self, pair: [&'a Listed; 2], by_bridge: bool) -> Result<Tunnel<'a>> {
+        let first_delay = self.delays.count.get();
+        loop {
+            let (delays, outcome) = (self.delays.count.get(), Box::pin(self.register_and_open(pair, by_bridge)).await);
+            // Gateways close their connections during a delay, which is not their fault.
+            let was_delayed = self.delays.count.get() > delays && delays < first_delay + MAX_DELAYS;
+            if !was_delayed || !matches!(outcome, Err(Error::Gateway { .. })) {
+                return outcome;
+            }
+        }
+    }
+
+    async fn register_and_open<'a>(&'a self, [first, second]: [&'a Listed; 2], by_bridge: bool) -> Result<Tunnel<'a>> {
         let mut mtu = self.account.home.options()?.mtu;
         let (mut entry, mut exit) =
             (Tab::open(self, Kind::Entry, &first.gateway), Tab::open(self, Kind::Exit, &second.gateway));
+        // Before anybody is paid, and before a check that needs the machine to be online.
+        let bridge = if by_bridge { Some(registration::bridge(first).await) } else { None };
+        let bridge =
+            bridge.transpose().map_err(|error| entry.fault(format_args!("is unreachable by QUIC: {error}")))?;
         if first.gateway.vpn.demands_tickets || second.gateway.vpn.demands_tickets {
             Box::pin(self.prepare_screening(first, by_bridge)).await?;
         }
         entry.provide().await?;
         exit.provide().await?;
-        // Before anybody is paid.
-        let bridge = if by_bridge { Some(registration::bridge(first).await) } else { None };
-        let bridge =
-            bridge.transpose().map_err(|error| entry.fault(format_args!("is unreachable by QUIC: {error}")))?;
+        self.finish_check().await;
         let is_built_in = first.declared.has_built_in_bridge();
         let hops = Box::pin(register(&mut entry, &mut exit, bridge.as_ref().filter(|_| is_built_in))).await?;
         self.note(|machine, _| machine.registered());
@@ -320,6 +341,7 @@ impl Client {
     /// Lets applications use a tunnel. One through the mixnet has no `key` at its exit.
     pub(crate) fn open(&self, stack: Stack, exit: &Gateway, key: Option<&StaticSecret>) {
         self.record_role(Kind::Exit, exit);
+        self.delays.is_past_start.set(true);
         let names = Arc::new(Names::new(stack.clone(), self.rules.clone(), key.is_none()));
         let mask = Mask::new(&key.map_or_else(rand::random, |key| key.to_bytes()));
         self.way.send_replace(Way::Open(Sockets { stack, names, mask, used: self.used.clone() }));

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use zeroize::Zeroizing;
 
 use crate::driver::Client;
-use crate::gateways::Directory;
+use crate::gateways::{Directory, Listed};
 use crate::names::Rules;
 use crate::options::Route;
 use crate::registration::register;
@@ -41,7 +41,19 @@ pub async fn export(
     std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
     client.wish(tickets.into());
     let pair = client.select(&mut directory, &settings.gateways, &route, false).await?;
-    let mut tunnel = client.connect(pair.each_ref(), false).await?;
+    tokio::select! {
+        files = Box::pin(pay_and_write(&client, pair.each_ref(), folder, tickets)) => files,
+        never = Box::pin(client.complete_checks()) => match never {},
+    }
+}
+
+async fn pay_and_write(
+    client: &Client,
+    pair: [&Listed; 2],
+    folder: &Path,
+    tickets: u8,
+) -> Result<[(PathBuf, HopStatus); 2]> {
+    let mut tunnel = client.connect(pair, false).await?;
     for (keeper, hop) in tunnel.keepers.iter_mut().zip(&tunnel.hops) {
         // The machine would take any address for its own, that of its router too.
         if hop.ipv4.octets()[..2] != GATEWAY_IPV4.octets()[..2]
@@ -54,7 +66,7 @@ pub async fn export(
     }
     // Our handshakes are dated 27 s later than those of Linux and wireguard-go, which gateways would take for replays meanwhile.
     // A new registration makes our gateways forget that date.
-    if !settings.legacy {
+    if !client.settings.borrow().legacy {
         let [entry, exit] = &mut tunnel.keepers;
         let again = Box::pin(register(&mut entry.tab, &mut exit.tab, None)).await?;
         for ((keeper, hop), again) in tunnel.keepers.iter().zip(&tunnel.hops).zip(again) {

@@ -74,6 +74,14 @@ pub enum Standing {
     Barred(String),
 }
 
+impl Standing {
+    pub(crate) fn until_pardoned(reason: &str) -> Self {
+        Self::Barred(format!(
+            "{reason}: choose another with `nym-vpnc gateway set`, or accept the risk with `nym-vpnc gateway pardon`"
+        ))
+    }
+}
+
 /// Reads the network's gateways.
 #[derive(Debug)]
 pub struct Directory {
@@ -162,10 +170,7 @@ impl Wish {
         let mut ranked: Vec<_> = wished.map(|gateway| (standing(kind, gateway), lot(gateway), gateway)).collect();
         ranked.sort_by(|one, other| one.0.cmp(&other.0).then(other.1.total_cmp(&one.1)));
         Err(Error::NoGateway(match (ranked.first(), self) {
-            (Some((Standing::Barred(reason), _, gateway)), _) => format!(
-                "the {kind} {} {reason}: choose another with `nym-vpnc gateway set`, or accept the risk with `nym-vpnc gateway pardon`",
-                gateway.identity()
-            ),
+            (Some((Standing::Barred(reason), _, gateway)), _) => format!("the {kind} {} {reason}", gateway.identity()),
             (Some(_), _) => {
                 ranked.retain(|(standing, ..)| !matches!(standing, Standing::Barred(_)));
                 return Ok(ranked.into_iter().map(|(.., gateway)| gateway).collect());

@@ -153,7 +153,7 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
     client.open(stack.clone(), &exit.gateway, None);
     tokio::select! {
         () = broken(client, &stack) => {}
-        Err(error) = keep_stock(client, timing), if pays => return Err(error),
+        Err(error) = keep_stock(client, &entry.gateway, timing), if pays => return Err(error),
     }
     Err(exit.gateway.fault(Kind::Exit, "has stopped answering through the mixnet, or the entry has stopped carrying"))
 }
@@ -171,10 +171,10 @@ async fn broken(client: &Client, stack: &Stack) {
 }
 
 /// The client of the mixnet takes tickets by itself. This counts them, and buys more or warns.
-async fn keep_stock(client: &Client, timing: Timing) -> Result<Infallible> {
+async fn keep_stock(client: &Client, entry: &Gateway, timing: Timing) -> Result<Infallible> {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is positive, and below 10^8")]
     let cover = (timing.idle_rate().max(USUAL_RATE) * PACKET * STOCKTAKING.as_secs_f64()) as u64;
-    let role_warning = client.status.borrow().entry.as_ref().and_then(|entry| entry.warning.clone());
+    let role_warning = client.role_warning(Kind::Entry, entry).map(str::to_owned);
     loop {
         let ((left, spent), may_buy) = (take_stock(client).await?, client.settings.borrow().auto_buy);
         let mut warning = (left <= FEW_TICKETS).then(|| format!("tickets left for the mixnet: {left}"));

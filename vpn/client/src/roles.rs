@@ -8,6 +8,8 @@ use rand::Rng;
 use serde::{Deserialize, Serialize};
 
 use crate::Kind;
+use crate::gateways::{Choice, Wish};
+use crate::options::Route;
 
 /// Seconds for which a role outlasts its use. The time is random, or the end of it would show as much as the change does.
 const MIN_LIFETIME: i64 = 20 * 60;
@@ -35,6 +37,54 @@ impl Roles {
         gateways.retain(|_, end| remaining(*end, now) > 0);
         gateways.insert(identity, now + rng.gen_range(MIN_LIFETIME..=MAX_LIFETIME));
         true
+    }
+}
+
+/// What the user's last change of settings has allowed.
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Consent {
+    pub(crate) settings: Restrictions,
+    /// The entry and the exit that these settings have required, although each had the other role.
+    pub(crate) gateways: [Option<String>; 2],
+}
+
+impl Consent {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// The settings that restrict the choice of gateways.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Restrictions {
+    wishes: [Wish; 2],
+    region: String,
+    is_residential: bool,
+    uses_bridge: bool,
+    uses_mixnet: bool,
+}
+
+impl Restrictions {
+    pub(crate) fn new(choice: &Choice, route: &Route) -> Self {
+        Self {
+            wishes: [choice.entry.clone(), choice.exit.clone()],
+            region: route.region.clone(),
+            is_residential: route.is_residential,
+            uses_bridge: route.uses_bridge,
+            uses_mixnet: route.mixnet.is_some(),
+        }
+    }
+
+    /// An export always uses plain WireGuard, which is not a change of settings.
+    pub(crate) fn with_tunnel_of(self, earlier: &Self) -> Self {
+        Self { uses_bridge: earlier.uses_bridge, uses_mixnet: earlier.uses_mixnet, ..self }
+    }
+
+    /// Settings that select the same gateways.
+    pub(crate) fn settings(&self, allow_related: bool) -> (Choice, Route) {
+        let Self { wishes: [entry, exit], region, is_residential, uses_bridge, uses_mixnet } = self.clone();
+        let mixnet = uses_mixnet.then(Default::default);
+        (Choice { entry, exit, allow_related }, Route { mixnet, uses_bridge, is_residential, region })
     }
 }
 

@@ -10,7 +10,7 @@ use zeroize::{ZeroizeOnDrop, Zeroizing};
 
 use crate::gateways::{Gateway, Standing};
 use crate::meter::Meter;
-use crate::roles::Roles;
+use crate::roles::{Consent, Roles};
 use crate::{Error, Home, Kind, Result, ticket_type};
 
 /// Seconds after which a key is not taken for a new tunnel: a gateway can link all that is done with it.
@@ -32,10 +32,21 @@ pub struct Sessions {
     pub(crate) roles: Roles,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) queried: Option<QueriedTicket>,
+    /// A check with the signers has begun, and the delay after it has not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_checking: bool,
+    /// When the last such delay ends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) delay_end: Option<i64>,
+    /// When a query last failed before any entry had responded. `connect --wait` must outlast the attempts that show a blocked port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) last_blocked: Option<i64>,
+    #[serde(default, skip_serializing_if = "Consent::is_empty")]
+    pub(crate) consent: Consent,
 }
 
 /// The last exit ticket about which an entry was queried.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct QueriedTicket {
     pub(crate) serial: Vec<u8>,
     pub(crate) entry: [u8; 32],
@@ -118,7 +129,7 @@ impl Sessions {
     pub(crate) fn standing(&self, kind: Kind, gateway: &Gateway, is_exported: bool, now: i64) -> Standing {
         let identity = gateway.identity();
         if let Some((_, how)) = self.cheats(now).find(|(who, _)| **who == identity) {
-            return Standing::Barred(how.clone());
+            return Standing::until_pardoned(how);
         }
         if self.find(kind, &identity, is_exported, now).is_some() {
             return Standing::Known;
@@ -126,7 +137,7 @@ impl Sessions {
         let paid = self.living(kind, now).filter(|session| session.tickets > 0);
         let in_vain = paid.filter(|session| !session.has_served || self.cheats.contains_key(&session.gateway)).count();
         if gateway.vpn.demands_tickets && in_vain >= MOST_IN_VAIN {
-            return Standing::Barred(format!(
+            return Standing::until_pardoned(&format!(
                 "is skipped, because {in_vain} other gateways took tickets without providing service today"
             ));
         }

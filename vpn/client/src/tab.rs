@@ -62,11 +62,15 @@ impl<'a> Tab<'a> {
         if self.session.unanswered.is_none() {
             self.audit(0)?;
         }
-        self.payment().await
+        self.payment()
+            .await?
+            .ok_or_else(|| self.client.entry_fault("has made the client check its tickets with the signers"))
     }
 
     /// The payment that it has not answered, or else a new one. Both are on disk.
-    pub(crate) async fn payment(&mut self) -> Result<CredentialSpendingData> {
+    ///
+    /// `None` after a delay, so that no ticket is reserved for a gateway that may have gone.
+    pub(crate) async fn payment(&mut self) -> Result<Option<CredentialSpendingData>> {
         let (account, kind, key) = (&self.client.account, self.kind, self.gateway.key);
         if !self.gateway.vpn.demands_tickets {
             return Err(self.fault("demands a ticket although it announces free service"));
@@ -77,7 +81,8 @@ impl<'a> Tab<'a> {
                     "tickets are being spent without application traffic: disconnect, and choose other gateways";
                 return Err(Error::NoGateway(advice.into()));
             }
-            self.session.is_unchecked = !self.client.screen(kind, self.gateway).await?;
+            let Some(is_checked) = self.client.screen(kind, self.gateway).await? else { return Ok(None) };
+            self.session.is_unchecked = !is_checked;
             let mut payment = account.payment(kind, key).await;
             if matches!(payment, Err(Error::NoTickets(_))) {
                 self.buy().await?;
@@ -96,7 +101,7 @@ impl<'a> Tab<'a> {
         self.session.unanswered = Some(payment.to_bytes());
         self.store()?;
         account.handed_over(kind, key).await?;
-        Ok(payment)
+        Ok(Some(payment))
     }
 
     fn unanswered(&self) -> Result<CredentialSpendingData> {

@@ -44,6 +44,7 @@ pub(crate) struct Keeper<'a> {
     expected: u64,
     pace: Pace,
     began: Instant,
+    last_count: Instant,
 }
 
 impl<'a> Tunnel<'a> {
@@ -82,12 +83,12 @@ impl<'a> Tunnel<'a> {
     /// Until it breaks.
     pub(crate) async fn keep_up(&mut self) -> Result<Infallible> {
         let [entry, exit] = &mut self.keepers;
-        let (path, account) = (&self.path, &entry.tab.client.account);
+        let (path, client) = (&self.path, entry.tab.client);
         let silent = async {
             loop {
                 match path.silent().await {
                     // The entry may be waiting for that ticket.
-                    Kind::Exit if account.is_buying() => sleep(REST).await,
+                    Kind::Exit if client.account.is_buying() || client.is_delayed() => sleep(REST).await,
                     kind => break kind,
                 }
             }
@@ -137,7 +138,7 @@ impl<'a> Keeper<'a> {
     fn new(tab: Tab<'a>, path: Path) -> Self {
         let shown =
             HopStatus { identity: tab.gateway.identity(), country: tab.gateway.country(), ..HopStatus::default() };
-        Self { tab, shown, path, expected: 0, pace: Pace::default(), began: Instant::now() }
+        Self { tab, shown, path, expected: 0, pace: Pace::default(), began: Instant::now(), last_count: Instant::now() }
     }
 
     async fn begin(&mut self) -> Result<()> {
@@ -157,6 +158,8 @@ impl<'a> Keeper<'a> {
                 continue;
             }
             match self.look().await {
+                // The entry may be waiting for its ticket.
+                Err(Error::Gateway { kind: Kind::Exit, .. }) if self.tab.client.is_delayed() => unanswered = 1,
                 Err(Error::Gateway { .. }) if unanswered < MOST_UNANSWERED => unanswered += 1,
                 looked => (unanswered, asked) = looked.map(|()| (0, Instant::now()))?,
             }
@@ -191,7 +194,10 @@ impl<'a> Keeper<'a> {
     /// Pays until the balance is so high. Each answer is audited, so this ends.
     pub(crate) async fn fill(&mut self, wanted: u64) -> Result<()> {
         while self.is_due(wanted) {
-            let ticket = self.tab.payment().await?;
+            let Some(ticket) = self.tab.payment().await? else {
+                self.look().await?;
+                continue;
+            };
             let answer = soon(async { metadata::top_up(self.connect().await?, &ticket).await }).await;
             let balance = self.tab.outcome(answer).await?;
             self.take(balance)?;
@@ -235,7 +241,9 @@ impl<'a> Keeper<'a> {
         let bytes = (sent + received).saturating_sub(self.shown.carried);
         self.shown.carried += bytes;
         self.expected = self.expected.saturating_sub(bytes);
-        self.pace.carry(bytes, self.began.elapsed());
+        // The traffic during a delayed payment is not that of one second.
+        let seconds = std::mem::replace(&mut self.last_count, Instant::now()).elapsed().as_secs();
+        self.pace.carry(bytes / seconds.max(1), self.began.elapsed());
         self.tab.session.meter.carry(bytes);
     }
 

@@ -161,7 +161,10 @@ impl Purse {
         provider: &[u8; 32],
         now: i64,
     ) -> Result<Vec<u8>> {
-        self.pay_unspent(buyer, (ticket_type, provider), now, async |_| TicketStatus::Unknown).await
+        // No task retries an incomplete check for this caller, so a later payment does.
+        buyer.skip_spent_tickets(EcashDay::containing(now)?).await?;
+        let no_query = None::<fn(TicketQuery) -> std::future::Ready<TicketStatus>>;
+        self.pay_unspent(buyer, (ticket_type, provider), now, no_query).await
     }
 
     /// As [`Self::checked_payment`], but the quorum's lists are read only if the gateway's answer to `query` does not suffice.
@@ -173,7 +176,7 @@ impl Purse {
         now: i64,
         query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
     ) -> Result<Vec<u8>> {
-        self.pay_unspent(buyer, wanted, now, query).await
+        self.pay_unspent(buyer, wanted, now, Some(query)).await
     }
 
     async fn pay_unspent(
@@ -181,10 +184,9 @@ impl Purse {
         buyer: &Buyer<impl Ledger, impl Apis>,
         (ticket_type, provider): (TicketType, &[u8; 32]),
         now: i64,
-        query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
+        mut query: Option<impl AsyncFnOnce(TicketQuery) -> TicketStatus>,
     ) -> Result<Vec<u8>> {
         // The gateway hears of one ticket only: spent ones would tell it of earlier sessions.
-        let mut query = Some(query);
         if let Some(query) = query.take_if(|_| self.memory.is_none()) {
             screen(buyer, (ticket_type, provider), EcashDay::containing(now)?, query).await?;
         }

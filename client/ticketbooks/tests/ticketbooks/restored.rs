@@ -8,7 +8,9 @@ use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicket
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
 use nym_ticketbooks::Store;
-use nym_ticketbooks::internals::{check_if_copied, has_failed_check, retry_at_random_times, retry_check, screen};
+use nym_ticketbooks::internals::{
+    check_if_copied, check_once, has_failed_check, retry_at_random_times, retry_check, screen, screen_with,
+};
 
 use super::own_store::OwnStore;
 use super::purse::issuers_of_today;
@@ -180,6 +182,34 @@ async fn the_first_four_payments_of_a_run_need_the_signers_attestations_or_their
 }
 
 #[tokio::test]
+async fn servers_that_withhold_their_answers_get_one_check_before_a_payment_and_the_caller_knows_of_it() {
+    for status in [TicketStatus::Unknown, TicketStatus::Unspent(vec![])] {
+        let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
+        let start = async || quorum.buyer(Store::open(&folder.path().join("tickets.db")).await.unwrap());
+        let book = start().await.issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+        let (buyer, today, checks) = (start().await, quorum.day().await, std::cell::Cell::new(0));
+        let count = async || checks.update(|checks| checks + 1);
+        let screen = async || screen_with(&buyer, (TYPE, &PROVIDER), today, async |_| status.clone(), count).await;
+        let used = async || buyer.store.ticketbooks().await.unwrap()[0].used;
+        quorum.state.lock().is_chain_unreachable = true;
+        assert!(!screen().await.unwrap() && has_failed_check(&buyer.store));
+
+        quorum.state.lock().is_chain_unreachable = false;
+        list(&quorum, &ALL, [ticket(&book, 3)]).await;
+        assert!(!screen().await.unwrap() && !check_once(&buyer, today, count).await.unwrap());
+        assert_eq!((checks.get(), used().await), (1, 0));
+        assert!(retry_check(&buyer, today).await.unwrap() && screen().await.unwrap());
+        assert_eq!((checks.get(), used().await), (1, 4));
+
+        // A gateway has refused a ticket as spent.
+        list(&quorum, &ALL, [ticket(&book, 6)]).await;
+        buyer.store.reset_spent_check().await;
+        assert!(screen().await.unwrap());
+        assert_eq!((checks.get(), used().await), (2, 7));
+    }
+}
+
+#[tokio::test]
 async fn each_ticketbook_needs_attestations_of_its_own() {
     let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
     let start = async || quorum.buyer(Store::open(&folder.path().join("tickets.db")).await.unwrap());
@@ -279,17 +309,21 @@ async fn a_failed_check_of_a_copy_is_repeated_but_not_before_a_payment() {
         let started_offline = quorum.buyer(copy(&quorum, &book, 50).await);
         quorum.state.lock().is_chain_unreachable = is_chain_unreachable;
         ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
-        assert!(!check_if_copied(&buyer, today).await.unwrap() && !retry_check(&buyer, today).await.unwrap());
+        assert!(
+            !check_if_copied(&buyer, today, async || {}).await.unwrap() && !retry_check(&buyer, today).await.unwrap()
+        );
         assert!(!started_offline.skip_spent_tickets(today).await.unwrap().is_complete);
 
         quorum.state.lock().is_chain_unreachable = false;
         quorum.state.lock().signing.clear();
-        assert!(check_if_copied(&started_offline, today).await.unwrap());
+        assert!(check_if_copied(&started_offline, today, async || {}).await.unwrap());
         tokio::time::pause();
         tokio::time::advance(std::time::Duration::from_secs(301)).await;
         tokio::time::resume();
-        assert!(!check_if_copied(&buyer, today).await.unwrap());
-        assert!(retry_check(&buyer, today).await.unwrap() && check_if_copied(&buyer, today).await.unwrap());
+        assert!(!check_if_copied(&buyer, today, async || {}).await.unwrap());
+        assert!(
+            retry_check(&buyer, today).await.unwrap() && check_if_copied(&buyer, today, async || {}).await.unwrap()
+        );
         assert_eq!(buyer.store.ticketbooks().await.unwrap()[0].used, 4);
     }
 }

@@ -3,35 +3,50 @@
 //! The exit is not queried: by calling a ticket spent, it could make this client contact the signers.
 
 use std::cell::{Cell, RefCell};
-use std::time::Duration;
+use std::collections::BTreeSet;
+use std::convert::Infallible;
 
 use nym_ticketbooks::internals::{TicketQuery, TicketStatus, retry_at_random_times};
 use nym_topology::internals::EntryGateway;
 use nyxd_client::machine_time;
-use tokio::sync::Notify;
+use tokio::sync::{Mutex, Notify};
 
 use super::Client;
 use crate::gateways::{Gateway, Listed};
 use crate::sessions::QueriedTicket;
-use crate::{Error, Kind, Result};
+use crate::{Error, Kind, Result, ticket_type};
 
 /// Failed payments in a row after which the client may stop relying on queries.
 const MAX_UNANSWERED: usize = 3;
 /// Seconds for which an entry's response shows that this machine's network does not block the port for clients.
 const RESPONSE_LIFETIME: u64 = 3600;
-/// Between the direct request that is then needed and the payment. As much again is added at random.
-const MIN_PAYMENT_DELAY: Duration = Duration::from_secs(61);
+/// Unconfirmed reports of a spent ticket in a row after which an entry counts as failed. Each causes a check and a delay.
+const MAX_FALSE_REPORTS: usize = 2;
+/// Seconds for which it is then not queried.
+const FALSE_REPORT_LIFETIME: u64 = 600;
+/// Seconds for which a ticket whose screening was delayed needs no second query.
+const RESULT_LIFETIME: u64 = 60;
 
 /// The state of the queries in one run.
 #[derive(Default)]
 pub(super) struct Screening {
-    /// The identity of the current entry.
+    /// The identity of the current entry, or zeros before the first.
     identity: Cell<[u8; 32]>,
     /// Its routes, unless it takes no queries.
     entry: RefCell<Option<EntryGateway>>,
     failures: RefCell<Failures>,
+    /// The entries that have sent a token.
+    with_queries: RefCell<BTreeSet<[u8; 32]>>,
+    /// An entry was replaced for its unconfirmed reports, and no ticket has been cleared since.
+    has_replaced_reporter: Cell<bool>,
+    /// The number of the current entry's unconfirmed reports in a row, and the Unix time of the last.
+    false_reports: Cell<(usize, i64)>,
+    /// For each hop, the result and the Unix time of a screening that was delayed.
+    unused_results: RefCell<[Option<(bool, i64)>; 2]>,
     /// The store may be a copy that the signers' lists have not confirmed.
     unchecked: Notify,
+    /// One hop's query must not fall into the delay around the other's check.
+    turn: Mutex<()>,
 }
 
 /// The payments that have failed in a row for lack of an answer.
@@ -64,9 +79,11 @@ impl Failures {
 
 impl Client {
     /// Reads the signers' lists if the store is a copy or the entry cannot be queried. It does so even if no ticket is due, because
-    /// signers could link a request just before a top-up to that ticket.
+    /// the delay would otherwise hold up a top-up.
     pub(super) async fn prepare_screening(&self, entry: &Listed, by_bridge: bool) -> Result<()> {
         let (screening, http) = (&self.screening, entry.http(by_bridge));
+        let (key, is_first) = (entry.gateway.key, screening.identity.get() == [0; 32]);
+        http.iter().filter(|_| screening.with_queries.borrow().contains(&key)).for_each(EntryGateway::expect_queries);
         let takes_queries = match &http {
             Some(http) => http
                 .takes_queries()
@@ -74,29 +91,73 @@ impl Client {
                 .inspect(|_| screening.failures.borrow_mut().last_response = Some(machine_time())),
             None => Some(false),
         };
+        screening.with_queries.borrow_mut().extend((takes_queries == Some(true)).then_some(key));
         // An export makes a single attempt.
         let is_blocked =
             screening.failures.borrow().are_local(machine_time()) || self.exports && takes_queries.is_none();
-        let takes_queries = takes_queries != Some(false) && !is_blocked;
-        screening.identity.set(entry.gateway.key);
+        let (has_response, takes_queries) = (takes_queries.is_some(), takes_queries != Some(false) && !is_blocked);
+        if screening.identity.replace(key) != key {
+            let (reports, _) = screening.false_reports.take();
+            screening.has_replaced_reporter.update(|before| before || reports >= MAX_FALSE_REPORTS);
+            screening.unused_results.take();
+        }
         screening.entry.replace(http.filter(|_| takes_queries));
-        if !self.account.skip_spent(takes_queries).await? && takes_queries {
-            screening.unchecked.notify_one();
-        }
-        if is_blocked && self.account.timing_warning().is_some() {
-            tracing::warn!(
-                "no entry answers queries about tickets, so the signers were contacted: waiting one to two minutes before paying"
-            );
-            tokio::time::sleep(MIN_PAYMENT_DELAY.mul_f64(1.0 + rand::random::<f64>())).await;
-        }
         if is_blocked {
+            self.delays.is_past_start.set(true);
             screening.failures.take();
+        }
+        // Without a response, the machine may be offline, and must not waste its one check before a payment.
+        if is_blocked || has_response {
+            self.account.skip_spent(takes_queries, async || self.begin_delay(is_first).await).await?;
         }
         Ok(())
     }
 
     /// Checks the ticket of the next payment to this gateway. Returns false if it may have been spent before.
-    pub(crate) async fn screen(&self, kind: Kind, gateway: &Gateway) -> Result<bool> {
+    ///
+    /// `None` after a delay: the caller must make sure that the gateway is still there, and call this again.
+    pub(crate) async fn screen(&self, kind: Kind, gateway: &Gateway) -> Result<Option<bool>> {
+        let (screening, delays) = (&self.screening, self.delays.count.get());
+        let _turn = screening.turn.lock().await;
+        let earlier = screening.unused_results.borrow_mut()[kind as usize].take();
+        if let Some((is_checked, _)) = earlier.filter(|(_, at)| machine_time().abs_diff(*at) < RESULT_LIFETIME) {
+            self.finish_delay().await;
+            return Ok((self.delays.count.get() == delays).then_some(is_checked));
+        }
+        self.ensure_few_false_reports()?;
+        // First, because the query must not name an imported ticket that is then skipped.
+        Box::pin(self.account.skip_spent(true, async || self.begin_delay(false).await)).await?;
+        self.finish_check().await;
+        let outcome = Box::pin(self.query_entry(kind, gateway)).await;
+        self.ensure_few_false_reports()?;
+        if self.delays.count.get() == delays {
+            return outcome.map(Some);
+        }
+        screening.unused_results.borrow_mut()[kind as usize] = Some((outcome?, machine_time()));
+        Ok(None)
+    }
+
+    fn ensure_few_false_reports(&self) -> Result<()> {
+        let (count, last) = self.screening.false_reports.get();
+        if count < MAX_FALSE_REPORTS {
+            Ok(())
+        } else if machine_time().abs_diff(last) >= FALSE_REPORT_LIFETIME {
+            self.screening.false_reports.take();
+            Ok(())
+        } else if self.screening.has_replaced_reporter.get() && self.account.has_failed_check() {
+            // They are probably right, and each further entry would see this machine's address.
+            Err(Error::NoGateway("two entries report the next ticket as spent, and the signers are unreachable".into()))
+        } else {
+            Err(self.entry_fault("reports tickets as spent, and the signers do not confirm that"))
+        }
+    }
+
+    pub(crate) fn entry_fault(&self, reason: &str) -> Error {
+        let identity = bs58::encode(self.screening.identity.get()).into_string();
+        Error::Gateway { kind: Kind::Entry, identity, reason: reason.to_owned() }
+    }
+
+    async fn query_entry(&self, kind: Kind, gateway: &Gateway) -> Result<bool> {
         if kind == Kind::Exit {
             self.skip_ticket_of_other_entry().await?;
         }
@@ -107,31 +168,49 @@ impl Client {
             let record = || {
                 if kind == Kind::Exit {
                     let queried = QueriedTicket { serial: ticket.serial.to_vec(), entry: screening.identity.get() };
-                    self.sessions.borrow_mut().queried = Some(queried);
-                    self.store_sessions();
+                    if self.sessions.borrow_mut().queried.replace(queried.clone()) != Some(queried) {
+                        self.store_sessions();
+                    }
                 }
             };
             answer.insert(entry.ticket_status_with(ticket, record).await).clone()
         };
-        let is_checked = match (Box::pin(self.account.screen(kind, gateway.key, query)).await, &entry) {
-            (Err(_), Some(entry)) if answer == Some(TicketStatus::Unanswered) => {
+        let left = self.account.left(ticket_type(kind)).await?;
+        let outcome =
+            Box::pin(self.account.screen(kind, gateway.key, query, async || self.begin_delay(false).await)).await;
+        self.finish_check().await;
+        match answer {
+            Some(TicketStatus::Unanswered) if outcome.is_err() => {
                 screening.failures.borrow_mut().add(screening.identity.get(), machine_time());
-                let reason = "does not answer a query about the next ticket on its port for clients".to_owned();
-                return Err(Error::Gateway { kind: Kind::Entry, identity: entry.identity(), reason });
+                if screening.failures.borrow().last_response.is_none() {
+                    self.sessions.borrow_mut().last_blocked = Some(machine_time());
+                    self.store_sessions();
+                }
+                return Err(self.entry_fault("does not answer a query about the next ticket on its port for clients"));
             }
-            (outcome, _) => outcome? && !matches!(answer, Some(TicketStatus::Unknown | TicketStatus::Unanswered)),
-        };
-        if matches!(answer, Some(TicketStatus::Spent | TicketStatus::Unspent(_))) {
-            screening.failures.replace(Failures { last_response: Some(machine_time()), ..Failures::default() });
+            Some(TicketStatus::Unknown | TicketStatus::Unanswered) => return outcome.and(Ok(false)),
+            Some(status) => {
+                screening.failures.replace(Failures { last_response: Some(machine_time()), ..Failures::default() });
+                let is_false = status == TicketStatus::Spent && self.account.left(ticket_type(kind)).await? == left;
+                screening.with_queries.borrow_mut().insert(screening.identity.get());
+                screening.has_replaced_reporter.update(|before| before && is_false);
+                screening.false_reports.update(|(count, _)| (if is_false { count + 1 } else { 0 }, machine_time()));
+            }
+            None => {}
         }
-        if !is_checked && entry.is_some() {
-            screening.unchecked.notify_one();
-        }
-        Ok(is_checked)
+        outcome
     }
 
-    /// Retries failed checks. It never ends.
-    pub(super) async fn complete_checks(&self) {
+    /// Waits if the signers were contacted. Retries start first, so that their times say nothing about the payment's.
+    pub(super) async fn finish_check(&self) {
+        if self.account.has_failed_check() {
+            self.screening.unchecked.notify_one();
+        }
+        self.finish_delay().await;
+    }
+
+    /// Retries failed checks.
+    pub(crate) async fn complete_checks(&self) -> Infallible {
         loop {
             self.screening.unchecked.notified().await;
             retry_at_random_times(|| self.account.retry_check()).await;

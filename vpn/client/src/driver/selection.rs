@@ -10,7 +10,7 @@ use super::{Client, Wanted};
 use crate::access::has_route;
 use crate::gateways::{Choice, Directory, Gateway, Listed, Standing, Wish};
 use crate::options::Route;
-use crate::roles::opposite;
+use crate::roles::{Consent, Restrictions, opposite};
 use crate::{Kind, Result, State, mixnet};
 
 /// For so long a stored list serves WireGuard, whose keys do not rotate, if the entry gives no newer one.
@@ -25,6 +25,8 @@ struct Ranking<'a> {
     anew: bool,
     /// For the entry and for the exit: whether it may be a gateway that still has the other role.
     allows_conflict: [bool; 2],
+    /// Whether the conflicts that the user has last accepted stay allowed.
+    has_consent: bool,
 }
 
 impl Client {
@@ -37,16 +39,17 @@ impl Client {
         anew: bool,
     ) -> Result<[Listed; 2]> {
         let pair = match self.select_privately(directory, choice, route, anew).await {
-            Some(pair) => pair?,
+            Some(pair) => pair,
             None => {
                 let listed = directory.list(route.needs_features()).await?;
-                self.choose(&listed, choice, self.ranking(&listed, choice, route, anew)).await?
+                self.choose(&listed, choice, self.ranking(&listed, choice, route, anew)).await
             }
         };
+        self.record_consent(self.restrictions(choice, route), pair.as_ref().ok());
+        let pair = pair?;
         self.record_role(Kind::Entry, &pair[0].gateway);
         let lacks = |kind: Kind, wish: &Wish| {
-            let is_barred =
-                |one: &Listed| wish.is_met_by(&one.gateway) && self.has_conflict(kind, &one.gateway.identity());
+            let is_barred = |one: &Listed| wish.is_met_by(&one.gateway) && self.is_barred(kind, &one.gateway, true);
             self.machine.borrow().avoided().contains_key(&pair[kind as usize].gateway.identity())
                 && directory.last_list().iter().any(|one| one.serves(kind, route) && is_barred(one))
         };
@@ -68,8 +71,11 @@ impl Client {
     pub(crate) fn record_role(&self, kind: Kind, gateway: &Gateway) {
         // A machine without a link tries one entry after another, and none of them sees that.
         let is_reachable = kind == Kind::Exit || gateway.addresses.iter().any(|address| has_route(*address));
-        if is_reachable && self.sessions.borrow_mut().roles.renew(kind, gateway.identity(), machine_time(), &mut OsRng)
-        {
+        let (mut sessions, identity) = (self.sessions.borrow_mut(), gateway.identity());
+        // The user has allowed one change of its role, and not the next.
+        let consent = sessions.consent.gateways[opposite(kind) as usize].take_if(|allowed| *allowed == identity);
+        if is_reachable && sessions.roles.renew(kind, identity, machine_time(), &mut OsRng) || consent.is_some() {
+            drop(sessions);
             self.store_sessions();
         }
     }
@@ -87,7 +93,8 @@ impl Client {
 
     /// One of these that may be an entry. Paid ones get no preference, so that a dead one is not chosen each time.
     pub(super) async fn any_entry(&self, listed: &[Listed], Wanted { choice, route, .. }: &Wanted) -> Option<Listed> {
-        let standing = self.standing(Ranking { route, anew: true, allows_conflict: [false; 2] }).await.ok()?;
+        let standing =
+            self.standing(Ranking { route, anew: true, allows_conflict: [false; 2], has_consent: true }).await.ok()?;
         route.entry(choice, listed, &standing).cloned()
     }
 
@@ -104,7 +111,11 @@ impl Client {
         // Nothing that an exit does may lead to a direct request, so an entry is chosen even if no exit is usable.
         let pair = self.choose(&stored, choice, ranking).await;
         let entry = match &pair {
-            Ok([entry, _]) => entry.clone(),
+            Ok(pair) => {
+                // Once the entry is on record, the earlier settings may have no pair.
+                self.record_consent(self.restrictions(choice, route), Some(pair));
+                pair[0].clone()
+            }
             Err(_) => match self.entry_without_exit(&stored, choice, ranking).await {
                 Some(entry) => entry,
                 // An exit can get its entry barred by flooding it. Only an entry that the list lacks needs a new list.
@@ -129,14 +140,15 @@ impl Client {
         Some(self.choose(&listed, choice, ranking).await.map_err(|error| pair.err().unwrap_or(error)))
     }
 
-    /// If possible, it is one that could not become the exit anyway.
+    /// If possible, it is one that could not become the exit anyway. Of those that are barred as exits it is always the first, so
+    /// that the others' records expire.
     async fn entry_without_exit(&self, listed: &[Listed], choice: &Choice, ranking: Ranking<'_>) -> Option<Listed> {
-        let (standing, route, mut others) = (self.standing(ranking).await.ok()?, ranking.route, listed.to_vec());
-        others.retain(|one| {
-            let is_wanted = one.serves(Kind::Exit, route) && choice.exit.is_met_by(&one.gateway);
-            !is_wanted || self.has_conflict(Kind::Exit, &one.gateway.identity())
-        });
-        route.entry(choice, &others, &standing).or_else(|| route.entry(choice, listed, &standing)).cloned()
+        let (standing, route) = (self.standing(ranking).await.ok()?, ranking.route);
+        let is_wanted = |one: &Listed| one.serves(Kind::Exit, route) && choice.exit.is_met_by(&one.gateway);
+        let (mut barred, others): (Vec<_>, Vec<_>) = listed.iter().cloned().partition(is_wanted);
+        barred.retain(|one| self.is_barred(Kind::Exit, &one.gateway, ranking.has_consent));
+        let mut groups = [&others[..]].into_iter().chain(barred.chunks(1)).chain([listed]);
+        groups.find_map(|group| route.entry(choice, group, &standing)).cloned()
     }
 
     /// The last pair comes first, because connections may still be open at its exit, and then other gateways that have been paid.
@@ -152,19 +164,50 @@ impl Client {
         Ok(pair.map(Listed::clone))
     }
 
-    /// A conflict is allowed only if the user's choice leaves no pair without it. Failures do not count, because gateways can
-    /// cause each other's.
+    /// A conflict is allowed for a gateway that the user has named, or if a change of settings has just left no other pair. Neither
+    /// failures nor changes of the list count, because gateways can cause them.
     fn ranking<'a>(&self, listed: &[Listed], choice: &Choice, route: &'a Route, anew: bool) -> Ranking<'a> {
-        let has_pair = |allows_conflict: &[bool; 2]| {
+        let has_pair = |choice: &Choice, route: &Route, allows_conflict: [bool; 2], has_consent: bool| {
             let standing = |kind: Kind, gateway: &Gateway| {
-                let is_barred = !allows_conflict[kind as usize] && self.has_conflict(kind, &gateway.identity());
+                let is_barred = !allows_conflict[kind as usize] && self.is_barred(kind, gateway, has_consent);
                 if is_barred { Standing::Barred(String::new()) } else { Standing::New }
             };
             route.pair(choice, listed, &standing).is_ok()
         };
-        let fewest = [[false, false], [true, false], [false, true], [true, true]].into_iter().find(has_pair);
-        let is_named = [&choice.entry, &choice.exit].map(|wish| matches!(wish, Wish::Id(_)));
-        Ranking { route, anew, allows_conflict: fewest.unwrap_or(is_named) }
+        let named = |choice: &Choice| [&choice.entry, &choice.exit].map(|wish| matches!(wish, Wish::Id(_)));
+        let earlier = self.sessions.borrow().consent.settings.clone();
+        let (has_consent, [entry, exit]) = (self.restrictions(choice, route) == earlier, named(choice));
+        let (old_choice, old_route) = earlier.settings(choice.allow_related);
+        // If the earlier settings have no pair either, the change is not the cause.
+        let is_cause = !has_consent && has_pair(&old_choice, &old_route, named(&old_choice), true);
+        let mut levels = [[entry, exit], [true, exit], [entry, true], [true, true]].into_iter();
+        let needs_no_new_conflict =
+            is_cause && !has_pair(choice, route, [entry, exit], false) && has_pair(choice, route, [entry, exit], true);
+        let has_consent = has_consent || needs_no_new_conflict;
+        let fewest = levels.find(|level| is_cause && has_pair(choice, route, *level, has_consent));
+        Ranking { route, anew, allows_conflict: fewest.unwrap_or([entry, exit]), has_consent }
+    }
+
+    fn restrictions(&self, choice: &Choice, route: &Route) -> Restrictions {
+        let restrictions = Restrictions::new(choice, route);
+        if self.exports { restrictions.with_tunnel_of(&self.sessions.borrow().consent.settings) } else { restrictions }
+    }
+
+    /// After the first selection with new settings, only the conflicts of its pair stay allowed.
+    fn record_consent(&self, settings: Restrictions, pair: Option<&[Listed; 2]>) {
+        if self.sessions.borrow().consent.settings != settings {
+            let gateways = [Kind::Entry, Kind::Exit].map(|kind| {
+                Some(pair?[kind as usize].gateway.identity()).filter(|identity| self.has_conflict(kind, identity))
+            });
+            self.sessions.borrow_mut().consent = Consent { settings, gateways };
+            self.store_sessions();
+        }
+    }
+
+    fn is_barred(&self, kind: Kind, gateway: &Gateway, has_consent: bool) -> bool {
+        let identity = gateway.identity();
+        self.has_conflict(kind, &identity)
+            && !(has_consent && self.sessions.borrow().consent.gateways[kind as usize] == Some(identity))
     }
 
     fn has_conflict(&self, kind: Kind, identity: &str) -> bool {
@@ -172,16 +215,19 @@ impl Client {
     }
 
     async fn standing(&self, ranking: Ranking<'_>) -> Result<impl Fn(Kind, &Gateway) -> Standing> {
-        let Ranking { route, anew, allows_conflict } = ranking;
+        let Ranking { route, anew, allows_conflict, has_consent } = ranking;
         let visits = if route.mixnet.is_some() { Some(mixnet::visits(&self.account).await?) } else { None };
         Ok(move |kind, gateway: &Gateway| {
             let (sessions, identity, now) = (self.sessions.borrow(), gateway.identity(), machine_time());
             if let Some((_, how)) = sessions.cheats(now).find(|(who, _)| **who == identity) {
-                return Standing::Barred(how.clone());
+                return Standing::until_pardoned(how);
             }
-            if !allows_conflict[kind as usize] && self.has_conflict(kind, &identity) {
-                let risk = "within the last hour, and could link your IP address to your traffic";
-                return Standing::Barred(format!("has been used as an {} {risk}", opposite(kind)));
+            if !allows_conflict[kind as usize] && self.is_barred(kind, gateway, has_consent) {
+                return Standing::Barred(format!(
+                    "has recently been used as an {}, and could link your IP address to your traffic: wait, or accept the risk \
+                     with `nym-vpnc gateway set --{kind}-id {identity}`",
+                    opposite(kind)
+                ));
             }
             let stored = match &visits {
                 Some(visits) if kind == Kind::Entry && visits.join(&identity).exists() => Standing::Known,

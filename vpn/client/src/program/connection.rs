@@ -7,10 +7,11 @@ use clap::Args;
 use nym_keyfiles::{failed, owner_only};
 use nym_program::{Common, Exit};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep};
 
 use super::control::{PATIENCE, Request, Running, SOCKET};
 use super::{Context, service};
+use crate::sessions::Sessions;
 use crate::{Error, Home, Result, State, Status};
 
 const LOG: &str = "nym-vpnc.log";
@@ -18,6 +19,8 @@ const LOG: &str = "nym-vpnc.log";
 const LOOK: Duration = Duration::from_millis(10);
 /// The same for `status --listen`.
 const LONG_LOOK: Duration = Duration::from_millis(200);
+/// Of the timeout of `--wait`. It is enough for the longest check with the signers and its delays.
+const MAX_EXTENSION: Duration = Duration::from_secs(20 * 60);
 const BLOCKED: &str = "traffic is blocked until there is a tunnel; `nym-vpnc disconnect` lifts the block";
 
 #[derive(Args)]
@@ -34,7 +37,7 @@ pub struct Wait {
     /// Wait until the tunnel is up or has failed
     #[arg(short, long)]
     wait: bool,
-    /// Timeout for --wait
+    /// Timeout for --wait; a check for spent tickets can extend it by up to 20 minutes
     #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "wait")]
     timeout: u32,
 }
@@ -82,7 +85,7 @@ impl Wait {
         let idle = || Error::because(Exit::Other, "there is no tunnel: make one with `nym-vpnc connect`");
         let mut running = running.ok_or_else(idle)?;
         if self.wait
-            && let Err(error) = self.connected(&mut running).await
+            && let Err(error) = self.connected(&context.home, &mut running).await
         {
             let is_blocked = is_blocked(context, &running.status);
             return Err(if is_blocked {
@@ -98,8 +101,8 @@ impl Wait {
         Ok(())
     }
 
-    async fn connected(&self, running: &mut Running) -> Result<()> {
-        let (deadline, mut last) = (Instant::now() + Duration::from_secs(self.timeout.into()), None);
+    async fn connected(&self, home: &Home, running: &mut Running) -> Result<()> {
+        let (mut expiry, mut last) = (std::pin::pin!(self.expiry(home)), None);
         loop {
             match running.status.state.clone() {
                 State::Connected { .. } => return Ok(()),
@@ -113,14 +116,32 @@ impl Wait {
                 }
                 State::Connecting { .. } => {}
             }
-            timeout_at(deadline, running.next()).await.map_err(|_| Error::Reported {
-                reason: format!(
-                    "no tunnel within {} s: {}",
-                    self.timeout,
-                    last.as_deref().unwrap_or("try a longer --timeout")
-                ),
-                exit_code: Exit::Node.number(),
-            })??;
+            tokio::select! {
+                biased;
+                next = running.next() => next?,
+                () = &mut expiry => break,
+            }
+        }
+        let last = last.as_deref().unwrap_or("try a longer --timeout");
+        Err(Error::Reported {
+            reason: format!("no tunnel within {} s: {last}", self.timeout),
+            exit_code: Exit::Node.number(),
+        })
+    }
+
+    /// Returns when the time is up.
+    async fn expiry(&self, home: &Home) {
+        let is_extended = |sessions: Sessions| {
+            let since_delay = sessions
+                .delay_end
+                .max(sessions.last_blocked)
+                .map(|end| nyxd_client::machine_time().saturating_sub(end));
+            sessions.is_checking || since_delay.is_some_and(|seconds| seconds < self.timeout.into())
+        };
+        sleep(Duration::from_secs(self.timeout.into())).await;
+        let began = Instant::now();
+        while began.elapsed() < MAX_EXTENSION && Sessions::load(home).is_ok_and(is_extended) {
+            sleep(LONG_LOOK).await;
         }
     }
 }

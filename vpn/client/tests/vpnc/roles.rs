@@ -51,7 +51,10 @@ async fn an_entry_that_has_failed_does_not_replace_a_dead_exit_unless_the_user_c
     assert_eq!(entry.connections_seen(), 0);
 
     person.types("gateway set --exit-country CH").await;
-    assert!(person.connects().await.exit.unwrap().warning.unwrap().contains("both entry and exit"));
+    for _ in 0..2 {
+        assert!(person.connects().await.exit.unwrap().warning.unwrap().contains("both entry and exit"));
+        person.types("disconnect").await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -81,4 +84,27 @@ async fn a_dead_exit_does_not_show_the_address_to_further_entries() {
     let (_gateways, person) = world(configs, None).await;
     keeps_failing(&person, &taps.remove(EXIT)).await;
     assert_eq!(taps.iter().filter(|tap| tap.connections_seen() > 0).count(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_recent_entry_does_not_replace_an_exit_that_has_left_the_list() {
+    for exit in ["--exit-random", "--exit-country JP"] {
+        let (mut gateways, person) = world(vec![gateway("JP"), gateway("JP"), gateway("US")], None).await;
+        let former = identity(&gateways, ENTRY);
+        for entry in [&format!("--entry-id {former}"), "--entry-country US", "--entry-random"] {
+            let exit = if entry.contains(&former) { "--exit-country JP" } else { exit };
+            person.types(&format!("gateway set {entry} {exit}")).await;
+            assert_eq!(person.connects().await.exit.unwrap().identity, identity(&gateways, EXIT));
+            person.types("disconnect").await;
+        }
+        let mut remaining: Vec<_> = gateways.network.nodes.iter().map(nym_node::Node::http_address).collect();
+        remaining.extend([ENTRY, OTHER].map(|number| gateways.configs[number].http_address));
+        gateways.network.directory.describe(&remaining).await;
+        person.fails("connect --wait", 10, "gateway set --exit-id").await;
+        person.types("gateway set --entry-country US").await;
+        person.fails("connect --wait", 10, "gateway set --exit-id").await;
+
+        person.types(&format!("gateway set --exit-id {former}")).await;
+        assert!(person.connects().await.exit.unwrap().warning.unwrap().contains("both entry and exit"));
+    }
 }

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use parking_lot::Mutex;
+use test_support::process::{Signal, signal};
 
-use super::begin;
-use super::person::soon;
+use super::person::{Person, download, server, soon};
+use super::{TICKET, begin, begin_on};
 
 /// A query is longer than this, and a request for its token is not.
 const TOKEN_REQUEST_LENGTH: usize = 48;
@@ -20,7 +22,7 @@ struct Link {
     /// Requests about tickets with at least this length are dropped, at so many gateways.
     drops: (usize, usize),
     silent: BTreeSet<String>,
-    has_read_lists: bool,
+    last_list_request: Option<Instant>,
 }
 
 async fn forward(
@@ -30,7 +32,7 @@ async fn forward(
 ) -> Result<(StatusCode, HeaderMap, Bytes), StatusCode> {
     {
         let (mut link, url) = (link.lock(), uri.to_string());
-        link.has_read_lists |= url.contains("spent-tickets");
+        link.last_list_request = url.contains("spent-tickets").then(Instant::now).or(link.last_list_request);
         let is_affected = link.silent.contains(&url) || link.silent.len() < link.drops.1;
         if url.ends_with("spent-ticket") && body.len() >= link.drops.0 && is_affected {
             link.silent.insert(url);
@@ -42,14 +44,20 @@ async fn forward(
     Ok((response.status(), response.headers().clone(), response.bytes().await.unwrap()))
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_silent_entry_is_replaced_without_a_direct_request_and_its_successor_gets_another_exit_ticket() {
-    let ((network, mut person), link) = (begin(None).await, Arc::new(Mutex::new(Link::default())));
-    person.types("account obtain-ticketbooks").await;
-    person.types("gateway set --entry-random").await;
+async fn intercept(person: &mut Person) -> Arc<Mutex<Link>> {
+    let link = Arc::<Mutex<Link>>::default();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     person.variables.push(("http_proxy", format!("http://{}", listener.local_addr().unwrap()).into()));
     tokio::spawn(axum::serve(listener, axum::Router::new().fallback(forward).with_state(link.clone())).into_future());
+    link
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_silent_entry_is_replaced_without_a_direct_request_and_its_successor_gets_another_exit_ticket() {
+    let (network, mut person) = begin(None).await;
+    person.types("account obtain-ticketbooks").await;
+    person.types("gateway set --entry-random").await;
+    let link = intercept(&mut person).await;
 
     for (case, drops, blamed, left, reads_lists) in [
         ("a flood", (0, 1), 1, [49, 49], false),
@@ -62,7 +70,49 @@ async fn a_silent_entry_is_replaced_without_a_direct_request_and_its_successor_g
         std::fs::remove_file(person.home.path("sessions.json")).unwrap();
         assert_eq!(avoided.values().filter(|reason| reason.contains("next ticket")).count(), blamed, "{case}");
         assert_eq!(person.left().await, left, "{case}");
-        assert_eq!(link.lock().has_read_lists, reads_lists, "{case}");
+        assert_eq!(link.lock().last_list_request.is_some(), reads_lists, "{case}");
     }
+    soon(network.discard()).await.unwrap();
+}
+
+/// A client delays nothing on a local network, unless it has a trust anchor.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "waits for minutes, and needs a nyxd: run it through tests/engines/sending"]
+async fn an_outage_of_the_signers_gets_no_payment_just_after_a_direct_request_on_nyxd() {
+    let chain = std::env::var("NYXD_TEST_RPC").unwrap();
+    let (node, epoch) = (Some(chain.parse().unwrap()), Some(Duration::from_secs(8)));
+    let (network, mut person) = begin_on(localnet::Setup { node, epoch, ..Default::default() }, Some(TICKET)).await;
+    localnet::appoint_rewarders(&network, true).await.unwrap();
+    localnet::next_epoch(&network).await.unwrap();
+    let block: serde_json::Value = reqwest::get(format!("{chain}/block?height=2")).await.unwrap().json().await.unwrap();
+    let (hash, file) = (block["result"]["block_id"]["hash"].as_str().unwrap(), network.env_file());
+    std::fs::write(&file, format!("NYXD_TRUST_ANCHOR=2:{hash}\n{}", std::fs::read_to_string(&file).unwrap())).unwrap();
+    person.types("account obtain-ticketbooks").await;
+    person.types("gateway list").await;
+    std::fs::remove_file(person.home.path("last_request")).unwrap();
+    let (link, port, signer) = (intercept(&mut person).await, server().await, network.signers[0].pid().unwrap());
+    let outage = async || {
+        signal(signer, Signal::SIGSTOP).unwrap();
+        person.sees(|now| now.to_string().contains("waiting up to") || link.lock().last_list_request.is_some()).await;
+        signal(signer, Signal::SIGCONT).unwrap();
+    };
+    let has_waited = || link.lock().last_list_request.take().unwrap().elapsed() >= Duration::from_secs(60);
+
+    let ((), status) = tokio::join!(outage(), person.types("connect --wait"));
+    assert!(has_waited(), "at a registration");
+    assert_eq!(status["avoided"], serde_json::json!({}));
+    assert_eq!(person.left().await, [49, 49]);
+    person.types("disconnect").await;
+
+    let status = person.connects().await;
+    let ((), (bytes, curl)) = tokio::join!(outage(), download(&status, port, TICKET));
+    assert!(has_waited(), "at a top-up");
+    assert_eq!(bytes, TICKET, "{curl:?}");
+    assert_eq!(person.types("status").await["avoided"], serde_json::json!({}));
+
+    // Only a network with an anchor has a stored list, from which the entry is chosen before the pair.
+    person.types("gateway set --entry-country JP --exit-country CH").await;
+    assert!(person.connects().await.exit.unwrap().warning.unwrap().contains("both entry and exit"));
+    person.types("disconnect").await;
     soon(network.discard()).await.unwrap();
 }
