@@ -23,12 +23,10 @@ use crate::DropReason;
 use crate::counters::{Counters, add};
 use crate::mixing::next_hops::NextHops;
 
-/// Bytes of a frame with a packet of the usual size.
-const USUAL_FRAME: usize = 2417;
 /// Packets that wait for one next hop.
 const QUEUE: usize = 2000;
 /// Their bytes, as many as packets of the usual size have. Large ones shall not take 14 times that.
-const QUEUED_BYTES: usize = QUEUE * USUAL_FRAME;
+const QUEUED_BYTES: usize = QUEUE * 2417;
 /// Next hops at a time.
 const MOST_NEXT_HOPS: usize = 4096;
 /// Packets that are written at once.
@@ -271,10 +269,6 @@ impl Link {
         while self.is_current(encryption.as_ref()) {
             bytes.clear();
             match &mut encryption {
-                // Each of these fills a message without padding, so they need not be joined first.
-                Some((_, sealer)) if batch.iter().all(|frame| frame.len() == USUAL_FRAME) => {
-                    batch.iter().try_for_each(|frame| sealer.seal(frame, &mut bytes))?;
-                }
                 Some((_, sealer)) => sealer.seal(&batch.concat(), &mut bytes)?,
                 None => batch.iter().for_each(|frame| bytes.extend_from_slice(frame)),
             }
