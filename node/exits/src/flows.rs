@@ -151,8 +151,14 @@ impl Dropped {
 impl Outside {
     /// Without flows.
     pub fn new(limits: Limits, counters: Counters) -> Self {
-        let connections = Places::new(limits.most_connections, "connections", counters.clone());
-        let datagrams = Places::new(limits.most_datagram_flows, "datagram_flows", counters.clone()).for_datagrams();
+        let connections =
+            Places::new(limits.most_connections, places::MAX_LARGE_PER_CLIENT, "connections", counters.clone());
+        let datagrams = Places::new(
+            limits.most_datagram_flows,
+            places::MAX_LARGE_DATAGRAMS_PER_CLIENT,
+            "datagram_flows",
+            counters.clone(),
+        );
         Self { limits, connections, datagrams, counters, start: Instant::now(), mtu: MTU, is_wide: false, device: None }
     }
 

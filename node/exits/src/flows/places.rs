@@ -12,9 +12,9 @@ use crate::Counters;
 
 /// Flows that get full buffers. Small ones for the rest keep an exit within its memory.
 const MAX_LARGE: usize = 2048;
-const MAX_LARGE_PER_CLIENT: usize = 256;
+pub(super) const MAX_LARGE_PER_CLIENT: usize = 256;
 /// Datagram flows linger after their last use, so a client has more of them. This leaves 256 before shares shrink.
-const MAX_LARGE_DATAGRAMS_PER_CLIENT: usize = 768;
+pub(super) const MAX_LARGE_DATAGRAMS_PER_CLIENT: usize = 768;
 /// A client's share once half of them are taken.
 const MIN_LARGE_PER_CLIENT: usize = 8;
 
@@ -45,23 +45,18 @@ struct Table {
 
 impl Places {
     /// How many are taken is the counters' level of this name.
-    pub(super) fn new(most: usize, level: &'static str, counters: Counters) -> Self {
+    pub(super) fn new(most: usize, max_large_per_client: usize, level: &'static str, counters: Counters) -> Self {
         Self(Arc::new(Mutex::new(Table {
             most,
             taken: 0,
             numbers: 0,
             large: 0,
-            max_large_per_client: MAX_LARGE_PER_CLIENT,
+            max_large_per_client,
             large_by_client: HashMap::new(),
             by_client: HashMap::new(),
             level,
             counters,
         })))
-    }
-
-    pub(super) fn for_datagrams(self) -> Self {
-        self.0.lock().max_large_per_client = MAX_LARGE_DATAGRAMS_PER_CLIENT;
-        self
     }
 
     pub(super) fn held_by(&self, client: Ipv4Addr) -> usize {
@@ -144,7 +139,7 @@ mod tests {
 
     #[test]
     fn busy_clients_leave_full_buffers_for_others() {
-        let places = Places::new(100_000, "connections", Counters::default());
+        let places = Places::new(100_000, MAX_LARGE_PER_CLIENT, "connections", Counters::default());
         let open = |client: u32| Vec::from_iter((0..300).filter_map(|_| places.take(client.into())));
         let large = |flows: &[Place]| flows.iter().filter(|place| place.is_large).count();
         let clients: Vec<_> = (0..133).map(open).collect();
