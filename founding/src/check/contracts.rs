@@ -169,16 +169,7 @@ impl Checker<'_> {
 
     pub(super) async fn threshold(&self) -> Checked {
         let multisig: Multisig = self.contract("multisig");
-        let (votes, members) = match multisig.threshold().await? {
-            ThresholdResponse::AbsoluteCount { weight, total_weight } => (weight, total_weight),
-            ThresholdResponse::AbsolutePercentage { percentage, total_weight } => {
-                (votes_needed(total_weight, percentage), total_weight)
-            }
-            // At its expiry, a proposal needs that share only of those who have voted.
-            ThresholdResponse::ThresholdQuorum { threshold, quorum, total_weight } => {
-                (votes_needed(votes_needed(total_weight, quorum), threshold), total_weight)
-            }
-        };
+        let (votes, members) = fewest_votes(&multisig.threshold().await?);
         let (mut report, shares) = (Report::default(), shares_needed(members));
         report.fail_if(votes > shares, format!("a vote needs {votes} of {members} members, but tickets only {shares}"));
         let weakness = weakness_of_votes(votes, members);
@@ -279,4 +270,29 @@ async fn ping(address: &str) -> Result<(), String> {
     let answer =
         async { http_builder().timeout(Duration::from_secs(10)).build()?.get(url).send().await?.error_for_status() };
     answer.await.map(drop).map_err(|error| format!("{} does not answer: {}", redacted(&base), innermost(&error)))
+}
+
+/// The fewest votes that can pass a proposal if nobody abstains, and the number of members.
+fn fewest_votes(rule: &ThresholdResponse) -> (u64, u64) {
+    match *rule {
+        ThresholdResponse::AbsoluteCount { weight, total_weight } => (weight, total_weight),
+        ThresholdResponse::AbsolutePercentage { percentage, total_weight } => {
+            (votes_needed(total_weight, percentage), total_weight)
+        }
+        // At its expiry, a proposal needs that share only of those who have voted.
+        ThresholdResponse::ThresholdQuorum { threshold, quorum, total_weight } => {
+            (votes_needed(votes_needed(total_weight, quorum), threshold), total_weight)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_low_quorum_lowers_the_votes_that_are_needed() {
+        let [threshold, quorum] = [70, 20].map(cosmwasm_std::Decimal::percent);
+        assert_eq!(fewest_votes(&ThresholdResponse::ThresholdQuorum { threshold, quorum, total_weight: 10 }), (2, 10));
+    }
 }
