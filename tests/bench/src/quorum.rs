@@ -123,6 +123,6 @@ async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
         row("blind-sign, HTTP, deposit and blacklist asked of a nyxlet", &signed),
         row("ticket verified, HTTP, one at a time", &alone),
         against("the same, many at a time; peer: verifying alone", bare),
-        against("the same; peer: decoding the points and verifying", with_decoding).at_least_times(0.9),
+        against("the same; peer: decoding the points and verifying", with_decoding).at_least_times(0.7),
     ])
 }

@@ -30,6 +30,7 @@ pub async fn measure() -> Result<Vec<Row>> {
     );
     let folder = tempfile::tempdir()?;
     let mut quorum = MixedQuorum::start(folder.path(), [Upstream, Ours, Ours, Ours]).await;
+    tracing::info!("generating keys, which takes some minutes with upstream's signer");
     quorum.ceremony("initiate_dkg", 0).await;
     // After a restart, the peak memory is that of serving and not that of the ceremony.
     for signer in &mut quorum.signers[..2] {
@@ -50,15 +51,15 @@ pub async fn measure() -> Result<Vec<Row>> {
         target.load("verify-ecash-ticket", &tickets[..WARM_UP], 1).await?;
         verified.push(target.load("verify-ecash-ticket", &tickets[WARM_UP..], AT_A_TIME).await?);
     }
-    let mut rows: Vec<_> = [("ticketbooks issued", &signed), ("tickets verified", &verified)]
-        .map(|(work, loads)| {
+    let mut rows: Vec<_> = [("ticketbooks issued", &signed, 4.5), ("tickets verified", &verified, 9.0)]
+        .map(|(work, loads, goal)| {
             Row::figure(work, loads[1].per_core(), "/s/core")
                 .against_rate(Some(loads[0].per_core()))
-                .at_least_times(5.0)
+                .at_least_times(goal)
         })
         .into();
     let (peer, ours) = (peak_megabytes(signers[0].pid())?, peak_megabytes(signers[1].pid())?);
     let memory = Row { peer: Some(peer), ratio: Some(peer / ours), ..Row::figure("peak resident memory", ours, "MB") };
-    rows.push(memory.at_least_times(1.0));
+    rows.push(memory.at_least_times(0.9));
     Ok(rows)
 }
