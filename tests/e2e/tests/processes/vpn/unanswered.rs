@@ -1,4 +1,4 @@
-//! Entries whose answers about tickets do not arrive.
+//! Entries whose answers about tickets do not arrive, or are false.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
+use nym_node_requests::spent_query::{Request, SpentQuery, TicketStatus};
 use parking_lot::Mutex;
 use test_support::process::{Signal, signal};
 
@@ -22,6 +23,8 @@ struct Link {
     /// Requests about tickets with at least this length are dropped, at so many gateways.
     drops: (usize, usize),
     silent: BTreeSet<String>,
+    /// The first of these gateways that is queried calls every ticket spent.
+    liars: Vec<ed25519_dalek::SigningKey>,
     last_list_request: Option<Instant>,
 }
 
@@ -33,6 +36,12 @@ async fn forward(
     {
         let (mut link, url) = (link.lock(), uri.to_string());
         link.last_list_request = url.contains("spent-tickets").then(Instant::now).or(link.last_list_request);
+        let opened = link.liars.iter().find_map(|key| Some((key.clone(), SpentQuery::open(key, &body)?)));
+        if let Some((key, (query, Request::Status(..)))) = opened {
+            link.liars = vec![key];
+            let lie = query.respond(&TicketStatus::Spent, 0, &mut rand::rngs::OsRng).unwrap();
+            return Ok((StatusCode::OK, HeaderMap::new(), lie.into()));
+        }
         let is_affected = link.silent.contains(&url) || link.silent.len() < link.drops.1;
         if url.ends_with("spent-ticket") && body.len() >= link.drops.0 && is_affected {
             link.silent.insert(url);
@@ -72,6 +81,18 @@ async fn a_silent_entry_is_replaced_without_a_direct_request_and_its_successor_g
         assert_eq!(person.left().await, left, "{case}");
         assert_eq!(link.lock().last_list_request.is_some(), reads_lists, "{case}");
     }
+
+    link.lock().last_list_request = None;
+    person.types("tunnel export exported --tickets 1").await;
+    assert!(link.lock().last_list_request.is_some(), "an export has one attempt");
+    std::fs::remove_file(person.home.path("sessions.json")).unwrap();
+
+    let liars = network.accounts.operators.iter().map(localnet::Account::node_identity).collect();
+    *link.lock() = Link { liars, ..Link::default() };
+    let status = person.connects().await;
+    person.types("disconnect").await;
+    assert_eq!(status.avoided.values().filter(|reason| reason.contains("reports tickets as spent")).count(), 1);
+    assert_eq!(person.left().await, [45, 44], "the lies cost no ticket");
     soon(network.discard()).await.unwrap();
 }
 
