@@ -46,7 +46,7 @@ impl Client {
         tracing::warn!("{NOTICE}");
         self.sessions.borrow_mut().is_checking = true;
         self.store_sessions();
-        self.show_delay();
+        self.show_delay(NOTICE);
         if !is_at_start {
             sleep(MAX_DELAY_BEFORE.mul_f64(rand::random())).await;
         }
@@ -64,7 +64,14 @@ impl Client {
     pub(super) async fn finish_delay(&self) {
         self.end_check();
         if let Some(seconds @ 1..) = self.remaining_delay() {
-            self.show_delay();
+            let outcome = if self.account.has_failed_check() {
+                "too few signers have responded"
+            } else {
+                "the signers were contacted"
+            };
+            self.show_delay(&format!(
+                "{outcome}; waiting up to {seconds} s, so that they cannot link the check of the tickets to this tunnel"
+            ));
             // The fraction of a second would otherwise be that of the check.
             sleep(Duration::from_secs(seconds.unsigned_abs()) + Duration::from_secs_f64(rand::random())).await;
             self.delays.count.update(|count| count + 1);
@@ -83,14 +90,16 @@ impl Client {
         (seconds <= 2 * DELAY_AFTER.end()).then_some(seconds)
     }
 
-    fn show_delay(&self) {
+    fn show_delay(&self, notice: &str) {
         self.status.send_if_modified(|status| {
             match status.state {
-                State::Connecting { .. } => status.state = State::Waiting { reason: NOTICE.to_owned() },
+                State::Connecting { .. } | State::Waiting { .. } => {
+                    status.state = State::Waiting { reason: notice.to_owned() }
+                }
                 State::Connected { .. } => {
                     // A hop that needs no payment replaces it at once.
                     for hop in status.entry.iter_mut().chain(&mut status.exit) {
-                        hop.warning = Some(NOTICE.to_owned());
+                        hop.warning = Some(notice.to_owned());
                     }
                 }
                 _ => return false,
