@@ -181,6 +181,10 @@ impl ProviderClient {
 #[derive(Clone, Debug, Default)]
 pub struct SpentTickets(MergedAggregates);
 
+// Released with these auto traits, which its fields do not have.
+impl std::panic::UnwindSafe for SpentTickets {}
+impl std::panic::RefUnwindSafe for SpentTickets {}
+
 impl SpentTickets {
     /// Reads what was spent since the last time. What is known stays if nobody answers.
     ///

@@ -158,6 +158,9 @@ pub struct SpentTicketsFollower {
     filters: Mutex<Filters>,
 }
 
+// Released with this auto trait, which its lock does not have.
+impl std::panic::RefUnwindSafe for SpentTicketsFollower {}
+
 impl SpentTicketsFollower {
     /// Nothing read; `identity` is the API's ed25519 key as the chain has it.
     pub fn new(identity: VerifyingKey) -> Self {
