@@ -33,6 +33,8 @@ impl Vitals {
         let mut seen = Seen { block_time: i64::MIN, at: Instant::now(), is_poor: false };
         loop {
             self.look_at_files().await;
+            // Threads come and go, and each arena would keep the most that it has ever held.
+            let _cancelled = crate::tasks::blocking(nym_program::heap::trim).await;
             tokio::select! {
                 () = shutdown.triggered() => return,
                 () = self.look_at_chain(&mut seen) => {}

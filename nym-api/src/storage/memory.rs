@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use futures::TryStreamExt as _;
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory};
 use nym_ecash::{EcashDay, SerialNumber};
 use sqlx::sqlite::SqliteRow;
@@ -285,9 +286,9 @@ impl Storage {
             sqlx::query("SELECT deposit_id, request FROM deposit_request WHERE deposit_id >= ? AND deposit_id < ?")
                 .bind(first)
                 .bind(first + i64::from(DEPOSITS_PER_PAGE))
-                .fetch_all(&self.pool)
-                .await?;
-        rows.iter().map(|row| Ok((row.try_get(0)?, request(row, 1)?))).collect()
+                .fetch(&self.pool);
+        // A whole page of rows would take megabytes.
+        rows.err_into().and_then(|row| async move { Ok((row.try_get(0)?, request(&row, 1)?)) }).try_collect().await
     }
 }
 
