@@ -167,25 +167,31 @@ impl Client {
     /// A conflict is allowed for a gateway that the user has named, or if a change of settings has just left no other pair. Neither
     /// failures nor changes of the list count, because gateways can cause them.
     fn ranking<'a>(&self, listed: &[Listed], choice: &Choice, route: &'a Route, anew: bool) -> Ranking<'a> {
-        let has_pair = |choice: &Choice, route: &Route, allows_conflict: [bool; 2], has_consent: bool| {
-            let standing = |kind: Kind, gateway: &Gateway| {
-                let is_barred = !allows_conflict[kind as usize] && self.is_barred(kind, gateway, has_consent);
-                if is_barred { Standing::Barred(String::new()) } else { Standing::New }
-            };
-            route.pair(choice, listed, &standing).is_ok()
-        };
         let named = |choice: &Choice| [&choice.entry, &choice.exit].map(|wish| matches!(wish, Wish::Id(_)));
         let earlier = self.sessions.borrow().consent.settings.clone();
-        let (has_consent, [entry, exit]) = (self.restrictions(choice, route) == earlier, named(choice));
+        let has_consent = self.restrictions(choice, route) == earlier;
+        let strict = Ranking { route, anew, allows_conflict: named(choice), has_consent };
         let (old_choice, old_route) = earlier.settings(choice.allow_related);
+        let old = Ranking { route: &old_route, anew, allows_conflict: named(&old_choice), has_consent: true };
         // If the earlier settings have no pair either, the change is not the cause.
-        let is_cause = !has_consent && has_pair(&old_choice, &old_route, named(&old_choice), true);
-        let mut levels = [[entry, exit], [true, exit], [entry, true], [true, true]].into_iter();
-        let needs_no_new_conflict =
-            is_cause && !has_pair(choice, route, [entry, exit], false) && has_pair(choice, route, [entry, exit], true);
-        let has_consent = has_consent || needs_no_new_conflict;
-        let fewest = levels.find(|level| is_cause && has_pair(choice, route, *level, has_consent));
-        Ranking { route, anew, allows_conflict: fewest.unwrap_or([entry, exit]), has_consent }
+        if has_consent || !self.has_pair(listed, &old_choice, old) {
+            return strict;
+        }
+        let [entry, exit] = strict.allows_conflict;
+        let new_conflicts =
+            [[true, exit], [entry, true], [true, true]].map(|allows_conflict| Ranking { allows_conflict, ..strict });
+        let mut rankings = [strict, Ranking { has_consent: true, ..strict }].into_iter().chain(new_conflicts);
+        rankings.find(|ranking| self.has_pair(listed, choice, *ranking)).unwrap_or(strict)
+    }
+
+    /// Whether the roles alone leave a pair.
+    fn has_pair(&self, listed: &[Listed], choice: &Choice, ranking: Ranking<'_>) -> bool {
+        let standing = |kind: Kind, gateway: &Gateway| {
+            let is_barred =
+                !ranking.allows_conflict[kind as usize] && self.is_barred(kind, gateway, ranking.has_consent);
+            if is_barred { Standing::Barred(String::new()) } else { Standing::New }
+        };
+        ranking.route.pair(choice, listed, &standing).is_ok()
     }
 
     fn restrictions(&self, choice: &Choice, route: &Route) -> Restrictions {
