@@ -254,7 +254,9 @@ pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, s
         assert_eq!(client.read_from_gateway().await.is_some(), forged.is_none(), "{forged:?}");
     }
     // The signer may already have approved the next epoch's list.
+    let mut epochs = 0..5;
     while commitment(network).await.descriptions.is_some() {
+        epochs.next().expect("an epoch without approved descriptions");
         localnet::next_epoch(network).await.unwrap();
     }
     nodes_follow(network).await;
@@ -305,6 +307,8 @@ async fn an_overloaded_gateway_is_not_taken_for_one_without_queries() {
         tokio::spawn(axum::serve(listener, Router::new().route("/{*path}", routes)).into_future());
         let ticket = TicketQuery { serial: [7; 48], epoch_id: 0, challenge: None };
         assert_eq!(gateway.ticket_status_with(ticket, || panic!("it has sent no token")).await, expected, "{code}");
+        gateway.expect_queries();
+        assert_eq!(gateway.ticket_status(ticket).await, TicketStatus::Unanswered, "{code} after an earlier token");
     }
 }
 
