@@ -51,7 +51,7 @@ pub async fn measure() -> Result<Vec<Row>> {
         target.load("verify-ecash-ticket", &tickets[..WARM_UP], 1).await?;
         verified.push(target.load("verify-ecash-ticket", &tickets[WARM_UP..], AT_A_TIME).await?);
     }
-    let mut rows: Vec<_> = [("ticketbooks issued", &signed, 4.5), ("tickets verified", &verified, 9.0)]
+    let mut rows: Vec<_> = [("ticketbooks issued", &signed, 5.0), ("tickets verified", &verified, 9.0)]
         .map(|(work, loads, goal)| {
             Row::figure(work, loads[1].per_core(), "/s/core")
                 .against_rate(Some(loads[0].per_core()))
