@@ -192,6 +192,14 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self.enable_credentials_mode()
     }
 
+    /// The same with an open store, whose checks for spent tickets outlast this client. For this project's programs alone.
+    #[cfg(feature = "internals")]
+    #[must_use]
+    pub fn with_shared_ticket_store(mut self, store: nym_ticketbooks::Store) -> Self {
+        self.settings.tickets = Some(Purse::new(ReadyStorage::shared(store)));
+        self.enable_credentials_mode()
+    }
+
     /// A way to the gateway that is not the client's own websocket.
     #[must_use]
     pub fn custom_gateway_transceiver(mut self, transceiver: Box<dyn GatewayTransceiver + Send + Sync>) -> Self {

@@ -242,8 +242,8 @@ impl Plan {
         });
         if let Some(wallet) = &wallet {
             let mut paid = top_up(&account, connection, Some(wallet), true).await;
-            // Upstream's gateways refuse a ticket that was reserved on an earlier day.
-            if paid.is_err() && wallet.has_dropped_ticket() {
+            // Upstream's gateways refuse a ticket that was reserved on an earlier day, and any gateway closes a silent connection.
+            if paid.is_err() && wallet.may_retry() {
                 let connection = account.connect().await.map_err(|error| error.at(gateway))?;
                 paid = top_up(&account, connection, Some(wallet), true).await;
             }

@@ -13,7 +13,7 @@ use nym_ticketbooks::{Buyer, HttpApis};
 use nym_topology::internals::{EntryGateway, is_development};
 use nyxd_client::internals::timing_warning;
 use nyxd_client::{QueryClient, QuorumContracts, chain_time, machine_time};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::bandwidth::TicketType;
 use crate::error::{GatewayClientError, GatewayResult};
@@ -26,6 +26,8 @@ const MOST_REFUSALS: u32 = 3;
 /// Tickets that a gateway gets whatever was sent. It gets one more each day, because bandwidth expires, and twice what the packets cost.
 const ADVANCE: u64 = 4;
 const PATIENCE: Duration = Duration::from_secs(5);
+/// A gateway may have closed the connection during a payment that has taken this long, as one after a check with the signers can.
+const SLOW_PAYMENT: Duration = Duration::from_secs(15);
 const SECONDS_PER_DAY: i64 = nym_io::clock::SECONDS_PER_DAY.cast_signed();
 
 /// Payments for one gateway.
@@ -42,7 +44,7 @@ pub(super) struct Wallet {
     is_retrying_check: AtomicBool,
     refusals: AtomicU32,
     in_vain: AtomicU32,
-    has_dropped_ticket: AtomicBool,
+    may_retry: AtomicBool,
     /// The client's own count of tickets and bytes, since this time of the machine.
     paid: AtomicU64,
     sent: AtomicU64,
@@ -63,7 +65,7 @@ impl Wallet {
             quorum,
             refusals: AtomicU32::new(0),
             in_vain: AtomicU32::new(0),
-            has_dropped_ticket: AtomicBool::new(false),
+            may_retry: AtomicBool::new(false),
             paid: AtomicU64::new(0),
             sent: AtomicU64::new(0),
             began: machine_time(),
@@ -84,12 +86,13 @@ impl Wallet {
     /// # Errors
     /// [`GatewayClientError::BandwidthControllerError`] without tickets, [`GatewayClientError::GatewayError`] if the gateway gives nothing for them.
     pub(super) async fn payment(self: &Arc<Self>) -> GatewayResult<Vec<u8>> {
-        let pay = self
-            .elsewhere(async |wallet| Ok((wallet.next_payment().await, has_failed_check(wallet.purse.store().await?))));
-        let (payment, needs_check) = pay.await?;
-        if needs_check && !self.is_retrying_check.swap(true, Ordering::Relaxed) {
+        let pay = self.elsewhere(async |wallet| Ok((wallet.next_payment().await, wallet.purse.store().await?.clone())));
+        let began = Instant::now();
+        let (payment, store) = pay.await?;
+        self.may_retry.store(payment.is_ok() && began.elapsed() >= SLOW_PAYMENT, Ordering::Relaxed);
+        if has_failed_check(&store) && !self.is_retrying_check.swap(true, Ordering::Relaxed) {
             let wallet = Arc::downgrade(self);
-            tokio::spawn(retry_at_random_times(move || Self::retry_check(wallet.clone())));
+            tokio::spawn(retry_at_random_times(&store, move || Self::retry_check(wallet.clone())));
         }
         payment
     }
@@ -117,13 +120,13 @@ impl Wallet {
         let is_final = GatewayMessage::Error { message: message.to_owned() }.postponement().is_none();
         let is_dropped =
             is_final && self.elsewhere(async |wallet| Ok(wallet.purse.refused(TYPE, &wallet.gateway).await?)).await?;
-        self.has_dropped_ticket.store(is_dropped, Ordering::Relaxed);
+        self.may_retry.store(is_dropped, Ordering::Relaxed);
         Ok(())
     }
 
-    /// Whether the last refusal was of an old ticket, so that the next payment may succeed.
-    pub(super) fn has_dropped_ticket(&self) -> bool {
-        self.has_dropped_ticket.load(Ordering::Relaxed)
+    /// Whether a failed payment may succeed on a new connection, because it was slow or its ticket was too old.
+    pub(super) fn may_retry(&self) -> bool {
+        self.may_retry.load(Ordering::Relaxed)
     }
 
     /// Checks a copied store with the signers, if that has failed before a payment.

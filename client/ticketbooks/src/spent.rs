@@ -6,6 +6,7 @@ mod lists;
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -15,6 +16,7 @@ use nym_api_requests::KeyGeneration;
 use nym_api_requests::filter::WITNESSES;
 use nym_ecash::{EcashDay, IssuedTicketBook, TICKETBOOK_SIZE};
 use nyxd_client::Ledger;
+use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom as _;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -24,14 +26,16 @@ use crate::{Apis, Buyer, Result, Store};
 
 /// Signers that are read together: one of them may hide tickets.
 const SIGNERS_AT_ONCE: usize = WITNESSES + 1;
-/// For the chain to name the signers, and for them to say what lists they have.
+/// For the chain to name the signers. It outlasts the timeout of an RPC request, or a stalled endpoint would never be replaced.
+const CHAIN_TIMEOUT: Duration = Duration::from_secs(40);
+/// For a signer to say what lists it has.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
 /// For all downloads of a check: a week of ten million tickets a day, at the rate that a signer allows.
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(900);
 /// The least that slow signers are waited for once enough others have answered.
 const GRACE: Duration = Duration::from_millis(500);
 /// Between an incomplete check and the next, so that an outage does not delay every payment.
-const RETRY_AFTER: Duration = Duration::from_secs(300);
+pub(crate) const RETRY_AFTER: Duration = Duration::from_secs(300);
 
 /// The outcome of [`Buyer::skip_spent_tickets`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +48,23 @@ pub struct SpentCheck {
 }
 
 /// The checks that were made since the store was opened.
-pub(crate) type Checks = HashMap<BookKey, Checked>;
+#[derive(Debug, Default)]
+pub(crate) struct Checks {
+    results: Mutex<HashMap<BookKey, Checked>>,
+    /// Held throughout a check, so that concurrent callers share it.
+    turn: tokio::sync::Mutex<()>,
+    /// Whether the signers have last said that they keep no lists, so that no retry is expected to succeed.
+    pub(crate) lacks_lists: AtomicBool,
+    pub(crate) count: AtomicU64,
+}
+
+/// The outcome of reading a key generation's signers, from worst to best.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Coverage {
+    NoLists,
+    Partial,
+    Complete,
+}
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Checked {
@@ -52,6 +72,29 @@ pub(crate) struct Checked {
     next: u64,
     /// Set if the check was incomplete.
     retry_at: Option<Instant>,
+}
+
+impl Checks {
+    /// It does not wait for a check that is under way, by which a signer could otherwise time a payment.
+    pub(crate) fn result(&self, key: &BookKey) -> Option<Checked> {
+        self.results.lock().get(key).copied()
+    }
+
+    #[cfg(feature = "internals")]
+    pub(crate) fn is_running(&self) -> bool {
+        self.turn.try_lock().is_err()
+    }
+
+    /// The index after the last ticket that the signers are known to list.
+    #[cfg(feature = "internals")]
+    pub(crate) fn listed_end(&self, key: &BookKey) -> u64 {
+        self.result(key).map_or(0, |checked| checked.next)
+    }
+
+    /// The result, unless it is incomplete and its pause is over.
+    fn current(&self, key: &BookKey) -> Option<Checked> {
+        self.result(key).filter(|checked| checked.retry_at.is_none_or(|retry| Instant::now() < retry))
+    }
 }
 
 impl Checked {
@@ -69,23 +112,13 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     pub async fn skip_spent_tickets(&self, today: EcashDay) -> Result<SpentCheck> {
         let held = self.store.spendable(today).await?;
         let books: Vec<_> = held.iter().map(|held| (&held.book, held.total)).collect();
-        let mut outcome = SpentCheck { skipped: 0, is_complete: true };
-        for (held, checked) in held.iter().zip(self.check(&books, Some(today)).await?) {
-            outcome.is_complete &= checked.is_complete();
-            if checked.next > held.used && self.store.skip_to(held.id, checked.next).await? {
-                outcome.skipped += checked.next - held.used;
-            }
-        }
-        if outcome.is_complete && !self.store.are_stamped(&held).await? {
+        let results = self.check(&books, Some(today)).await?;
+        let is_complete = results.iter().all(Checked::is_complete);
+        let skipped = self.store.skip_listed(held.iter().zip(results).collect()).await?;
+        if is_complete && !self.store.are_stamped(&held).await? {
             self.store.add_stamps(&books).await?;
         }
-        if outcome.skipped > 0 {
-            tracing::warn!(
-                "this store was restored or copied, and {} of its tickets were skipped as spent: never use two copies",
-                outcome.skipped
-            );
-        }
-        Ok(outcome)
+        Ok(SpentCheck { skipped, is_complete })
     }
 
     /// The same check for a ticketbook that is kept elsewhere: whether its next ticket has to be skipped. The caller's tickets end
@@ -103,33 +136,35 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         books: &[(&IssuedTicketBook, u64)],
         today: Option<EcashDay>,
     ) -> Result<Vec<Checked>> {
-        // Held throughout: other payments wait for the result.
-        let mut checks = self.store.checks.lock().await;
-        let is_current = |checked: &Checked| checked.retry_at.is_none_or(|retry| Instant::now() < retry);
+        let (checks, keys) = (&self.store.checks, Vec::from_iter(books.iter().map(|(book, end)| book_key(book, *end))));
+        if let Some(results) = keys.iter().map(|key| checks.result(key).filter(Checked::is_complete)).collect() {
+            return Ok(results);
+        }
+        let _turn = checks.turn.lock().await;
         let mut due = Vec::new();
-        for (book, end) in books {
-            let key = book_key(book, *end);
-            if !checks.get(&key).is_some_and(is_current) {
+        for ((book, end), key) in books.iter().zip(&keys) {
+            if checks.current(key).is_none() {
                 let last_check = match today {
-                    Some(today) => self.store.last_check(&key, today).await?,
+                    Some(today) => self.store.last_check(key, today).await?,
                     None => None,
                 };
                 due.push(Watched::new(book, *end, last_check)?);
             }
         }
         if !due.is_empty() {
+            checks.count.fetch_add(1, Ordering::Relaxed);
             let found = Box::pin(self.ask_quorum(&due)).await?;
             if let Some(today) = today.filter(|_| found.iter().all(Checked::is_complete)) {
                 self.store.complete_check(due.iter().map(|book| book.key).collect(), today).await?;
             }
-            checks.extend(due.iter().map(|book| book.key).zip(found));
+            checks.results.lock().extend(due.iter().map(|book| book.key).zip(found));
         }
-        Ok(books.iter().map(|(book, end)| checks[&book_key(book, *end)]).collect())
+        Ok(keys.iter().map(|key| checks.results.lock()[key]).collect())
     }
 
     async fn ask_quorum(&self, books: &[Watched]) -> Result<Vec<Checked>> {
         let began = Instant::now();
-        let generations = timeout(ANSWER_TIMEOUT, KeyGeneration::accepted(&self.dkg)).await;
+        let generations = timeout(CHAIN_TIMEOUT, KeyGeneration::accepted(&self.dkg)).await;
         let generations = generations.map_err(Failure::from).and_then(|generations| Ok(generations?));
         // The machine may not be online yet. Its first payment afterwards must not go unchecked.
         let pause = if generations.is_err() { 2 * began.elapsed() } else { RETRY_AFTER };
@@ -137,15 +172,20 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             generations.inspect_err(|error| tracing::info!(%error, "cannot look up the signers")).unwrap_or_default();
         // Tickets that were spent before a change of members may be known only to the earlier ones.
         generations.retain(|generation| books.iter().any(|book| book.epoch_id <= generation.epoch_id));
-        let (deadline, mut is_complete) = (Instant::now() + DOWNLOAD_TIMEOUT, false);
+        let (deadline, mut coverage) = (Instant::now() + DOWNLOAD_TIMEOUT, None);
         let mut found = vec![0; books.len()];
         for generation in &generations {
             self.store.keep_signers(generation).await?;
-            is_complete |= timeout_at(deadline, self.read_signers(generation, books)).await.unwrap_or(Ok(false))?;
+            let read = timeout_at(deadline, self.read_signers(generation, books)).await;
+            coverage = coverage.max(Some(read.unwrap_or(Ok(Coverage::Partial))?));
             for (book, next) in books.iter().zip(&mut found) {
                 *next = self.reported(generation, book).await?.confirmed.max(*next);
             }
         }
+        if let Some(coverage) = coverage {
+            self.store.checks.lacks_lists.store(coverage == Coverage::NoLists, Ordering::Relaxed);
+        }
+        let is_complete = coverage == Some(Coverage::Complete);
         if !is_complete {
             tracing::warn!(
                 "cannot read the signers' lists of spent tickets: if this store is a restored copy, it may spend tickets twice"
@@ -155,15 +195,19 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         Ok(found.into_iter().map(|next| Checked { next, retry_at }).collect())
     }
 
-    /// Reads a few signers, and more if those fail or disagree. Returns whether enough were read to the end.
-    async fn read_signers(&self, generation: &KeyGeneration, books: &[Watched]) -> Result<bool> {
+    /// Reads a few signers, and more if those fail or disagree.
+    async fn read_signers(&self, generation: &KeyGeneration, books: &[Watched]) -> Result<Coverage> {
         let asking = generation.signers.iter().map(|signer| self.lists_of(signer));
-        let mut signers = gather(asking, SIGNERS_AT_ONCE.min(generation.threshold)).await;
-        signers.shuffle(&mut OsRng);
+        let (mut signers, failures) = gather(asking, SIGNERS_AT_ONCE.min(generation.threshold)).await;
         let mut missing = witnesses(generation);
+        if signers.len() < missing {
+            let without_lists = failures.iter().filter(|failure| matches!(failure, Failure::NoLists)).count();
+            return Ok(if without_lists >= generation.threshold { Coverage::NoLists } else { Coverage::Partial });
+        }
+        signers.shuffle(&mut OsRng);
         for group in signers.chunks(SIGNERS_AT_ONCE) {
             let reading = group.iter().map(|lists| self.read_lists(lists, books));
-            missing = missing.saturating_sub(gather(reading, missing.max(1)).await.len());
+            missing = missing.saturating_sub(gather(reading, missing.max(1)).await.0.len());
             let mut is_settled = missing == 0;
             for book in books {
                 let Reported { confirmed, highest } = self.reported(generation, book).await?;
@@ -173,7 +217,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                 break;
             }
         }
-        Ok(missing == 0)
+        Ok(if missing == 0 { Coverage::Complete } else { Coverage::Partial })
     }
 
     async fn reported(&self, generation: &KeyGeneration, book: &Watched) -> Result<Reported> {
@@ -189,14 +233,31 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
 impl Store {
     /// Makes the next [`Buyer::skip_spent_tickets`] read the lists again, for instance after a provider has called a ticket spent.
     pub async fn reset_spent_check(&self) {
-        self.checks.lock().await.clear();
+        let _turn = self.checks.turn.lock().await;
+        self.checks.results.lock().clear();
         #[cfg(feature = "internals")]
         self.screening.reset();
     }
 
+    /// Returns the number of tickets that it has marked as spent.
+    pub(crate) async fn skip_listed(&self, results: Vec<(&HeldTicketbook, Checked)>) -> Result<u64> {
+        let mut skipped = 0;
+        for (held, checked) in results {
+            if checked.next > held.used && self.skip_to(held.id, checked.next).await? {
+                skipped += checked.next - held.used;
+            }
+        }
+        if skipped > 0 {
+            tracing::warn!(
+                "this store was restored or copied, and {skipped} of its tickets were skipped as spent: never use two copies"
+            );
+        }
+        Ok(skipped)
+    }
+
     /// For a ticketbook that was just paid for, of which no copy can exist.
     pub(crate) async fn mark_unspent(&self, book: &IssuedTicketBook) {
-        self.checks.lock().await.insert(book_key(book, TICKETBOOK_SIZE), Checked::default());
+        self.checks.results.lock().insert(book_key(book, TICKETBOOK_SIZE), Checked::default());
         if let Err(error) = self.add_stamps(&[(book, TICKETBOOK_SIZE)]).await {
             tracing::debug!(%error, "the new ticketbook will be checked with the signers");
         }
@@ -205,7 +266,8 @@ impl Store {
     /// Ends the pause after incomplete checks.
     #[cfg(feature = "internals")]
     pub(crate) async fn allow_retry(&self) {
-        for checked in self.checks.lock().await.values_mut() {
+        let _turn = self.checks.turn.lock().await;
+        for checked in self.checks.results.lock().values_mut() {
             checked.retry_at = checked.retry_at.map(|_| Instant::now());
         }
     }
@@ -227,15 +289,21 @@ fn witnesses(generation: &KeyGeneration) -> usize {
     generation.threshold.clamp(1, WITNESSES)
 }
 
-/// The successful results. Once there are `enough`, the other tasks get as much time again.
-async fn gather<T>(tasks: impl Iterator<Item = impl Future<Output = Result<T, Failure>>>, enough: usize) -> Vec<T> {
+/// The results and the failures. Once there are `enough` results, the other tasks get as much time again.
+async fn gather<T>(
+    tasks: impl Iterator<Item = impl Future<Output = Result<T, Failure>>>,
+    enough: usize,
+) -> (Vec<T>, Vec<Failure>) {
     let (mut tasks, mut results, began) = (FuturesUnordered::from_iter(tasks), Vec::new(), Instant::now());
-    let mut deadline = began + DOWNLOAD_TIMEOUT;
+    let (mut deadline, mut failures) = (began + DOWNLOAD_TIMEOUT, Vec::new());
     while let Ok(Some(result)) = timeout_at(deadline, tasks.next()).await {
-        results.extend(result.inspect_err(|error| tracing::info!(%error, "cannot read a signer's spent tickets")));
+        match result.inspect_err(|error| tracing::info!(%error, "cannot read a signer's spent tickets")) {
+            Ok(result) => results.push(result),
+            Err(failure) => failures.push(failure),
+        }
         if results.len() >= enough {
             deadline = deadline.min(Instant::now() + began.elapsed().max(GRACE));
         }
     }
-    results
+    (results, failures)
 }

@@ -165,7 +165,7 @@ pub struct Store {
     _anchor: Option<Arc<Mutex<SqliteConnection>>>,
     /// What was used last of each epoch. Decoding it costs more than a payment, and what is verified never changes.
     pub(crate) decoded: Arc<Mutex<HashMap<u64, Arc<PublicData>>>>,
-    pub(crate) checks: Arc<tokio::sync::Mutex<Checks>>,
+    pub(crate) checks: Arc<Checks>,
     #[cfg(feature = "internals")]
     pub(crate) screening: Arc<crate::internals::Screening>,
     /// None for a store in memory.

@@ -11,7 +11,8 @@ use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
 use nym_ticketbooks::internals::{
-    TicketQuery, TicketStatus, check_if_copied, check_once, has_failed_check, retry_check, screen_with, skip_ticket,
+    TicketQuery, TicketStatus, check_if_copied, check_once, has_failed_check, retry_at_random_times, retry_check,
+    screen_with, skip_ticket,
 };
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
@@ -40,7 +41,7 @@ const PATIENCE: Duration = Duration::from_secs(20);
 pub struct Account {
     pub(crate) home: Home,
     pub(crate) network: Network,
-    store: Store,
+    pub(crate) store: Store,
     /// Tells the date of a local network, which may have moved it. Another chain is not asked: it would learn who is about to
     /// show a ticket.
     calendar: Option<QueryClient>,
@@ -272,7 +273,7 @@ impl Account {
         kind: Kind,
         gateway: [u8; 32],
         query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
-        before_check: impl AsyncFn(),
+        before_check: impl AsyncFnOnce(),
     ) -> Result<bool> {
         let Some(checker) = self.checker() else { return Ok(true) };
         Ok(screen_with(checker, (ticket_type(kind), &gateway), self.today().await?, query, before_check).await?)
@@ -287,10 +288,13 @@ impl Account {
         has_failed_check(&self.store)
     }
 
-    /// Checks a copied store with the signers, and returns whether that is done.
-    pub(crate) async fn retry_check(&self) -> bool {
-        let (Some(checker), Ok(today)) = (self.checker(), self.today().await) else { return true };
-        retry_check(checker, today).await.unwrap_or(false)
+    /// Retries a failed check with the signers until it succeeds.
+    pub(crate) async fn retry_check(&self) {
+        let attempt = || async {
+            let (Some(checker), Ok(today)) = (self.checker(), self.today().await) else { return true };
+            retry_check(checker, today).await.unwrap_or(false)
+        };
+        retry_at_random_times(&self.store, attempt).await;
     }
 
     /// What the user must know of a payment that is made now.

@@ -13,13 +13,13 @@ use nym_program::Exit;
 use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::driver::{Client, FEW_TICKETS};
 use crate::gateways::{Directory, Gateway, Listed};
 use crate::meter::most_tickets;
 use crate::options::Timing;
-use crate::{Account, Error, Home, HopStatus, Kind, Result, TICKETS};
+use crate::{Account, Error, Home, HopStatus, Kind, Result};
 
 /// Holds a client of the mixnet for each of today's entries. An entry keeps the rest of a ticket for those keys.
 const FOLDER: &str = "mixnet";
@@ -101,11 +101,14 @@ pub(crate) async fn enter(
         let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.identity());
         // A hostname would be resolved through the tunnel.
         let builder = builder.no_hostname(true).debug_config(config).follow_topology(client.topology.clone());
-        let builder = if pays { builder.with_ticket_store(home.path(TICKETS)) } else { builder };
+        let builder = if pays { builder.with_shared_ticket_store(account.store.clone()) } else { builder };
         builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
     };
     let late = ClientCoreError::Deadline { stage: "connecting to the gateway", limit: PATIENCE };
-    let connected = timeout(PATIENCE, connecting).await.unwrap_or(Err(late.into()));
+    let connected = tokio::select! {
+        connected = connecting => connected,
+        () = client.sleep_outside_checks(PATIENCE) => Err(late.into()),
+    };
     // A first visit that has cost nothing does not count.
     if connected.is_err() && is_first && account.left(V1MixnetEntry).await? == before {
         let _never_made = std::fs::remove_dir_all(&folder);
@@ -153,7 +156,7 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
     client.open(stack.clone(), &exit.gateway, None);
     tokio::select! {
         () = broken(client, &stack) => {}
-        Err(error) = keep_stock(client, &entry.gateway, timing), if pays => return Err(error),
+        Err(error) = keep_stock(client, timing), if pays => return Err(error),
     }
     Err(exit.gateway.fault(Kind::Exit, "has stopped answering through the mixnet, or the entry has stopped carrying"))
 }
@@ -171,10 +174,10 @@ async fn broken(client: &Client, stack: &Stack) {
 }
 
 /// The client of the mixnet takes tickets by itself. This counts them, and buys more or warns.
-async fn keep_stock(client: &Client, entry: &Gateway, timing: Timing) -> Result<Infallible> {
+async fn keep_stock(client: &Client, timing: Timing) -> Result<Infallible> {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is positive, and below 10^8")]
     let cover = (timing.idle_rate().max(USUAL_RATE) * PACKET * STOCKTAKING.as_secs_f64()) as u64;
-    let role_warning = client.role_warning(Kind::Entry, entry).map(str::to_owned);
+    let role_warning = client.status.borrow().entry.as_ref().and_then(|entry| entry.warning.clone());
     loop {
         let ((left, spent), may_buy) = (take_stock(client).await?, client.settings.borrow().auto_buy);
         let mut warning = (left <= FEW_TICKETS).then(|| format!("tickets left for the mixnet: {left}"));

@@ -38,9 +38,9 @@ pub struct Sessions {
     /// When the last such delay ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) delay_end: Option<i64>,
-    /// When a query last failed before any entry had responded. `connect --wait` must outlast the attempts that show a blocked port.
+    /// When the timeout of `connect --wait` was last restarted. It must outlast the attempts that show a blocked port, and a mixnet client's check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) last_blocked: Option<i64>,
+    pub(crate) last_extension: Option<i64>,
     #[serde(default, skip_serializing_if = "Consent::is_empty")]
     pub(crate) consent: Consent,
 }

@@ -16,6 +16,7 @@ use nym_ticketbooks::internals::{TicketQuery, TicketStatus, screen, screen_book}
 use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError, is_bought_by};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 
 use crate::ReadyStorage;
 use crate::error::{Result, StorageError};
@@ -69,6 +70,20 @@ struct Memory {
     unanswered: Mutex<HashMap<(TicketType, [u8; 32]), Store>>,
     /// A store that counts wrongly would have its owner blacklisted. It grows by a ticket that was paid for.
     spent: Mutex<HashSet<SerialNumber>>,
+}
+
+/// The caller's time, which goes on during a check: upstream's gateways refuse a payment whose timestamp is 30 s old.
+#[derive(Clone, Copy)]
+struct Clock(i64, Instant);
+
+impl Clock {
+    fn at(now: i64) -> Self {
+        Self(now, Instant::now())
+    }
+
+    fn now(self) -> i64 {
+        self.0.saturating_add_unsigned(self.1.elapsed().as_secs())
+    }
 }
 
 /// They fail when the store does, and as their namesakes in `nym-ticketbooks`.
@@ -149,7 +164,7 @@ impl Purse {
         now: i64,
         fetch: impl AsyncFnOnce(u64, EcashDay) -> nym_ticketbooks::Result<()>,
     ) -> Result<Vec<u8>> {
-        self.pay(ticket_type, provider, now, fetch, self.storage.withdraw(ticket_type)).await
+        self.pay(ticket_type, provider, Clock::at(now), fetch, self.storage.withdraw(ticket_type)).await
     }
 
     /// As [`Self::payment`], but tickets that the quorum lists as spent are skipped. `buyer` must have [`Self::store`], and needs no
@@ -161,10 +176,11 @@ impl Purse {
         provider: &[u8; 32],
         now: i64,
     ) -> Result<Vec<u8>> {
+        let clock = Clock::at(now);
         // No task retries an incomplete check for this caller, so a later payment does.
         buyer.skip_spent_tickets(EcashDay::containing(now)?).await?;
         let no_query = None::<fn(TicketQuery) -> std::future::Ready<TicketStatus>>;
-        self.pay_unspent(buyer, (ticket_type, provider), now, no_query).await
+        self.pay_unspent(buyer, (ticket_type, provider), clock, no_query).await
     }
 
     /// As [`Self::checked_payment`], but the quorum's lists are read only if the gateway's answer to `query` does not suffice.
@@ -176,19 +192,19 @@ impl Purse {
         now: i64,
         query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
     ) -> Result<Vec<u8>> {
-        self.pay_unspent(buyer, wanted, now, Some(query)).await
+        self.pay_unspent(buyer, wanted, Clock::at(now), Some(query)).await
     }
 
     async fn pay_unspent(
         &self,
         buyer: &Buyer<impl Ledger, impl Apis>,
         (ticket_type, provider): (TicketType, &[u8; 32]),
-        now: i64,
+        clock: Clock,
         mut query: Option<impl AsyncFnOnce(TicketQuery) -> TicketStatus>,
     ) -> Result<Vec<u8>> {
         // The gateway hears of one ticket only: spent ones would tell it of earlier sessions.
         if let Some(query) = query.take_if(|_| self.memory.is_none()) {
-            screen(buyer, (ticket_type, provider), EcashDay::containing(now)?, query).await?;
+            screen(buyer, (ticket_type, provider), EcashDay::containing(clock.now())?, query).await?;
         }
         let withdraw = async {
             for _ in 0..MOST_SKIPPED {
@@ -196,7 +212,7 @@ impl Purse {
                 if let Some(query) = query.take() {
                     match screen_book(buyer, (&next.ticketbook.0, next.total_tickets.into()), query).await {
                         Ok(false) => return Ok(Some(next)),
-                        Ok(true) => {}
+                        Ok(true) => continue,
                         Err(error) => return self.storage.give_back(&next).await.and(Err(error.into())),
                     }
                 }
@@ -207,7 +223,7 @@ impl Purse {
             Err(StorageError::database_inconsistency("it keeps returning spent tickets"))
         };
         let fetch = async |epoch_id, expiration| buyer.fetch_public_data_of(epoch_id, expiration).await;
-        self.pay(ticket_type, provider, now, fetch, withdraw).await
+        self.pay(ticket_type, provider, clock, fetch, withdraw).await
     }
 
     /// `withdraw` takes a ticket from a program's own store, and is awaited only if one is needed.
@@ -215,25 +231,25 @@ impl Purse {
         &self,
         ticket_type: TicketType,
         provider: &[u8; 32],
-        now: i64,
+        clock: Clock,
         fetch: impl AsyncFnOnce(u64, EcashDay) -> nym_ticketbooks::Result<()>,
         withdraw: impl Future<Output = Result<Option<RetrievedTicketbook>>>,
     ) -> Result<Vec<u8>> {
-        let today = EcashDay::containing(now)?;
+        let today = EcashDay::containing(clock.now())?;
         let Some(memory) = &self.memory else {
             let store = self.store().await?;
-            let payment = store.payment(ticket_type, provider, now).await;
+            let payment = store.payment(ticket_type, provider, clock.now()).await;
             if let Err(TicketbookError::Missing { .. } | TicketbookError::Ecash(_)) = payment
                 && let Some(next) = store.usable(ticket_type, today).await?.first()
             {
                 fetch(next.epoch_id, next.expiration).await?;
-                return Ok(store.payment(ticket_type, provider, now).await?);
+                return Ok(store.payment(ticket_type, provider, clock.now()).await?);
             }
             return Ok(payment?);
         };
         let mut unanswered = memory.unanswered.lock().await;
         if let Some(reserved) = unanswered.get(&(ticket_type, *provider)) {
-            match reserved.payment(ticket_type, provider, now).await {
+            match reserved.payment(ticket_type, provider, clock.now()).await {
                 Err(TicketbookError::NoTickets { .. }) => {}
                 payment => return Ok(payment?),
             }
@@ -250,7 +266,7 @@ impl Purse {
             }
             let reserved = once.store().await?.clone();
             reserved.insert(&book.0, book.0.spent_tickets.saturating_add(1)).await?;
-            Ok((reserved.payment(ticket_type, provider, now).await?, reserved))
+            Ok((reserved.payment(ticket_type, provider, clock.now()).await?, reserved))
         };
         let (payment, reserved) = match built.await {
             Ok(built) => built,

@@ -45,6 +45,12 @@ impl ReadyStorage {
         Ok(storage)
     }
 
+    /// With a store that its owner has opened, and closes. For this project's programs alone.
+    #[cfg(feature = "internals")]
+    pub fn shared(store: Store) -> Self {
+        Self { file: None, store: Arc::new(store.into()) }
+    }
+
     pub(crate) async fn store(&self) -> Result<&Store> {
         self.store.get_or_try_init(|| open(self.file.clone())).await
     }

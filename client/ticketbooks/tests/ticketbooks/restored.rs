@@ -7,10 +7,11 @@ use nym_api_requests::attestations::{Attestation, TicketQuery, TicketStatus};
 use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicketsStatus, VERSION, fingerprint};
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
-use nym_ticketbooks::Store;
 use nym_ticketbooks::internals::{
     check_if_copied, check_once, has_failed_check, retry_at_random_times, retry_check, screen, screen_with,
 };
+use nym_ticketbooks::{Apis, Buyer, Store};
+use nyxd_client::Ledger;
 
 use super::own_store::OwnStore;
 use super::purse::issuers_of_today;
@@ -162,9 +163,7 @@ async fn the_first_four_payments_of_a_run_need_the_signers_attestations_or_their
     assert!(!has_downloaded());
 
     // A signer that stalls a check must not be able to delay a payment with it.
-    quorum.state.lock().stop = Some(Stop::BeforeSigner(1));
-    let mut stalled = Box::pin(buyer.is_next_ticket_spent(&book, 49));
-    assert!(futures::poll!(&mut stalled).is_pending());
+    let stalled = stall(&quorum, buyer.is_next_ticket_spent(&book, 49)).await;
     let payment = screen(buyer, (TYPE, &PROVIDER), today, answer(lies[0]));
     assert!(tokio::time::timeout(std::time::Duration::from_secs(30), payment).await.unwrap().unwrap());
     drop(stalled);
@@ -196,7 +195,8 @@ async fn servers_that_withhold_their_answers_get_one_check_before_a_payment_and_
 
         quorum.state.lock().is_chain_unreachable = false;
         list(&quorum, &ALL, [ticket(&book, 3)]).await;
-        assert!(!screen().await.unwrap() && !check_once(&buyer, today, count).await.unwrap());
+        check_once(&buyer, today, count).await.unwrap();
+        assert!(!screen().await.unwrap());
         assert_eq!((checks.get(), used().await), (1, 0));
         assert!(retry_check(&buyer, today).await.unwrap() && screen().await.unwrap());
         assert_eq!((checks.get(), used().await), (1, 4));
@@ -206,6 +206,82 @@ async fn servers_that_withhold_their_answers_get_one_check_before_a_payment_and_
         buyer.store.reset_spent_check().await;
         assert!(screen().await.unwrap());
         assert_eq!((checks.get(), used().await), (2, 7));
+    }
+}
+
+#[tokio::test]
+async fn a_payment_without_attestations_does_not_rely_on_a_check_that_failed_five_minutes_ago() {
+    for status in [TicketStatus::Unknown, TicketStatus::Unspent(vec![])] {
+        for purse in [Purse::new(ReadyStorage::default()), Purse::new(OwnStore::default())] {
+            let (quorum, book) = bought(issuers_of_today().await).await;
+            purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
+            [2, 3, 4].into_iter().for_each(|signer| quorum.set(signer, Signing::Offline));
+            list(&quorum, &ALL, [1]).await;
+            assert_eq!(pay(&quorum, &purse, &status).await, ticket(&book, 0));
+            assert!(quorum.state.lock().spent.positions.is_empty(), "one signer's lists are of no use");
+
+            quorum.state.lock().signing.clear();
+            list(&quorum, &ALL, [ticket(&book, 5)]).await;
+            pass_seconds(301).await;
+            assert_eq!(pay(&quorum, &purse, &status).await, ticket(&book, 6));
+            assert!(!has_failed_check(purse.store().await.unwrap()));
+        }
+    }
+}
+
+#[tokio::test]
+async fn failed_retries_replace_the_check_before_each_payment_but_a_ticketbooks_first() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    let (buyer, today) = (quorum.buyer(copy(&quorum, &book, 50).await), quorum.day().await);
+    quorum.state.lock().is_chain_unreachable = true;
+    check_once(&buyer, today, async || {}).await.unwrap();
+    // The first payment is cancelled after its screening.
+    for (is_first, is_paid) in [(true, false), (true, true), (false, true), (false, true)] {
+        pass_seconds(301).await;
+        assert!(!retry_check(&buyer, today).await.unwrap());
+        assert_eq!(waits_for_check(&buyer, today).await, is_first);
+        if is_paid {
+            buyer.store.reserve(TYPE, 1, today).await.unwrap();
+        }
+    }
+
+    // A signer must not be able to time a payment by stalling a retry.
+    pass_seconds(301).await;
+    quorum.state.lock().is_chain_unreachable = false;
+    let _stalled = stall(&quorum, buyer.is_next_ticket_spent(&book, 49)).await;
+    assert!(!waits_for_check(&buyer, today).await);
+}
+
+#[tokio::test]
+async fn a_ticketbooks_first_payment_waits_for_a_retry_that_is_under_way() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    let (buyer, today) = (quorum.buyer(copy(&quorum, &book, 50).await), quorum.day().await);
+    list(&quorum, &ALL, [ticket(&book, 3)]).await;
+    quorum.state.lock().is_chain_unreachable = true;
+    check_once(&buyer, today, async || {}).await.unwrap();
+    quorum.state.lock().is_chain_unreachable = false;
+
+    quorum.state.lock().stop = Some(Stop::BeforeSigner(1));
+    let payment = async {
+        quorum.stopped.notified().await;
+        waits_for_check(&buyer, today).await;
+        buyer.store.ticketbooks().await.unwrap()[0].used
+    };
+    assert_eq!(tokio::join!(retry_check(&buyer, today), payment).1, 4);
+}
+
+#[tokio::test]
+async fn a_payment_has_the_time_at_which_its_screening_has_ended() {
+    let (quorum, book) = bought(issuers_of_today().await).await;
+    for purse in [Purse::new(ReadyStorage::default()), Purse::new(OwnStore::default())] {
+        purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
+        let (buyer, began) = (quorum.buyer(purse.store().await.unwrap().clone()), quorum.now().await);
+        let query = async |_| {
+            pass_seconds(60).await;
+            TicketStatus::Unknown
+        };
+        let paid = purse.screened_payment(&buyer, (TYPE, &PROVIDER), began, query).await.unwrap();
+        assert!(CredentialSpendingData::from_bytes(&paid).unwrap().pay_info.timestamp() >= began + 60);
     }
 }
 
@@ -230,12 +306,7 @@ async fn a_failed_check_of_an_applications_own_storage_is_retried() {
     let ((quorum, book), purse) = (bought(issuers_of_today().await).await, Purse::new(OwnStore::default()));
     purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
     let (buyer, today) = (quorum.buyer(purse.store().await.unwrap().clone()), quorum.day().await);
-    let pay = async || {
-        let lie = async |query| attested(&[], query);
-        let paid = purse.screened_payment(&buyer, (TYPE, &PROVIDER), quorum.now().await, lie).await.unwrap();
-        purse.answered(TYPE, &PROVIDER).await.unwrap();
-        fingerprint(&CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers()[0])
-    };
+    let pay = async || pay(&quorum, &purse, &TicketStatus::Unspent(vec![])).await;
     [2, 3, 4].into_iter().for_each(|signer| quorum.set(signer, Signing::Offline));
     assert_eq!(pay().await, ticket(&book, 0));
     assert!(has_failed_check(&buyer.store) && !retry_check(&buyer, today).await.unwrap());
@@ -243,14 +314,40 @@ async fn a_failed_check_of_an_applications_own_storage_is_retried() {
     quorum.state.lock().signing.clear();
     list(&quorum, &ALL, [ticket(&book, 5)]).await;
     assert!(retry_check(&buyer, today).await.unwrap() && !has_failed_check(&buyer.store));
+
+    // The result counts while another check is under way.
+    let _stalled = stall(&quorum, buyer.is_next_ticket_spent(&book, 49)).await;
     assert_eq!(pay().await, ticket(&book, 6));
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_check_is_retried_until_it_succeeds() {
-    let attempts = std::cell::Cell::new(0);
-    retry_at_random_times(async || attempts.replace(attempts.get() + 1) == 99).await;
-    assert_eq!(attempts.get(), 100);
+#[tokio::test]
+async fn retries_are_frequent_only_while_payments_rely_on_them() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    let (buyer, today) = (quorum.buyer(copy(&quorum, &book, 50).await), quorum.day().await);
+    let are_frequent = async || {
+        let times = std::cell::RefCell::new(Vec::new());
+        tokio::time::pause();
+        retry_at_random_times(&buyer.store, || {
+            times.borrow_mut().push(tokio::time::Instant::now());
+            std::future::ready(times.borrow().len() == 100)
+        })
+        .await;
+        tokio::time::resume();
+        assert_eq!(times.borrow().len(), 100);
+        times.into_inner().windows(2).all(|pair| (pair[1] - pair[0]).as_secs() <= 240)
+    };
+    ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
+    quorum.state.lock().spent.signers_without_lists = 2;
+    check_once(&buyer, today, async || {}).await.unwrap();
+    assert!(!are_frequent().await, "before a payment");
+    assert!(waits_for_check(&buyer, today).await && are_frequent().await);
+    screen(&buyer, (TYPE, &PROVIDER), today, async |query| attested(&ALL, query)).await.unwrap();
+    assert!(!are_frequent().await, "with attestations");
+
+    quorum.state.lock().spent.signers_without_lists = 3;
+    assert!(waits_for_check(&buyer, today).await);
+    assert!(!are_frequent().await && !waits_for_check(&buyer, today).await, "with upstream's signers");
+    screen(&buyer, (TYPE, &PROVIDER), today, async |_| TicketStatus::Spent).await.expect("they never decide");
 }
 
 #[tokio::test]
@@ -301,7 +398,7 @@ async fn an_unreachable_quorum_is_not_asked_before_every_payment() {
 }
 
 #[tokio::test]
-async fn a_failed_check_of_a_copy_is_repeated_but_not_before_a_payment() {
+async fn a_failed_check_of_a_copy_is_repeated_but_not_before_a_query() {
     let (quorum, book) = bought(Issuers::new(4).await).await;
     list(&quorum, &ALL, [ticket(&book, 3)]).await;
     for is_chain_unreachable in [true, false] {
@@ -309,21 +406,19 @@ async fn a_failed_check_of_a_copy_is_repeated_but_not_before_a_payment() {
         let started_offline = quorum.buyer(copy(&quorum, &book, 50).await);
         quorum.state.lock().is_chain_unreachable = is_chain_unreachable;
         ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
-        assert!(
-            !check_if_copied(&buyer, today, async || {}).await.unwrap() && !retry_check(&buyer, today).await.unwrap()
-        );
+        let is_current = async |buyer: &Buyer<_, _>| {
+            check_if_copied(buyer, today, async || {}).await.unwrap();
+            !has_failed_check(&buyer.store)
+        };
+        assert!(!is_current(&buyer).await && !retry_check(&buyer, today).await.unwrap());
         assert!(!started_offline.skip_spent_tickets(today).await.unwrap().is_complete);
 
         quorum.state.lock().is_chain_unreachable = false;
         quorum.state.lock().signing.clear();
-        assert!(check_if_copied(&started_offline, today, async || {}).await.unwrap());
-        tokio::time::pause();
-        tokio::time::advance(std::time::Duration::from_secs(301)).await;
-        tokio::time::resume();
-        assert!(!check_if_copied(&buyer, today, async || {}).await.unwrap());
-        assert!(
-            retry_check(&buyer, today).await.unwrap() && check_if_copied(&buyer, today, async || {}).await.unwrap()
-        );
+        assert!(is_current(&started_offline).await);
+        pass_seconds(301).await;
+        assert!(!is_current(&buyer).await);
+        assert!(retry_check(&buyer, today).await.unwrap() && is_current(&buyer).await);
         assert_eq!(buyer.store.ticketbooks().await.unwrap()[0].used, 4);
     }
 }
@@ -347,6 +442,8 @@ pub struct SpentLists {
     logs: BTreeMap<(u64, EcashDay), ShardLog>,
     /// Where the requested segments began.
     positions: Vec<u64>,
+    /// The signers up to this index lack the routes.
+    pub signers_without_lists: u64,
 }
 
 impl SpentLists {
@@ -404,4 +501,36 @@ fn ticket(book: &IssuedTicketBook, index: u64) -> u64 {
 async fn check(quorum: &Issuers, store: &Store) -> (u64, bool) {
     let check = quorum.buyer(store.clone()).skip_spent_tickets(quorum.day().await).await.unwrap();
     (check.skipped, check.is_complete)
+}
+
+/// Pays a gateway that gives this answer, and returns the ticket's fingerprint.
+async fn pay(quorum: &Issuers, purse: &Purse, status: &TicketStatus) -> u64 {
+    let (buyer, query) = (quorum.buyer(purse.store().await.unwrap().clone()), async |_| status.clone());
+    let paid = purse.screened_payment(&buyer, (TYPE, &PROVIDER), quorum.now().await, query).await.unwrap();
+    purse.answered(TYPE, &PROVIDER).await.unwrap();
+    fingerprint(&CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers()[0])
+}
+
+/// Whether the signers are contacted before a payment to a gateway that takes no queries.
+async fn waits_for_check(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> bool {
+    let (waits, query) = (std::cell::Cell::new(false), async |_| TicketStatus::Unknown);
+    screen_with(buyer, (TYPE, &PROVIDER), today, query, async || waits.set(true)).await.unwrap();
+    waits.get()
+}
+
+async fn pass_seconds(seconds: u64) {
+    tokio::time::pause();
+    tokio::time::advance(std::time::Duration::from_secs(seconds)).await;
+    tokio::time::resume();
+}
+
+/// Runs a check until it waits for a signer.
+async fn stall(quorum: &Issuers, check: impl Future) -> impl Sized {
+    quorum.state.lock().stop = Some(Stop::BeforeSigner(1));
+    let mut check = Box::pin(check);
+    tokio::select! {
+        _ = &mut check => panic!("no signer was contacted"),
+        () = quorum.stopped.notified() => {}
+    }
+    check
 }

@@ -48,11 +48,7 @@ async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_bot
 
     let mut restarted = Vec::new();
     for node in HOPS.map(|hop| &network.nodes[hop]) {
-        let (process, command) = (node.process().unwrap(), node.command().unwrap());
-        signal(process.pid(), Signal::SIGKILL).unwrap();
-        test_support::until(|| process.ended().is_some()).await;
-        let arguments: Vec<_> = command[1..].iter().map(String::as_str).chain(["--until-stdin-ends"]).collect();
-        restarted.push(Process::start(command[0].as_ref(), &arguments, process.log()).unwrap());
+        restarted.push(restart(node).await);
         person.gets_through(port).await;
     }
     assert_eq!(person.left().await, [49; 2]);
@@ -175,4 +171,12 @@ async fn begin_on(chain: Setup, vpn_ticket_bytes: Option<u64>) -> (Localnet, Per
     soon(person.command("account set").stdin(std::fs::File::open(words).unwrap()).status()).await.unwrap();
     assert_eq!(person.types("account get").await["address"], user.address.to_string());
     (network, person)
+}
+
+async fn restart(node: &localnet::Node) -> Process {
+    let (process, command) = (node.process().unwrap(), node.command().unwrap());
+    signal(process.pid(), Signal::SIGKILL).unwrap();
+    test_support::until(|| process.ended().is_some()).await;
+    let arguments: Vec<_> = command[1..].iter().map(String::as_str).chain(["--until-stdin-ends"]).collect();
+    Process::start(command[0].as_ref(), &arguments, process.log()).unwrap()
 }

@@ -5,11 +5,13 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::convert::Infallible;
+use std::time::Duration;
 
-use nym_ticketbooks::internals::{TicketQuery, TicketStatus, retry_at_random_times};
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus, is_checking};
 use nym_topology::internals::EntryGateway;
 use nyxd_client::machine_time;
-use tokio::sync::{Mutex, Notify};
+use tokio::sync::Mutex;
+use tokio::time::sleep;
 
 use super::Client;
 use crate::gateways::{Gateway, Listed};
@@ -26,6 +28,8 @@ const MAX_FALSE_REPORTS: usize = 2;
 const FALSE_REPORT_LIFETIME: u64 = 600;
 /// Seconds for which a ticket whose screening was delayed needs no second query.
 const RESULT_LIFETIME: u64 = 60;
+/// For the state of the checks.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The state of the queries in one run.
 #[derive(Default)]
@@ -43,8 +47,6 @@ pub(super) struct Screening {
     false_reports: Cell<(usize, i64)>,
     /// For each hop, the result and the Unix time of a screening that was delayed.
     unused_results: RefCell<[Option<(bool, i64)>; 2]>,
-    /// The store may be a copy that the signers' lists have not confirmed.
-    unchecked: Notify,
     /// One hop's query must not fall into the delay around the other's check.
     turn: Mutex<()>,
 }
@@ -106,7 +108,7 @@ impl Client {
             self.delays.is_past_start.set(true);
             screening.failures.take();
         }
-        // Without a response, the machine may be offline, and must not waste its one check before a payment.
+        // Without a response, the machine may be offline, and a payment would then rely on the failed check.
         if is_blocked || has_response {
             self.account.skip_spent(takes_queries, async || self.begin_delay(is_first).await).await?;
         }
@@ -127,7 +129,7 @@ impl Client {
         self.ensure_few_false_reports()?;
         // First, because the query must not name an imported ticket that is then skipped.
         Box::pin(self.account.skip_spent(true, async || self.begin_delay(false).await)).await?;
-        self.finish_check().await;
+        self.finish_delay().await;
         let outcome = Box::pin(self.query_entry(kind, gateway)).await;
         self.ensure_few_false_reports()?;
         if self.delays.count.get() == delays {
@@ -161,7 +163,7 @@ impl Client {
         if kind == Kind::Exit {
             self.skip_ticket_of_other_entry().await?;
         }
-        let (screening, mut answer) = (&self.screening, None);
+        let (screening, mut answer, mut left) = (&self.screening, None, None);
         let entry = screening.entry.borrow().clone();
         let query = async |ticket: TicketQuery| {
             let Some(entry) = &entry else { return TicketStatus::Unknown };
@@ -173,25 +175,28 @@ impl Client {
                     }
                 }
             };
-            answer.insert(entry.ticket_status_with(ticket, record).await).clone()
+            let status = entry.ticket_status_with(ticket, record).await;
+            if status == TicketStatus::Spent {
+                left = self.account.left(ticket_type(kind)).await.ok();
+            }
+            answer.insert(status).clone()
         };
-        let left = self.account.left(ticket_type(kind)).await?;
         let outcome =
             Box::pin(self.account.screen(kind, gateway.key, query, async || self.begin_delay(false).await)).await;
-        self.finish_check().await;
+        self.finish_delay().await;
         match answer {
             Some(TicketStatus::Unanswered) if outcome.is_err() => {
                 screening.failures.borrow_mut().add(screening.identity.get(), machine_time());
                 if screening.failures.borrow().last_response.is_none() {
-                    self.sessions.borrow_mut().last_blocked = Some(machine_time());
-                    self.store_sessions();
+                    self.extend_wait();
                 }
                 return Err(self.entry_fault("does not answer a query about the next ticket on its port for clients"));
             }
             Some(TicketStatus::Unknown | TicketStatus::Unanswered) => return outcome.and(Ok(false)),
             Some(status) => {
                 screening.failures.replace(Failures { last_response: Some(machine_time()), ..Failures::default() });
-                let is_false = status == TicketStatus::Spent && self.account.left(ticket_type(kind)).await? == left;
+                let is_false =
+                    status == TicketStatus::Spent && Some(self.account.left(ticket_type(kind)).await?) == left;
                 screening.with_queries.borrow_mut().insert(screening.identity.get());
                 screening.has_replaced_reporter.update(|before| before && is_false);
                 screening.false_reports.update(|(count, _)| (if is_false { count + 1 } else { 0 }, machine_time()));
@@ -201,19 +206,32 @@ impl Client {
         outcome
     }
 
-    /// Waits if the signers were contacted. Retries start first, so that their times say nothing about the payment's.
-    pub(super) async fn finish_check(&self) {
-        if self.account.has_failed_check() {
-            self.screening.unchecked.notify_one();
+    /// For a timeout around a mixnet client's payment. The time of a check does not count, because a cancelled one starts again.
+    pub(crate) async fn sleep_outside_checks(&self, duration: Duration) {
+        let mut elapsed = Duration::ZERO;
+        while elapsed < duration {
+            sleep(POLL_INTERVAL).await;
+            if is_checking(&self.account.store) {
+                self.extend_wait();
+            } else {
+                elapsed += POLL_INTERVAL;
+            }
         }
-        self.finish_delay().await;
     }
 
-    /// Retries failed checks.
+    /// Restarts the timeout of `connect --wait`.
+    fn extend_wait(&self) {
+        self.sessions.borrow_mut().last_extension = Some(machine_time());
+        self.store_sessions();
+    }
+
+    /// Retries failed checks, those of mixnet clients too.
     pub(crate) async fn complete_checks(&self) -> Infallible {
         loop {
-            self.screening.unchecked.notified().await;
-            retry_at_random_times(|| self.account.retry_check()).await;
+            sleep(POLL_INTERVAL).await;
+            if self.account.has_failed_check() {
+                self.account.retry_check().await;
+            }
         }
     }
 

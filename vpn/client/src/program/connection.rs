@@ -134,7 +134,7 @@ impl Wait {
         let is_extended = |sessions: Sessions| {
             let since_delay = sessions
                 .delay_end
-                .max(sessions.last_blocked)
+                .max(sessions.last_extension)
                 .map(|end| nyxd_client::machine_time().saturating_sub(end));
             sessions.is_checking || since_delay.is_some_and(|seconds| seconds < self.timeout.into())
         };

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::{MixnetClient, MixnetMessageSender, Recipient};
+use nym_ticketbooks::internals::check_count;
 use nym_vpn_requests::Error::Malformed;
 use nym_vpn_requests::authenticator::{Answer, Proof, Question, Request, Response, VERSION};
 use nym_wireguard::{Hop, PublicKey};
@@ -17,11 +18,17 @@ use crate::{Result, ticket_type};
 const FAREWELL: Duration = Duration::from_millis(200);
 
 pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
+    let checks = check_count(&entry.client.account.store);
     // Only the day's first visit is paid for; later ones live on that.
     let mut client = match enter(entry.client, entry.gateway, false, DebugConfig::default()).await? {
         Ok((client, _)) => client,
         Err(error) => return Err(entry.fault(format_args!("is also unreachable as a mixnet gateway: {error}"))),
     };
+    // A mixnet client does not wait after its check, which also covers the tickets of both hops.
+    if check_count(&entry.client.account.store) > checks {
+        entry.client.begin_delay(true).await;
+        entry.client.finish_delay().await;
+    }
     let (entry, exit) = (enrol(&mut client, entry).await?, enrol(&mut client, exit).await?);
     client.disconnect_within(FAREWELL).await;
     Ok([entry, exit])

@@ -4,19 +4,26 @@ use std::fs;
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
+use axum::extract::State;
+use axum::http::{Method, StatusCode, Uri};
 use localnet::{Localnet, beside, command};
+use nym_ecash::EcashDay;
 use nym_network::Network;
 use nym_sdk::mixnet::MixnetClientBuilder;
 use nym_ticketbooks::internals::{TicketQuery, TicketStatus};
-use nym_ticketbooks::{Include, Store};
+use nym_ticketbooks::{Apis as _, Buyer, HttpApis, Include, Store};
 use nym_topology::internals::EntryGateway;
 use nym_topology::{Follower, Settings, Sources};
 use nym_vpnc::TICKETS;
+use nyxd_client::{QueryClient, QuorumContracts, chain_time};
 use serde_json::Value;
 
-use super::begin;
 use super::person::{Person, soon};
+use super::{HOPS, begin, restart};
 
 const PROVIDER: &str = "11111111111111111111111111111111";
 
@@ -29,18 +36,76 @@ async fn restored_stores_spend_no_ticket_twice() {
     soon(network.discard()).await.unwrap();
 }
 
-async fn a_vpn_folder(network: &Localnet, person: &Person) {
-    person.types("account obtain-ticketbooks").await;
+#[tokio::test]
+async fn only_an_unknown_route_means_that_a_signer_keeps_no_lists() {
+    for (status, expected) in [(StatusCode::NOT_FOUND, Some(true)), (StatusCode::BAD_GATEWAY, None)] {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let api = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
+        tokio::spawn(
+            axum::serve(listener, axum::Router::new().fallback(move || std::future::ready(status))).into_future(),
+        );
+        let lists = HttpApis::new(Duration::from_secs(20)).unwrap().spent_tickets_if_kept(&api).await;
+        assert_eq!(lists.ok().map(|lists| lists.is_none()), expected, "{status}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "waits for longer than the timeout of a connection"]
+async fn mixnet_mode_outlasts_a_slow_check_during_which_its_connection_is_closed() {
+    let (network, person) = begin(None).await;
+    person.types("account obtain-ticketbooks --type mixnet").await;
+    person.types("tunnel set --two-hop off").await;
+    spend_and_restore(&network, &person, 1).await;
+    fs::remove_dir_all(person.home.path("mixnet")).unwrap();
+
+    let details = network.details().unwrap();
+    let chain = details.endpoints[0].nyxd_url.clone();
+    let dkg = cosmwasm_std::to_hex(details.contracts.coconut_dkg_contract_address.unwrap());
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let description = fs::read_to_string(network.env_file()).unwrap();
+    let description = description.replace(chain.authority(), &listener.local_addr().unwrap().to_string());
+    fs::write(network.path("slow.env"), description).unwrap();
+    let env_file = Some(network.path("slow.env"));
+    person.home.store(&nym_vpnc::Settings { env_file, ..person.home.settings().unwrap() }).unwrap();
+    let queries = Arc::new(AtomicUsize::new(0));
+    let relay = async move |State(queries): State<Arc<AtomicUsize>>, method: Method, uri: Uri, body: String| {
+        if body.to_lowercase().contains(&dkg) && queries.fetch_add(1, Ordering::Relaxed) < 2 {
+            tokio::time::sleep(Duration::from_secs(16)).await;
+        }
+        let request = reqwest::Client::new().request(method, chain.join(&uri.to_string()).unwrap());
+        request.body(body).send().await.unwrap().text().await.unwrap()
+    };
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(relay).with_state(queries.clone())).into_future());
+
+    let closing = async {
+        test_support::until(|| queries.load(Ordering::Relaxed) > 0).await;
+        restart(&network.nodes[HOPS[0]]).await
+    };
+    let (entry, status) = tokio::join!(closing, person.types("connect --wait --timeout 30"));
+    assert_eq!(status["avoided"], serde_json::json!({}));
+    assert_eq!(person.types("account summary").await["ticketbooks"][0]["tickets_left"], 48);
+    person.types("disconnect").await;
+    drop(entry);
+    soon(network.discard()).await.unwrap();
+}
+
+/// Makes a backup, spends so many tickets on a connection, and restores the backup.
+async fn spend_and_restore(network: &Localnet, person: &Person, tickets: u64) {
     Store::open(&person.home.path(TICKETS)).await.unwrap().close().await;
     let backup = fs::read(person.home.path(TICKETS)).unwrap();
     person.connects().await;
     person.types("disconnect").await;
-    listed(network, 2).await;
+    listed(network, tickets).await;
 
     for name in ["sessions.json", TICKETS, "tickets.db-wal", "tickets.db-shm"] {
         let _absent = fs::remove_file(person.home.path(name));
     }
     fs::write(person.home.path(TICKETS), backup).unwrap();
+}
+
+async fn a_vpn_folder(network: &Localnet, person: &Person) {
+    person.types("account obtain-ticketbooks").await;
+    spend_and_restore(network, person, 2).await;
     assert_eq!(person.left().await, [50; 2]);
     assert!(person.connects().await.avoided.is_empty());
     person.types("disconnect").await;
@@ -50,7 +115,7 @@ async fn a_vpn_folder(network: &Localnet, person: &Person) {
 
 async fn a_ticketbook_file(network: &Localnet) {
     ecash(network, &format!("issue-ticket-book --output-file book --new-key --bs58-encoded-client-secret {PROVIDER}"));
-    for store in ["first.db", "sdk.db", "cli.db"] {
+    for store in ["first.db", "sdk.db", "cli.db", "failover.db"] {
         let mut offline = command("nym-cli").unwrap();
         offline.args(["ecash", "import-ticket-book", "--credential-path", "book", "--credentials-store", store]);
         succeeds(offline.env_clear().current_dir(network.path("")));
@@ -65,6 +130,7 @@ async fn a_ticketbook_file(network: &Localnet) {
     }
 
     gateways_know(network, &network.path("first.db")).await;
+    a_stalled_endpoint_does_not_prevent_the_check(network).await;
 
     // Earlier releases wrote files without the public data.
     let store = Store::open(&network.path("cli.db")).await.unwrap();
@@ -75,6 +141,19 @@ async fn a_ticketbook_file(network: &Localnet) {
         ecash(network, "import-ticket-book --credential-path bare --credentials-store again.db").0["tickets"],
         48
     );
+}
+
+async fn a_stalled_endpoint_does_not_prevent_the_check(network: &Localnet) {
+    let stalled = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut description = Network::read_env_file(&network.env_file()).unwrap();
+    let endpoints = &mut description.details.endpoints;
+    endpoints.push(endpoints[0].clone());
+    endpoints[0].nyxd_url = format!("http://{}", stalled.local_addr().unwrap()).parse().unwrap();
+    let quorum = QuorumContracts::of(&description, QueryClient::from_network(&description).unwrap()).unwrap();
+    let store = Store::open(&network.path("failover.db")).await.unwrap();
+    let buyer = Buyer::new(store, quorum.ecash, quorum.dkg, HttpApis::new(Duration::from_secs(20)).unwrap());
+    let today = EcashDay::containing(chain_time(network.queries()).await.unwrap()).unwrap();
+    assert_eq!(buyer.skip_spent_tickets(today).await.unwrap().skipped, 2);
 }
 
 fn using_up_tickets_is_announced(network: &Localnet) {
@@ -141,7 +220,7 @@ async fn gateways_know(network: &Localnet, file: &Path) {
         for (node, entry) in topology.nodes.iter().filter_map(|node| Some((node, node.entry.as_ref()?))) {
             let gateway = EntryGateway::plain(node.identity, &[(node.ip_addresses[0], entry.ws_port).into()]).unwrap();
             let knows = async || gateway.ticket_status(ticket).await == TicketStatus::Spent;
-            test_support::eventually_within(std::time::Duration::from_secs(300), "a gateway's filter", knows).await;
+            test_support::eventually_within(Duration::from_secs(300), "a gateway's filter", knows).await;
         }
     }
     store.close().await;
