@@ -77,7 +77,9 @@ async fn ask(
         let answer = account.ask(connection, &request).await;
         match (&answer, wallet) {
             (Ok(GatewayMessage::Bandwidth { available_total, .. }), _) => connection.bandwidth = *available_total,
-            (Ok(GatewayMessage::TypedError { error: TypedError::TicketReplay }), Some(_)) => warn_of_replay(),
+            (Ok(GatewayMessage::TypedError { error: TypedError::TicketReplay }), Some(wallet)) => {
+                wallet.replayed().await
+            }
             (Ok(_), _) => {
                 return Err(GatewayClientError::GatewayError("it did not report the remaining bandwidth".to_owned()));
             }
@@ -109,7 +111,9 @@ impl Bandwidth {
                 self.answered(*available_total >= LOW).await;
             }
             GatewayMessage::TypedError { error: TypedError::TicketReplay } => {
-                warn_of_replay();
+                if let Some(wallet) = &self.wallet {
+                    wallet.replayed().await;
+                }
                 self.answered(false).await;
             }
             GatewayMessage::TypedError { error: TypedError::OutOfBandwidth { available, .. } } => self.note(*available),
@@ -166,13 +170,6 @@ impl Bandwidth {
             Some(wallet) => Stage::Paying(tokio::spawn(async move { wallet.payment().await })),
         };
     }
-}
-
-/// Only the gateway says so, which may lie: so the client goes on.
-fn warn_of_replay() {
-    tracing::warn!(
-        "the gateway reports a ticket as already spent; trying the next one. Never use two copies of a ticketbook at once"
-    );
 }
 
 fn credential(payment: &[u8], key: &SessionKey) -> ClientMessage {

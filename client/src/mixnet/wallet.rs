@@ -8,7 +8,7 @@ use nym_credential_storage::Purse;
 use nym_ecash::EcashDay;
 use nym_network::{Network, NymNetworkDetails};
 use nym_node_requests::GatewayMessage;
-use nym_ticketbooks::internals::{TicketStatus, has_failed_check, retry_at_random_times, retry_check};
+use nym_ticketbooks::internals::{TicketStatus, has_failed_check, note_refusal, retry_at_random_times, retry_check};
 use nym_ticketbooks::{Buyer, HttpApis};
 use nym_topology::internals::{EntryGateway, is_development};
 use nyxd_client::internals::timing_warning;
@@ -111,6 +111,17 @@ impl Wallet {
             Ok(wallet.purse.answered(TYPE, &wallet.gateway).await?)
         })
         .await
+    }
+
+    /// The gateway calls the last ticket spent. It may lie, so the client goes on unless its store is an unchecked copy.
+    pub(super) async fn replayed(self: &Arc<Self>) {
+        tracing::warn!(
+            "the gateway reports a ticket as already spent; trying the next one. Never use two copies of a ticketbook at once"
+        );
+        let noted = self.elsewhere(async |wallet| Ok(note_refusal(wallet.purse.store().await?).await)).await;
+        if let Ok(Err(error)) = noted {
+            tracing::warn!(%error, "cannot record the refusal");
+        }
     }
 
     /// The gateway has answered the last payment with this error. The ticket stays reserved for it, unless the refusal is final

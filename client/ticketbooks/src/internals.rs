@@ -51,7 +51,7 @@ impl Screening {
 ///
 /// # Errors
 /// When the store fails. Also if the gateway calls the ticket spent and the signers do not answer: spending it could
-/// reveal the buyer, and skipping it would let a gateway destroy ticketbooks. Also if a query with a challenge is not answered.
+/// reveal the buyer, and skipping it would let a gateway destroy ticketbooks. The same holds after [`note_refusal`]. Also if a query with a challenge is not answered.
 pub async fn screen(
     buyer: &Buyer<impl Ledger, impl Apis>,
     wanted: (TicketType, &[u8; 32]),
@@ -142,6 +142,15 @@ pub async fn check_once(
     Ok(())
 }
 
+/// A gateway has refused a ticket as spent. If the store is known to be a copy, its next tickets are probably spent too, and no
+/// payment relies on a failed check any more. Other stores go on, or one gateway could stop a client that cannot reach the signers.
+///
+/// # Errors
+/// When the store fails.
+pub async fn note_refusal(store: &Store) -> Result<()> {
+    store.mark_copies_outdated().await
+}
+
 /// Whether the signers' lists are being read, which can hold up a payment for minutes.
 pub fn is_checking(store: &Store) -> bool {
     store.checks.is_running()
@@ -183,6 +192,7 @@ async fn confirm(
         let tried = vec![("the gateway".to_owned(), format!("{reason}, so try again later"))];
         TicketbookError::Unavailable { what: "spent tickets", epoch_id, tried }
     };
+    let has_lists = || !store.checks.lacks_lists.load(Ordering::Relaxed);
     let mut status = query(TicketQuery { serial, epoch_id, challenge }).await;
     if !matches!(status, TicketStatus::Unspent(_)) && suspects.lock().contains(&serial) {
         status = TicketStatus::Spent;
@@ -191,8 +201,8 @@ async fn confirm(
         (TicketStatus::Spent, _) => {
             suspects.lock().insert(serial);
             store.reset_spent_check().await;
-            // Signers without lists never decide. An honest gateway refuses the payment, which uses the ticket up.
-            if !check().await? && !store.checks.lacks_lists.load(Ordering::Relaxed) {
+            // Signers without lists never decide, so the ticketbook would be blocked for good.
+            if !check().await? && has_lists() {
                 return Err(refusal("it reports the next ticket as spent"));
             }
             suspects.lock().remove(&serial);
@@ -214,6 +224,11 @@ async fn confirm(
                     check().await?;
                 }
                 failed.begin_unattested(&key, tickets.start);
+                if !is_checked(store, &key) && has_lists() && store.is_outdated(book).await? {
+                    return Err(refusal(
+                        "it cannot confirm the next ticket of this restored store, which has spent ones",
+                    ));
+                }
             }
         }
     }

@@ -105,7 +105,7 @@ pub(crate) struct Client {
     lacks_gateways: Cell<bool>,
     /// The gateways of the WireGuard tunnel that is up.
     serving: RefCell<Option<[Listed; 2]>>,
-    machine: RefCell<Machine>,
+    pub(crate) machine: RefCell<Machine>,
     way: watch::Sender<Way>,
     began: Instant,
     _lock: FileLock,

@@ -209,6 +209,10 @@ async fn refusal(client: &Client, entry: &Gateway, error: nym_sdk::Error) -> Res
         return Ok(entry.fault(Kind::Entry, format_args!("demands a ticket, but {limit}")));
     }
     if !wants_payment || client.account.left(V1MixnetEntry).await? > 0 {
+        // The payment probably waits for the signers, and each further entry would see this machine's address.
+        if wants_payment && client.account.has_failed_check() && !client.machine.borrow().avoided().is_empty() {
+            return Ok(Error::because(Exit::Node, format_args!("cannot pay the entry: {error}")));
+        }
         return Ok(entry.fault(Kind::Entry, format_args!("does not take this mixnet client: {error}")));
     }
     if !client.settings.borrow().auto_buy {

@@ -60,7 +60,7 @@ impl<'a> Tab<'a> {
     /// What is shown to a gateway that says it does not know the key.
     pub(crate) async fn admission(&mut self) -> Result<CredentialSpendingData> {
         if self.session.unanswered.is_none() {
-            self.audit(0)?;
+            self.audit(0).await?;
         }
         self.payment()
             .await?
@@ -116,7 +116,10 @@ impl<'a> Tab<'a> {
     pub(crate) async fn outcome<T>(&mut self, answer: Answer<T>) -> Result<T> {
         let is_void = match &answer {
             Err(Unanswered::Refused(Refusal::Later(_))) => false,
-            Err(Unanswered::Refused(Refusal::Spent)) if self.session.is_unchecked => true,
+            Err(Unanswered::Refused(Refusal::Spent)) if self.session.is_unchecked => {
+                self.client.note_refusal().await?;
+                true
+            }
             Err(Unanswered::Refused(_)) => {
                 let payment = self.unanswered()?;
                 is_redated(&payment) || payment.spend_date != self.client.account.today().await?
@@ -139,7 +142,7 @@ impl<'a> Tab<'a> {
     }
 
     /// Holds the balance that it claims against the client's own count.
-    pub(crate) fn audit(&mut self, balance: u64) -> Result<()> {
+    pub(crate) async fn audit(&mut self, balance: u64) -> Result<()> {
         if !std::mem::replace(&mut self.session.is_counted, true) {
             self.session.meter.believe(balance);
         }
@@ -159,6 +162,7 @@ impl<'a> Tab<'a> {
         if std::mem::take(&mut self.session.is_unchecked) {
             self.session.meter.believe(balance);
             self.store()?;
+            self.client.note_refusal().await?;
             let cause = "its ticket may have been spent from another copy of this folder";
             return Err(self
                 .gateway

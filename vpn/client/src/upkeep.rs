@@ -171,7 +171,7 @@ impl<'a> Keeper<'a> {
 
     async fn look(&mut self) -> Result<()> {
         let answer = soon(async { metadata::available(self.connect().await?).await }).await;
-        self.take(answer.map_err(|error| self.tab.fault(format_args!("does not report its balance: {error}")))?)
+        self.take(answer.map_err(|error| self.tab.fault(format_args!("does not report its balance: {error}")))?).await
     }
 
     /// Pays what is due, and says whether that went well. A failure is only a warning for as long as something is left.
@@ -200,7 +200,7 @@ impl<'a> Keeper<'a> {
             };
             let answer = soon(async { metadata::top_up(self.connect().await?, &ticket).await }).await;
             let balance = self.tab.outcome(answer).await?;
-            self.take(balance)?;
+            self.take(balance).await?;
             // Only a tunnel that is used buys ahead.
             self.tab.client.spent.notify_one();
             self.show();
@@ -224,13 +224,13 @@ impl<'a> Keeper<'a> {
     }
 
     /// Takes what the gateway says is left.
-    fn take(&mut self, balance: u64) -> Result<()> {
+    async fn take(&mut self, balance: u64) -> Result<()> {
         self.count();
         (self.expected, self.shown.tickets) = (balance, self.tab.session.tickets);
         self.shown.balance = self.tab.gateway.vpn.demands_tickets.then_some(balance);
         // Nobody knows whether an unanswered ticket is in it.
         if self.shown.balance.is_some() && self.tab.session.unanswered.is_none() {
-            self.tab.audit(balance)
+            self.tab.audit(balance).await
         } else {
             Ok(())
         }

@@ -42,15 +42,40 @@ impl Store {
         change.commit().await.map_err(failed())
     }
 
-    /// Has the ticketbook treated as a copy until its next check.
+    /// Has the ticketbook treated as a copy until its next check. Another file's stamp stays, as evidence that it is one.
     #[cfg(feature = "internals")]
     pub(crate) async fn remove_stamp(&self, book: &IssuedTicketBook) -> Result<()> {
-        sqlx::query("DELETE FROM stamp WHERE ticketbook IN (SELECT id FROM ticketbook WHERE fingerprint = ?)")
-            .bind(fingerprint(book).as_slice())
-            .execute(&self.pool)
-            .await
-            .map_err(TicketbookError::database("save its stamps"))?;
+        sqlx::query(
+            "DELETE FROM stamp WHERE stamp = ? AND ticketbook IN (SELECT id FROM ticketbook WHERE fingerprint = ?)",
+        )
+        .bind(self.stamp())
+        .bind(fingerprint(book).as_slice())
+        .execute(&self.pool)
+        .await
+        .map_err(TicketbookError::database("save its stamps"))?;
         Ok(())
+    }
+
+    /// Marks the ticketbooks that have another file's stamp as outdated, until their next check.
+    #[cfg(feature = "internals")]
+    pub(crate) async fn mark_copies_outdated(&self) -> Result<()> {
+        let failed = || TicketbookError::database("save its stamps");
+        let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
+        let query = sqlx::query("UPDATE stamp SET stamp = 'outdated' WHERE stamp != ?");
+        query.bind(self.stamp().unwrap_or_default()).execute(&mut *change).await.map_err(failed())?;
+        change.commit().await.map_err(failed())
+    }
+
+    #[cfg(feature = "internals")]
+    pub(crate) async fn is_outdated(&self, book: &IssuedTicketBook) -> Result<bool> {
+        sqlx::query_scalar(
+            "SELECT count(*) > 0 FROM stamp
+             WHERE stamp = 'outdated' AND ticketbook IN (SELECT id FROM ticketbook WHERE fingerprint = ?)",
+        )
+        .bind(fingerprint(book).as_slice())
+        .fetch_one(&self.pool)
+        .await
+        .map_err(TicketbookError::database("read its stamps"))
     }
 
     /// Commits a change of a ticketbook's count, which outdates all earlier copies.

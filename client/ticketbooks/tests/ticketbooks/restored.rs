@@ -8,7 +8,8 @@ use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicket
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
 use nym_ticketbooks::internals::{
-    check_if_copied, check_once, has_failed_check, retry_at_random_times, retry_check, screen, screen_with,
+    check_if_copied, check_once, has_failed_check, note_refusal, retry_at_random_times, retry_check, screen,
+    screen_with,
 };
 use nym_ticketbooks::{Apis, Buyer, Store};
 use nyxd_client::Ledger;
@@ -283,6 +284,34 @@ async fn a_payment_has_the_time_at_which_its_screening_has_ended() {
         let paid = purse.screened_payment(&buyer, (TYPE, &PROVIDER), began, query).await.unwrap();
         assert!(CredentialSpendingData::from_bytes(&paid).unwrap().pay_info.timestamp() >= began + 60);
     }
+}
+
+#[tokio::test]
+async fn after_a_refused_ticket_a_copy_pays_only_with_attestations_or_a_complete_check() {
+    let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
+    let start = async |name: &str| quorum.buyer(Store::open(&folder.path().join(name)).await.unwrap());
+    let (buyer, today) = (start("original").await, quorum.day().await);
+    buyer.issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    buyer.store.close().await;
+    std::fs::copy(folder.path().join("original"), folder.path().join("copy")).unwrap();
+    // Each call is a new run.
+    let may_pay = async |name: &str, signers: &[u64]| {
+        screen(&start(name).await, (TYPE, &PROVIDER), today, async |query| attested(signers, query)).await.is_ok()
+    };
+    ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
+    for name in ["original", "copy"] {
+        assert!(may_pay(name, &[]).await);
+        note_refusal(&start(name).await.store).await.unwrap();
+    }
+    assert!(may_pay("original", &[]).await && may_pay("copy", &ALL).await && !may_pay("copy", &[]).await);
+    quorum.state.lock().spent.signers_without_lists = 4;
+    assert!(may_pay("copy", &[]).await, "with upstream's signers");
+
+    quorum.state.lock().spent.signers_without_lists = 0;
+    quorum.state.lock().signing.clear();
+    assert!(may_pay("copy", &[]).await);
+    quorum.state.lock().is_chain_unreachable = true;
+    assert!(may_pay("copy", &[]).await, "a complete check ends it");
 }
 
 #[tokio::test]

@@ -36,7 +36,7 @@ pub(super) struct Delays {
 impl Client {
     /// Call it before the signers are contacted, and [`Self::finish_delay`] afterwards. Only at the start of a run has
     /// no server seen or chosen the time.
-    pub(crate) async fn begin_delay(&self, is_at_start: bool) {
+    pub(super) async fn begin_delay(&self, is_at_start: bool) {
         // After a purchase or a direct request for the node list, the user gets a warning instead.
         let is_linkable_anyway =
             !self.delays.is_past_start.get() && !self.is_delayed() && self.account.timing_warning().is_some();
@@ -52,6 +52,13 @@ impl Client {
         }
     }
 
+    /// Waits after a check that was made without [`Self::begin_delay`].
+    pub(crate) async fn delay_after_check(&self) {
+        self.delays.is_past_start.set(true);
+        self.begin_delay(true).await;
+        self.finish_delay().await;
+    }
+
     /// Starts the delay after a check, also after one that a failure or a restart has interrupted.
     pub(super) fn end_check(&self) {
         if std::mem::take(&mut self.sessions.borrow_mut().is_checking) {
@@ -61,7 +68,7 @@ impl Client {
     }
 
     /// Returns when the gateways may be contacted again.
-    pub(crate) async fn finish_delay(&self) {
+    pub(super) async fn finish_delay(&self) {
         self.end_check();
         if let Some(seconds @ 1..) = self.remaining_delay() {
             let outcome = if self.account.has_failed_check() {

@@ -7,7 +7,9 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use nym_ticketbooks::internals::{TicketQuery, TicketStatus, is_checking};
+use nym_program::Exit;
+use nym_ticketbooks::TicketbookError;
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus, is_checking, note_refusal};
 use nym_topology::internals::EntryGateway;
 use nyxd_client::machine_time;
 use tokio::sync::Mutex;
@@ -31,6 +33,9 @@ const RESULT_LIFETIME: u64 = 60;
 /// For the state of the checks.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
+const HELD: &str =
+    "a gateway reports a ticket as spent, and the signers are unreachable; payments resume when they respond";
+
 /// The state of the queries in one run.
 #[derive(Default)]
 pub(super) struct Screening {
@@ -45,6 +50,8 @@ pub(super) struct Screening {
     has_replaced_reporter: Cell<bool>,
     /// The number of the current entry's unconfirmed reports in a row, and the Unix time of the last.
     false_reports: Cell<(usize, i64)>,
+    /// A gateway has called a ticket spent, and payments wait for the signers.
+    is_held: Cell<bool>,
     /// For each hop, the result and the Unix time of a screening that was delayed.
     unused_results: RefCell<[Option<(bool, i64)>; 2]>,
     /// One hop's query must not fall into the delay around the other's check.
@@ -126,17 +133,34 @@ impl Client {
             self.finish_delay().await;
             return Ok((self.delays.count.get() == delays).then_some(is_checked));
         }
+        self.end_hold().await;
         self.ensure_few_false_reports()?;
         // First, because the query must not name an imported ticket that is then skipped.
         Box::pin(self.account.skip_spent(true, async || self.begin_delay(false).await)).await?;
         self.finish_delay().await;
         let outcome = Box::pin(self.query_entry(kind, gateway)).await;
+        self.end_hold().await;
         self.ensure_few_false_reports()?;
         if self.delays.count.get() == delays {
             return outcome.map(Some);
         }
         screening.unused_results.borrow_mut()[kind as usize] = Some((outcome?, machine_time()));
         Ok(None)
+    }
+
+    /// A gateway has refused an unchecked ticket as spent, or has revoked its bandwidth.
+    pub(crate) async fn note_refusal(&self) -> Result<()> {
+        self.screening.unused_results.take();
+        Ok(note_refusal(&self.account.store).await?)
+    }
+
+    /// If the retry for which payments were waiting has succeeded, they must not follow it at once.
+    async fn end_hold(&self) {
+        if !self.account.has_failed_check() && self.screening.is_held.take() {
+            // The reports may have been right.
+            self.screening.false_reports.take();
+            self.delay_after_check().await;
+        }
     }
 
     fn ensure_few_false_reports(&self) -> Result<()> {
@@ -149,6 +173,8 @@ impl Client {
         } else if self.screening.has_replaced_reporter.get() && self.account.has_failed_check() {
             // They are probably right, and each further entry would see this machine's address.
             Err(Error::NoGateway("two entries report the next ticket as spent, and the signers are unreachable".into()))
+        } else if self.account.has_failed_check() {
+            Err(self.entry_fault("reports tickets as spent, and the signers are unreachable"))
         } else {
             Err(self.entry_fault("reports tickets as spent, and the signers do not confirm that"))
         }
@@ -181,8 +207,17 @@ impl Client {
             }
             answer.insert(status).clone()
         };
-        let outcome =
-            Box::pin(self.account.screen(kind, gateway.key, query, async || self.begin_delay(false).await)).await;
+        let before_check = async || {
+            screening.is_held.set(false);
+            self.begin_delay(false).await;
+        };
+        let mut outcome = Box::pin(self.account.screen(kind, gateway.key, query, before_check)).await;
+        let is_refused =
+            matches!(&outcome, Err(Error::Tickets(error)) if matches!(**error, TicketbookError::Unavailable { .. }));
+        if is_refused && answer != Some(TicketStatus::Unanswered) {
+            screening.is_held.set(true);
+            outcome = Err(Error::because(Exit::Node, HELD));
+        }
         self.finish_delay().await;
         match answer {
             Some(TicketStatus::Unanswered) if outcome.is_err() => {

@@ -26,8 +26,7 @@ pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
     };
     // A mixnet client does not wait after its check, which also covers the tickets of both hops.
     if check_count(&entry.client.account.store) > checks {
-        entry.client.begin_delay(true).await;
-        entry.client.finish_delay().await;
+        entry.client.delay_after_check().await;
     }
     let (entry, exit) = (enrol(&mut client, entry).await?, enrol(&mut client, exit).await?);
     client.disconnect_within(FAREWELL).await;

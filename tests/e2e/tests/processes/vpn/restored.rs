@@ -21,6 +21,7 @@ use nym_topology::{Follower, Settings, Sources};
 use nym_vpnc::TICKETS;
 use nyxd_client::{QueryClient, QuorumContracts, chain_time};
 use serde_json::Value;
+use test_support::process::{Signal, signal};
 
 use super::person::{Person, soon};
 use super::{HOPS, begin, restart};
@@ -55,7 +56,7 @@ async fn mixnet_mode_outlasts_a_slow_check_during_which_its_connection_is_closed
     let (network, person) = begin(None).await;
     person.types("account obtain-ticketbooks --type mixnet").await;
     person.types("tunnel set --two-hop off").await;
-    spend_and_restore(&network, &person, 1).await;
+    restore(&person, &spend_after_backup(&network, &person, 1).await);
     fs::remove_dir_all(person.home.path("mixnet")).unwrap();
 
     let details = network.details().unwrap();
@@ -89,14 +90,51 @@ async fn mixnet_mode_outlasts_a_slow_check_during_which_its_connection_is_closed
     soon(network.discard()).await.unwrap();
 }
 
-/// Makes a backup, spends so many tickets on a connection, and restores the backup.
-async fn spend_and_restore(network: &Localnet, person: &Person, tickets: u64) {
+#[tokio::test(flavor = "multi_thread")]
+async fn an_entrys_report_of_a_spent_ticket_holds_payments_until_the_signers_respond() {
+    payments_wait_for_the_signers("off", "reports tickets as spent", 50).await;
+}
+
+/// The bridge has no `wss://` port, so the entry is not queried.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_exits_refusal_of_a_spent_ticket_holds_payments_until_the_signers_respond() {
+    payments_wait_for_the_signers("on", "payments resume", 49).await;
+}
+
+async fn payments_wait_for_the_signers(bridge: &str, reason: &str, exit_tickets: u64) {
+    let (network, person) = begin(None).await;
+    person.types("account obtain-ticketbooks").await;
+    person.types(&format!("tunnel set --circumvention-transports {bridge}")).await;
+    let backup = spend_after_backup(&network, &person, 2).await;
+    gateways_know(&network, &person.home.path(TICKETS)).await;
+    restore(&person, &backup);
+
+    let signer = network.signers[0].pid().unwrap();
+    signal(signer, Signal::SIGSTOP).unwrap();
+    person.types("connect").await;
+    let is_held =
+        async || person.types("status").await.to_string().contains(reason) || person.left().await[1] < exit_tickets;
+    test_support::eventually("a held payment", is_held).await;
+    let left = person.left().await;
+    signal(signer, Signal::SIGCONT).unwrap();
+    assert_eq!(left, [50, exit_tickets]);
+    person.sees(|status| matches!(status.state, nym_vpnc::State::Connected { .. })).await;
+    person.types("disconnect").await;
+    assert_eq!(person.left().await, [48; 2]);
+    soon(network.discard()).await.unwrap();
+}
+
+/// Returns a backup of the store from before a connection, which costs so many tickets.
+async fn spend_after_backup(network: &Localnet, person: &Person, tickets: u64) -> Vec<u8> {
     Store::open(&person.home.path(TICKETS)).await.unwrap().close().await;
     let backup = fs::read(person.home.path(TICKETS)).unwrap();
     person.connects().await;
     person.types("disconnect").await;
     listed(network, tickets).await;
+    backup
+}
 
+fn restore(person: &Person, backup: &[u8]) {
     for name in ["sessions.json", TICKETS, "tickets.db-wal", "tickets.db-shm"] {
         let _absent = fs::remove_file(person.home.path(name));
     }
@@ -105,7 +143,7 @@ async fn spend_and_restore(network: &Localnet, person: &Person, tickets: u64) {
 
 async fn a_vpn_folder(network: &Localnet, person: &Person) {
     person.types("account obtain-ticketbooks").await;
-    spend_and_restore(network, person, 2).await;
+    restore(person, &spend_after_backup(network, person, 2).await);
     assert_eq!(person.left().await, [50; 2]);
     assert!(person.connects().await.avoided.is_empty());
     person.types("disconnect").await;
