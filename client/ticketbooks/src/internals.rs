@@ -200,6 +200,7 @@ async fn confirm(
     match (status, challenge) {
         (TicketStatus::Spent, _) => {
             suspects.lock().insert(serial);
+            store.mark_copies_outdated().await?;
             store.reset_spent_check().await;
             // Signers without lists never decide, so the ticketbook would be blocked for good.
             if !check().await? && has_lists() {

@@ -293,7 +293,9 @@ async fn after_a_refused_ticket_a_copy_pays_only_with_attestations_or_a_complete
     let (buyer, today) = (start("original").await, quorum.day().await);
     buyer.issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
     buyer.store.close().await;
-    std::fs::copy(folder.path().join("original"), folder.path().join("copy")).unwrap();
+    for name in ["copy", "reported"] {
+        std::fs::copy(folder.path().join("original"), folder.path().join(name)).unwrap();
+    }
     // Each call is a new run.
     let may_pay = async |name: &str, signers: &[u64]| {
         screen(&start(name).await, (TYPE, &PROVIDER), today, async |query| attested(signers, query)).await.is_ok()
@@ -304,6 +306,8 @@ async fn after_a_refused_ticket_a_copy_pays_only_with_attestations_or_a_complete
         note_refusal(&start(name).await.store).await.unwrap();
     }
     assert!(may_pay("original", &[]).await && may_pay("copy", &ALL).await && !may_pay("copy", &[]).await);
+    screen(&start("reported").await, (TYPE, &PROVIDER), today, async |_| TicketStatus::Spent).await.unwrap_err();
+    assert!(!may_pay("reported", &[]).await, "an answer to a query counts too");
     quorum.state.lock().spent.signers_without_lists = 4;
     assert!(may_pay("copy", &[]).await, "with upstream's signers");
 
