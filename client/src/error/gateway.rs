@@ -94,6 +94,16 @@ impl GatewayClientError {
         false
     }
 
+    /// Whether the payment waits for the signers, because a gateway has called a ticket spent. For this project's programs alone.
+    #[cfg(feature = "internals")]
+    pub fn is_payment_held(&self) -> bool {
+        let Self::BandwidthControllerError(BandwidthControllerError::StorageError(StorageError::Store(error))) = self
+        else {
+            return false;
+        };
+        matches!(error.downcast_ref(), Some(nym_ticketbooks::internals::ScreeningError::Held))
+    }
+
     /// For the end of the client's error: a client that has a gateway does not look for another by itself.
     pub(super) fn advice(&self) -> &'static str {
         match self {

@@ -7,7 +7,7 @@ mod retries;
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 pub use nym_api_requests::attestations::{TicketQuery, TicketStatus};
 use nym_ecash::{EcashDay, IssuedTicketBook, SerialNumber, TicketType};
@@ -24,6 +24,23 @@ use crate::{Apis, Buyer, Result, Store, TicketbookError};
 /// never reached the signers. Clients give up after losing three in a row.
 const ATTESTED_TICKETS: u64 = 4;
 
+/// Why a ticket is not cleared for a payment.
+#[derive(Debug, thiserror::Error)]
+pub enum ScreeningError {
+    /// Spending the ticket could reveal the buyer, and skipping it would let a gateway destroy ticketbooks.
+    #[error(
+        "a gateway has reported a ticket as spent, and the signers are unreachable; payments resume when they respond \
+         (see docs/protocol/spent-tickets.md)"
+    )]
+    Held,
+    /// A direct request instead would show the client's address at a time that an attacker has chosen.
+    #[error("the gateway does not answer a query about the next ticket: try again later")]
+    Unanswered,
+    /// The store has failed.
+    #[error(transparent)]
+    Store(#[from] TicketbookError),
+}
+
 /// What gateways have answered since the store was opened.
 #[derive(Debug, Default)]
 pub(crate) struct Screening {
@@ -32,6 +49,8 @@ pub(crate) struct Screening {
     /// Tickets that a gateway has called spent, until the signers have decided. A lack of an answer does not clear them.
     suspects: Mutex<HashSet<SerialNumber>>,
     failed: FailedChecks,
+    /// A gateway has called a ticket spent. This stands for the marks of an application's own storage, which has no stamps.
+    has_report: AtomicBool,
     /// Held by [`check_if_copied`], so that concurrent payments share one check.
     copy_check: tokio::sync::Mutex<()>,
     /// Held by [`retry_at_random_times`], so that several clients of the store do not multiply the retries.
@@ -50,14 +69,14 @@ impl Screening {
 /// need be. Returns false if the ticketbook's check with the signers has failed.
 ///
 /// # Errors
-/// When the store fails. Also if the gateway calls the ticket spent and the signers do not answer: spending it could
-/// reveal the buyer, and skipping it would let a gateway destroy ticketbooks. The same holds after [`note_refusal`]. Also if a query with a challenge is not answered.
+/// When the store fails, or a query with a challenge is not answered. The payment is held while the signers are unreachable if the
+/// gateway calls the ticket spent, and after [`note_refusal`].
 pub async fn screen(
     buyer: &Buyer<impl Ledger, impl Apis>,
     wanted: (TicketType, &[u8; 32]),
     today: EcashDay,
     query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
-) -> Result<bool> {
+) -> Result<bool, ScreeningError> {
     check_if_copied(buyer, today, async || {}).await?;
     screen_with(buyer, wanted, today, query, async || {}).await
 }
@@ -72,7 +91,7 @@ pub async fn screen_with(
     today: EcashDay,
     query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
     before_check: impl AsyncFnOnce(),
-) -> Result<bool> {
+) -> Result<bool, ScreeningError> {
     let Some(held) = next_book(&buyer.store, ticket_type, provider, today).await? else {
         return Ok(true);
     };
@@ -96,7 +115,7 @@ pub async fn screen_book(
     buyer: &Buyer<impl Ledger, impl Apis>,
     (book, end): (&IssuedTicketBook, u64),
     query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
-) -> Result<bool> {
+) -> Result<bool, ScreeningError> {
     let check = async || {
         buyer.store.allow_retry().await;
         let is_complete = buyer.check(&[(book, end)], None).await?.iter().all(Checked::is_complete);
@@ -142,13 +161,45 @@ pub async fn check_once(
     Ok(())
 }
 
-/// A gateway has refused a ticket as spent. If the store is known to be a copy, its next tickets are probably spent too, and no
-/// payment relies on a failed check any more. Other stores go on, or one gateway could stop a client that cannot reach the signers.
+/// A gateway has called a ticket spent. The next tickets of imported or copied ticketbooks are then probably spent too, so their
+/// payments no longer rely on a failed check. Other ticketbooks are exempt, or one gateway could stop any client that cannot reach
+/// the signers.
 ///
 /// # Errors
 /// When the store fails.
 pub async fn note_refusal(store: &Store) -> Result<()> {
-    store.mark_copies_outdated().await
+    if store.checks.has_lists() {
+        store.screening.has_report.store(true, Ordering::Relaxed);
+        store.mark_copies_outdated().await?;
+    }
+    Ok(())
+}
+
+/// For a caller that queries no gateway, after [`Buyer::skip_spent_tickets`].
+///
+/// # Errors
+/// When the store fails, or the next payment is held after [`note_refusal`].
+pub async fn ensure_not_held(
+    store: &Store,
+    (ticket_type, provider): (TicketType, &[u8; 32]),
+    today: EcashDay,
+) -> Result<(), ScreeningError> {
+    match next_book(store, ticket_type, provider, today).await? {
+        Some(next) if is_outdated(store, &next.book, next.total).await? => Err(ScreeningError::Held),
+        _ => Ok(()),
+    }
+}
+
+/// Whether the ticketbook, whose tickets end before `end`, needs attestations or a complete check after [`note_refusal`].
+///
+/// # Errors
+/// When the store fails.
+pub async fn is_outdated(store: &Store, book: &IssuedTicketBook, end: u64) -> Result<bool> {
+    let (key, Screening { failed, has_report, .. }) = (book_key(book, end), &*store.screening);
+    if is_checked(store, &key) || !store.checks.has_lists() {
+        return Ok(false);
+    }
+    Ok(has_report.load(Ordering::Relaxed) && failed.contains_external(&key) || store.is_outdated(book).await?)
 }
 
 /// Whether the signers' lists are being read, which can hold up a payment for minutes.
@@ -183,16 +234,13 @@ async fn confirm(
     tickets: Range<u64>,
     query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
     check: impl AsyncFnOnce() -> Result<bool>,
-) -> Result<u64> {
-    let (serial, epoch_id) = (book.wallet().serial_number(tickets.start)?, book.epoch_id);
+) -> Result<u64, ScreeningError> {
+    let (serial, epoch_id) =
+        (book.wallet().serial_number(tickets.start).map_err(TicketbookError::from)?, book.epoch_id);
     let (key, Screening { trusted_from, suspects, failed, .. }) = (book_key(book, tickets.end), &*store.screening);
     let is_trusted = trusted_from.lock().get(&key).is_some_and(|from| tickets.start >= *from);
+    let is_trusted = is_trusted && !is_outdated(store, book, tickets.end).await?;
     let challenge = (!is_checked(store, &key) && !is_trusted).then(rand::random);
-    let refusal = |reason: &str| {
-        let tried = vec![("the gateway".to_owned(), format!("{reason}, so try again later"))];
-        TicketbookError::Unavailable { what: "spent tickets", epoch_id, tried }
-    };
-    let has_lists = || !store.checks.lacks_lists.load(Ordering::Relaxed);
     let mut status = query(TicketQuery { serial, epoch_id, challenge }).await;
     if !matches!(status, TicketStatus::Unspent(_)) && suspects.lock().contains(&serial) {
         status = TicketStatus::Spent;
@@ -200,17 +248,16 @@ async fn confirm(
     match (status, challenge) {
         (TicketStatus::Spent, _) => {
             suspects.lock().insert(serial);
-            store.mark_copies_outdated().await?;
+            note_refusal(store).await?;
             store.reset_spent_check().await;
             // Signers without lists never decide, so the ticketbook would be blocked for good.
-            if !check().await? && has_lists() {
-                return Err(refusal("it reports the next ticket as spent"));
+            if !check().await? && store.checks.has_lists() {
+                return Err(ScreeningError::Held);
             }
             suspects.lock().remove(&serial);
         }
         (_, None) => {}
-        // A direct request would show the client's address at a time that an attacker has chosen.
-        (TicketStatus::Unanswered, _) => return Err(refusal("it does not answer a query about the next ticket")),
+        (TicketStatus::Unanswered, _) => return Err(ScreeningError::Unanswered),
         (status, Some(challenge)) => {
             let attests = |signer: &[u8]| {
                 let TicketStatus::Unspent(attestations) = &status else { return false };
@@ -225,10 +272,8 @@ async fn confirm(
                     check().await?;
                 }
                 failed.begin_unattested(&key, tickets.start);
-                if !is_checked(store, &key) && has_lists() && store.is_outdated(book).await? {
-                    return Err(refusal(
-                        "it cannot confirm the next ticket of this restored store, which has spent ones",
-                    ));
+                if is_outdated(store, book, tickets.end).await? {
+                    return Err(ScreeningError::Held);
                 }
             }
         }
@@ -236,7 +281,7 @@ async fn confirm(
     Ok(store.checks.listed_end(&key))
 }
 
-/// Reads the signers' lists while a payment waits. After a failure, the store counts as a copy until a retry succeeds.
+/// Reads the signers' lists while a payment waits.
 async fn check_store(
     buyer: &Buyer<impl Ledger, impl Apis>,
     today: EcashDay,
@@ -249,9 +294,6 @@ async fn check_store(
     store.allow_retry().await;
     let is_complete = buyer.skip_spent_tickets(today).await?.is_complete;
     for held in &books {
-        if !is_complete {
-            store.remove_stamp(&held.book).await?;
-        }
         store.screening.failed.record(key_of(held), is_complete, None);
     }
     Ok(is_complete)

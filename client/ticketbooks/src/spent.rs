@@ -54,7 +54,7 @@ pub(crate) struct Checks {
     /// Held throughout a check, so that concurrent callers share it.
     turn: tokio::sync::Mutex<()>,
     /// Whether the signers have last said that they keep no lists, so that no retry is expected to succeed.
-    pub(crate) lacks_lists: AtomicBool,
+    lacks_lists: AtomicBool,
     pub(crate) count: AtomicU64,
 }
 
@@ -91,9 +91,14 @@ impl Checks {
         self.result(key).map_or(0, |checked| checked.next)
     }
 
-    /// The result, unless it is incomplete and its pause is over.
-    fn current(&self, key: &BookKey) -> Option<Checked> {
-        self.result(key).filter(|checked| checked.retry_at.is_none_or(|retry| Instant::now() < retry))
+    #[cfg(feature = "internals")]
+    pub(crate) fn has_lists(&self) -> bool {
+        !self.lacks_lists.load(Ordering::Relaxed)
+    }
+
+    /// Whether there is no result, or an incomplete one whose pause is over.
+    fn is_due(&self, key: &BookKey) -> bool {
+        self.result(key).is_none_or(|checked| checked.retry_at.is_some_and(|retry| retry <= Instant::now()))
     }
 }
 
@@ -143,7 +148,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let _turn = checks.turn.lock().await;
         let mut due = Vec::new();
         for ((book, end), key) in books.iter().zip(&keys) {
-            if checks.current(key).is_none() {
+            if checks.is_due(key) {
                 let last_check = match today {
                     Some(today) => self.store.last_check(key, today).await?,
                     None => None,

@@ -11,8 +11,8 @@ use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
 use nym_ticketbooks::internals::{
-    TicketQuery, TicketStatus, check_if_copied, check_once, has_failed_check, retry_at_random_times, retry_check,
-    screen_with, skip_ticket,
+    ScreeningError, TicketQuery, TicketStatus, check_if_copied, check_once, has_failed_check, retry_at_random_times,
+    retry_check, screen_with, skip_ticket,
 };
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
@@ -274,9 +274,9 @@ impl Account {
         gateway: [u8; 32],
         query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
         before_check: impl AsyncFnOnce(),
-    ) -> Result<bool> {
-        let Some(checker) = self.checker() else { return Ok(true) };
-        Ok(screen_with(checker, (ticket_type(kind), &gateway), self.today().await?, query, before_check).await?)
+    ) -> Result<Result<bool, ScreeningError>> {
+        let Some(checker) = self.checker() else { return Ok(Ok(true)) };
+        Ok(screen_with(checker, (ticket_type(kind), &gateway), self.today().await?, query, before_check).await)
     }
 
     /// Gives up this ticket, and returns whether it was still unspent.

@@ -13,7 +13,8 @@ use nym_program::Exit;
 use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
-use tokio::time::sleep;
+use nym_ticketbooks::internals::ScreeningError;
+use tokio::time::{Instant, sleep};
 
 use crate::driver::{Client, FEW_TICKETS};
 use crate::gateways::{Directory, Gateway, Listed};
@@ -33,6 +34,8 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// Between two looks whether the tunnel stands, and at the tickets.
 const TICK: Duration = Duration::from_millis(100);
 const STOCKTAKING: Duration = Duration::from_secs(10);
+/// At one entry, for a held payment. Another entry may be able to confirm the ticket.
+const MAX_WAIT: Duration = Duration::from_secs(600);
 
 /// What the mixnet has cost in this run. Its client limits what one connection pays; this limits the sum.
 #[derive(Default)]
@@ -43,6 +46,22 @@ pub(crate) struct Spending {
     cover: Cell<u64>,
     /// Tickets in the store at the last look.
     stock: Cell<u64>,
+    /// The last entry that was avoided because a payment was held there, and when.
+    last_hold: Cell<Option<([u8; 32], Instant)>>,
+}
+
+impl Spending {
+    /// Whether the client waits at this entry for a held payment, instead of avoiding it.
+    ///
+    /// The first entry at which a payment is held may be lying. The second is probably right, and each further one would see this
+    /// machine's address. An entry that has taken a ticket is always avoided, because it could take another at each attempt.
+    fn waits_at(&self, entry: [u8; 32], has_paid: bool, now: Instant) -> bool {
+        let waits = !has_paid && self.last_hold.get().is_some_and(|(other, at)| other != entry && now < at + MAX_WAIT);
+        if !waits {
+            self.last_hold.set(Some((entry, now)));
+        }
+        waits
+    }
 }
 
 /// Removes the keys that were used in the mixnet.
@@ -109,13 +128,28 @@ pub(crate) async fn enter(
         connected = connecting => connected,
         () = client.sleep_outside_checks(PATIENCE) => Err(late.into()),
     };
+    let has_paid = account.left(V1MixnetEntry).await? != before;
     // A first visit that has cost nothing does not count.
-    if connected.is_err() && is_first && account.left(V1MixnetEntry).await? == before {
+    if connected.is_err() && is_first && !has_paid {
         let _never_made = std::fs::remove_dir_all(&folder);
     } else if is_first {
         client.mixnet.entries.update(|entries| entries + 1);
     }
+    if connected.as_ref().is_err_and(is_held) {
+        // Only a registration for two hops waits after the check that ends a hold.
+        if !keeps_paying {
+            client.begin_hold();
+        }
+        if client.mixnet.waits_at(entry.key, has_paid, Instant::now()) {
+            return Err(Error::because(Exit::Node, ScreeningError::Held));
+        }
+    }
     Ok(connected.map(|client| (client, pays)))
+}
+
+fn is_held(error: &nym_sdk::Error) -> bool {
+    let nym_sdk::Error::ClientCoreError(error) = error else { return false };
+    matches!(error, ClientCoreError::GatewayClientError { source, .. } if source.is_payment_held())
 }
 
 /// Makes a tunnel, and keeps it until it breaks.
@@ -209,10 +243,6 @@ async fn refusal(client: &Client, entry: &Gateway, error: nym_sdk::Error) -> Res
         return Ok(entry.fault(Kind::Entry, format_args!("demands a ticket, but {limit}")));
     }
     if !wants_payment || client.account.left(V1MixnetEntry).await? > 0 {
-        // The payment probably waits for the signers, and each further entry would see this machine's address.
-        if wants_payment && client.account.has_failed_check() && !client.machine.borrow().avoided().is_empty() {
-            return Ok(Error::because(Exit::Node, format_args!("cannot pay the entry: {error}")));
-        }
         return Ok(entry.fault(Kind::Entry, format_args!("does not take this mixnet client: {error}")));
     }
     if !client.settings.borrow().auto_buy {
@@ -222,4 +252,29 @@ async fn refusal(client: &Client, entry: &Gateway, error: nym_sdk::Error) -> Res
     }
     client.account.restock(V1MixnetEntry, 0).await?;
     Ok(Error::because(Exit::Node, "the entry demands tickets, which have now been bought"))
+}
+
+#[cfg(test)]
+mod tests {
+    use nym_sdk::BandwidthControllerError;
+
+    use super::*;
+
+    #[test]
+    fn the_client_waits_only_at_a_second_entry_where_a_payment_is_held_and_no_ticket_is_lost() {
+        let (spending, now) = (Spending::default(), Cell::new(Instant::now()));
+        let waits = |entry, source: GatewayClientError, has_paid| {
+            let error = ClientCoreError::GatewayClientError { gateway_id: String::new(), source: source.into() };
+            is_held(&error.into()) && spending.waits_at([entry; 32], has_paid, now.get())
+        };
+        let unpaid = |error: ScreeningError| BandwidthControllerError::StorageError(error.into()).into();
+        let held = || unpaid(ScreeningError::Held);
+        assert!(!waits(1, held(), false) && !waits(1, held(), false));
+        assert!(!waits(2, GatewayClientError::GatewayError("no bandwidth".into()), false));
+        assert!(!waits(2, unpaid(ScreeningError::Unanswered), false));
+        assert!(waits(2, held(), false) && waits(2, held(), false));
+        assert!(!waits(2, held(), true) && waits(3, held(), false));
+        now.update(|now| now + MAX_WAIT);
+        assert!(!waits(3, held(), false));
+    }
 }

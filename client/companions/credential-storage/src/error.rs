@@ -1,6 +1,7 @@
 //! What can go wrong with a store.
 
 use nym_ticketbooks::TicketbookError;
+use nym_ticketbooks::internals::ScreeningError;
 
 pub(crate) type Result<T, E = StorageError> = std::result::Result<T, E>;
 
@@ -10,7 +11,7 @@ pub enum StorageError {
     /// The ready store, a purchase or a payment fails.
     #[error(transparent)]
     Ticketbooks(Box<TicketbookError>),
-    /// A program's own store fails, or does not answer.
+    /// A program's own store fails or does not answer, or a payment has to wait until its ticket can be checked.
     #[error(transparent)]
     Store(Box<dyn std::error::Error + Send + Sync>),
     /// For `?` in a program's store on SQLite.
@@ -54,6 +55,16 @@ impl StorageError {
 impl From<TicketbookError> for StorageError {
     fn from(error: TicketbookError) -> Self {
         Self::Ticketbooks(Box::new(error))
+    }
+}
+
+#[doc(hidden)]
+impl From<ScreeningError> for StorageError {
+    fn from(error: ScreeningError) -> Self {
+        match error {
+            ScreeningError::Store(error) => error.into(),
+            error => Self::Store(error.into()),
+        }
     }
 }
 

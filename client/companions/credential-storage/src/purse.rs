@@ -12,7 +12,7 @@ use nym_credentials::{
     IssuedTicketBook,
 };
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
-use nym_ticketbooks::internals::{TicketQuery, TicketStatus, screen, screen_book};
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus, ensure_not_held, screen, screen_book};
 use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError, is_bought_by};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
@@ -176,9 +176,10 @@ impl Purse {
         provider: &[u8; 32],
         now: i64,
     ) -> Result<Vec<u8>> {
-        let clock = Clock::at(now);
+        let (clock, today) = (Clock::at(now), EcashDay::containing(now)?);
         // No task retries an incomplete check for this caller, so a later payment does.
-        buyer.skip_spent_tickets(EcashDay::containing(now)?).await?;
+        buyer.skip_spent_tickets(today).await?;
+        ensure_not_held(&buyer.store, (ticket_type, provider), today).await?;
         let no_query = None::<fn(TicketQuery) -> std::future::Ready<TicketStatus>>;
         self.pay_unspent(buyer, (ticket_type, provider), clock, no_query).await
     }

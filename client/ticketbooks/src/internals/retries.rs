@@ -4,7 +4,6 @@
 //! could link the two by withholding their answers. Retries at random times therefore take its place.
 
 use std::collections::HashMap;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use nym_ecash::{EcashDay, IssuedTicketBook};
@@ -105,11 +104,15 @@ impl FailedChecks {
         self.0.lock().contains_key(key)
     }
 
+    pub(super) fn contains_external(&self, key: &BookKey) -> bool {
+        self.0.lock().get(key).is_some_and(|check| check.external.is_some())
+    }
+
     /// Whether the ticket with this index may be spent without attestations and without a further check.
     pub(super) fn allows_payment(&self, key: &BookKey, index: u64, checks: &Checks) -> bool {
         let failed = self.0.lock();
         let Some(FailedCheck { at: Some(at), retried_at, unattested_from, .. }) = failed.get(key) else { return false };
-        if checks.lacks_lists.load(Ordering::Relaxed) {
+        if !checks.has_lists() {
             true
         } else if unattested_from.is_some_and(|first| first.max(checks.listed_end(key)) < index) {
             at.is_recent() || retried_at.is_some_and(Timestamp::is_recent) || checks.is_running()
@@ -136,8 +139,7 @@ impl FailedChecks {
     }
 
     fn is_urgent(&self, checks: &Checks) -> bool {
-        !checks.lacks_lists.load(Ordering::Relaxed)
-            && self.0.lock().values().any(|check| check.unattested_from.is_some())
+        checks.has_lists() && self.0.lock().values().any(|check| check.unattested_from.is_some())
     }
 }
 

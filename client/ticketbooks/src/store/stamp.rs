@@ -42,27 +42,16 @@ impl Store {
         change.commit().await.map_err(failed())
     }
 
-    /// Has the ticketbook treated as a copy until its next check. Another file's stamp stays, as evidence that it is one.
-    #[cfg(feature = "internals")]
-    pub(crate) async fn remove_stamp(&self, book: &IssuedTicketBook) -> Result<()> {
-        sqlx::query(
-            "DELETE FROM stamp WHERE stamp = ? AND ticketbook IN (SELECT id FROM ticketbook WHERE fingerprint = ?)",
-        )
-        .bind(self.stamp())
-        .bind(fingerprint(book).as_slice())
-        .execute(&self.pool)
-        .await
-        .map_err(TicketbookError::database("save its stamps"))?;
-        Ok(())
-    }
-
-    /// Marks the ticketbooks that have another file's stamp as outdated, until their next check.
+    /// Marks the ticketbooks that lack this file's stamp as outdated, until their next check.
     #[cfg(feature = "internals")]
     pub(crate) async fn mark_copies_outdated(&self) -> Result<()> {
         let failed = || TicketbookError::database("save its stamps");
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
-        let query = sqlx::query("UPDATE stamp SET stamp = 'outdated' WHERE stamp != ?");
-        query.bind(self.stamp().unwrap_or_default()).execute(&mut *change).await.map_err(failed())?;
+        let query = sqlx::query(
+            "INSERT OR REPLACE INTO stamp SELECT id, total, 'outdated' FROM ticketbook
+             WHERE (id, total) NOT IN (SELECT ticketbook, total FROM stamp WHERE stamp = ?)",
+        );
+        query.bind(self.stamp()).execute(&mut *change).await.map_err(failed())?;
         change.commit().await.map_err(failed())
     }
 

@@ -8,8 +8,8 @@ use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicket
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
 use nym_ticketbooks::internals::{
-    check_if_copied, check_once, has_failed_check, note_refusal, retry_at_random_times, retry_check, screen,
-    screen_with,
+    ScreeningError, check_if_copied, check_once, has_failed_check, note_refusal, retry_at_random_times, retry_check,
+    screen, screen_with,
 };
 use nym_ticketbooks::{Apis, Buyer, Store};
 use nyxd_client::Ledger;
@@ -154,7 +154,7 @@ async fn the_first_four_payments_of_a_run_need_the_signers_attestations_or_their
     let buyer = runs.last().unwrap();
     for _ in 0..4 {
         let silence = screen(buyer, (TYPE, &PROVIDER), today, answer(|_| TicketStatus::Unanswered)).await;
-        assert!(matches!(silence, Err(nym_ticketbooks::TicketbookError::Unavailable { .. })));
+        assert!(matches!(silence, Err(ScreeningError::Unanswered)));
         assert!(screen(buyer, (TYPE, &PROVIDER), today, answer(|query| attested(&[4, 2, 3], query))).await.unwrap());
         buyer.store.reserve(TYPE, 1, today).await.unwrap();
     }
@@ -291,7 +291,12 @@ async fn after_a_refused_ticket_a_copy_pays_only_with_attestations_or_a_complete
     let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
     let start = async |name: &str| quorum.buyer(Store::open(&folder.path().join(name)).await.unwrap());
     let (buyer, today) = (start("original").await, quorum.day().await);
-    buyer.issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    let book = buyer.issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    start("imported").await.store.insert(&book, 50).await.unwrap();
+    // The backups are made after a failed check.
+    ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
+    buyer.store.reset_spent_check().await;
+    assert!(waits_for_check(&buyer, today).await);
     buyer.store.close().await;
     for name in ["copy", "reported"] {
         std::fs::copy(folder.path().join("original"), folder.path().join(name)).unwrap();
@@ -300,12 +305,12 @@ async fn after_a_refused_ticket_a_copy_pays_only_with_attestations_or_a_complete
     let may_pay = async |name: &str, signers: &[u64]| {
         screen(&start(name).await, (TYPE, &PROVIDER), today, async |query| attested(signers, query)).await.is_ok()
     };
-    ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
-    for name in ["original", "copy"] {
+    for name in ["original", "copy", "imported"] {
         assert!(may_pay(name, &[]).await);
         note_refusal(&start(name).await.store).await.unwrap();
     }
     assert!(may_pay("original", &[]).await && may_pay("copy", &ALL).await && !may_pay("copy", &[]).await);
+    assert!(!may_pay("imported", &[]).await, "it has no stamp, like a store of an earlier release");
     screen(&start("reported").await, (TYPE, &PROVIDER), today, async |_| TicketStatus::Spent).await.unwrap_err();
     assert!(!may_pay("reported", &[]).await, "an answer to a query counts too");
     quorum.state.lock().spent.signers_without_lists = 4;
@@ -316,6 +321,50 @@ async fn after_a_refused_ticket_a_copy_pays_only_with_attestations_or_a_complete
     assert!(may_pay("copy", &[]).await);
     quorum.state.lock().is_chain_unreachable = true;
     assert!(may_pay("copy", &[]).await, "a complete check ends it");
+
+    quorum.state.lock().is_chain_unreachable = false;
+    let bought = start("imported").await.issue(&user(2), TYPE, &mut |_| {}).await.unwrap();
+    quorum.state.lock().is_chain_unreachable = true;
+    assert!(may_pay("imported", &[]).await, "a new ticketbook is used first");
+    let next = start("imported").await.store.usable(TYPE, today).await.unwrap().remove(0);
+    assert_eq!(ticket(&next.book, 0), ticket(&bought, 0));
+}
+
+#[tokio::test]
+async fn a_reported_ticket_holds_the_payments_of_any_kind_of_purse() {
+    for is_own in [false, true] {
+        let (quorum, book) = bought(issuers_of_today().await).await;
+        let purse = if is_own { Purse::new(OwnStore::default()) } else { Purse::new(ReadyStorage::default()) };
+        purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
+        let (buyer, now) = (quorum.buyer(purse.store().await.unwrap().clone()), quorum.now().await);
+        [2, 3, 4].into_iter().for_each(|signer| quorum.set(signer, Signing::Offline));
+        for status in [TicketStatus::Spent, TicketStatus::Unspent(vec![])] {
+            purse.screened_payment(&buyer, (TYPE, &PROVIDER), now, async |_| status).await.unwrap_err();
+        }
+        if !is_own {
+            purse.checked_payment(&buyer, TYPE, &PROVIDER, now).await.unwrap_err();
+        }
+
+        quorum.state.lock().signing.clear();
+        assert!(retry_check(&buyer, quorum.day().await).await.unwrap());
+        assert_eq!(pay(&quorum, &purse, &TicketStatus::Unknown).await, ticket(&book, 0));
+    }
+}
+
+#[tokio::test]
+async fn a_hold_ends_the_trust_in_a_gateway_but_lets_a_payment_be_sent_again() {
+    let ((quorum, book), purse) = (bought(issuers_of_today().await).await, Purse::new(ReadyStorage::default()));
+    purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book))).await.unwrap();
+    let (buyer, today) = (quorum.buyer(purse.store().await.unwrap().clone()), quorum.day().await);
+    [2, 3, 4].into_iter().for_each(|signer| quorum.set(signer, Signing::Offline));
+    screen(&buyer, (TYPE, &PROVIDER), today, async |query| attested(&ALL, query)).await.unwrap();
+    buyer.store.reserve(TYPE, 4, today).await.unwrap();
+    let pay = async || purse.checked_payment(&buyer, TYPE, &PROVIDER, quorum.now().await).await.unwrap();
+    let unanswered = pay().await;
+    note_refusal(&buyer.store).await.unwrap();
+    assert_eq!(pay().await, unanswered);
+    let next = screen(&buyer, (TYPE, &[8; 32]), today, async |query| attested(&[], query)).await;
+    assert!(matches!(next, Err(ScreeningError::Held)));
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Args};
 use nym_ecash::{EcashDay, TICKETBOOK_SIZE, TicketType};
 use nym_network::NetworkError;
+use nym_ticketbooks::internals::is_outdated;
 use nym_ticketbooks::{Store, TicketbookError};
 use nyxd_client::machine_time;
 
@@ -129,9 +130,17 @@ impl Generate {
             (None, false) => Which::Next,
         };
         let now = session.now().await?;
+        let today = EcashDay::containing(now).map_err(TicketbookError::from)?;
         let store = existing_store(self.credential_storage, self.client_config).await?;
         if let Some(buyer) = quorum_if_named(session, &store)? {
-            buyer.skip_spent_tickets(EcashDay::containing(now).map_err(TicketbookError::from)?).await?;
+            buyer.skip_spent_tickets(today).await?;
+        }
+        let is_repeated = match which {
+            Which::Index(index) => store.paid_with(self.ticketbook_type, index, &provider, now).await?.is_some(),
+            Which::Next | Which::Full => false,
+        };
+        if !is_repeated {
+            ensure_current(&store, self.ticketbook_type, today).await?;
         }
         // Time passes during the check and the question, and a client may be spending from the same store.
         let mut agreed = None;
@@ -153,6 +162,17 @@ impl Generate {
         let text = tickets.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
         Output::list(&tickets, text)
     }
+}
+
+async fn ensure_current(store: &Store, ticket_type: TicketType, today: EcashDay) -> Result<(), TicketbookError> {
+    if let Some(next) = store.usable(ticket_type, today).await?.first()
+        && is_outdated(store, &next.book, next.total).await?
+    {
+        let cause = "they are needed because a gateway has reported a ticket as spent";
+        let tried = vec![(cause.into(), "select the network, and try again when its signers respond".into())];
+        return Err(TicketbookError::Unavailable { what: "lists of spent tickets", epoch_id: next.epoch_id, tried });
+    }
+    Ok(())
 }
 
 /// These commands also work offline.

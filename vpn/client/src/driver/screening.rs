@@ -8,8 +8,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use nym_program::Exit;
-use nym_ticketbooks::TicketbookError;
-use nym_ticketbooks::internals::{TicketQuery, TicketStatus, is_checking, note_refusal};
+use nym_ticketbooks::internals::{ScreeningError, TicketQuery, TicketStatus, is_checking, note_refusal};
 use nym_topology::internals::EntryGateway;
 use nyxd_client::machine_time;
 use tokio::sync::Mutex;
@@ -32,9 +31,6 @@ const FALSE_REPORT_LIFETIME: u64 = 600;
 const RESULT_LIFETIME: u64 = 60;
 /// For the state of the checks.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-
-const HELD: &str =
-    "a gateway reports a ticket as spent, and the signers are unreachable; payments resume when they respond";
 
 /// The state of the queries in one run.
 #[derive(Default)]
@@ -154,8 +150,12 @@ impl Client {
         Ok(note_refusal(&self.account.store).await?)
     }
 
+    pub(crate) fn begin_hold(&self) {
+        self.screening.is_held.set(true);
+    }
+
     /// If the retry for which payments were waiting has succeeded, they must not follow it at once.
-    async fn end_hold(&self) {
+    pub(crate) async fn end_hold(&self) {
         if !self.account.has_failed_check() && self.screening.is_held.take() {
             // The reports may have been right.
             self.screening.false_reports.take();
@@ -187,12 +187,18 @@ impl Client {
 
     async fn query_entry(&self, kind: Kind, gateway: &Gateway) -> Result<bool> {
         if kind == Kind::Exit {
-            self.skip_ticket_of_other_entry().await?;
+            self.skip_queried_ticket(|queried| queried.entry != self.screening.identity.get()).await?;
         }
         let (screening, mut answer, mut left) = (&self.screening, None, None);
         let entry = screening.entry.borrow().clone();
         let query = async |ticket: TicketQuery| {
             let Some(entry) = &entry else { return TicketStatus::Unknown };
+            // Only one ticket is on record, and another ticketbook may have moved to the front.
+            if kind == Kind::Exit
+                && let Err(error) = self.skip_queried_ticket(|queried| queried.serial != ticket.serial).await
+            {
+                tracing::warn!(%error, "cannot skip an exit ticket whose serial number the entry has seen");
+            }
             let record = || {
                 if kind == Kind::Exit {
                     let queried = QueriedTicket { serial: ticket.serial.to_vec(), entry: screening.identity.get() };
@@ -211,13 +217,14 @@ impl Client {
             screening.is_held.set(false);
             self.begin_delay(false).await;
         };
-        let mut outcome = Box::pin(self.account.screen(kind, gateway.key, query, before_check)).await;
-        let is_refused =
-            matches!(&outcome, Err(Error::Tickets(error)) if matches!(**error, TicketbookError::Unavailable { .. }));
-        if is_refused && answer != Some(TicketStatus::Unanswered) {
-            screening.is_held.set(true);
-            outcome = Err(Error::because(Exit::Node, HELD));
+        let outcome = Box::pin(self.account.screen(kind, gateway.key, query, before_check)).await?;
+        if matches!(outcome, Err(ScreeningError::Held)) {
+            self.begin_hold();
         }
+        let outcome = outcome.map_err(|error| match error {
+            ScreeningError::Store(error) => error.into(),
+            error => Error::because(Exit::Node, error),
+        });
         self.finish_delay().await;
         match answer {
             Some(TicketStatus::Unanswered) if outcome.is_err() => {
@@ -272,13 +279,12 @@ impl Client {
 
     /// An entry that has seen an exit ticket's serial number could recognise this client behind the next entry. The ticket counts
     /// as paid, so [`Self::may_pay`] limits the loss.
-    async fn skip_ticket_of_other_entry(&self) -> Result<()> {
-        let queried = self.sessions.borrow().queried.clone();
-        if let Some(QueriedTicket { serial, entry }) = queried
-            && entry != self.screening.identity.get()
+    async fn skip_queried_ticket(&self, is_due: impl FnOnce(&QueriedTicket) -> bool) -> Result<()> {
+        let queried = self.sessions.borrow().queried.clone().filter(is_due);
+        if let Some(QueriedTicket { serial, .. }) = queried
             && self.account.skip_ticket(&serial).await?
         {
-            tracing::warn!("skipping an exit ticket whose serial number the previous entry has seen");
+            tracing::warn!("skipping an exit ticket whose serial number an entry has seen");
             self.paid[Kind::Exit as usize].update(|paid| paid + 1);
         }
         Ok(())

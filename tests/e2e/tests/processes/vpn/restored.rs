@@ -14,7 +14,7 @@ use localnet::{Localnet, beside, command};
 use nym_ecash::EcashDay;
 use nym_network::Network;
 use nym_sdk::mixnet::MixnetClientBuilder;
-use nym_ticketbooks::internals::{TicketQuery, TicketStatus};
+use nym_ticketbooks::internals::{TicketQuery, TicketStatus, note_refusal};
 use nym_ticketbooks::{Apis as _, Buyer, HttpApis, Include, Store};
 use nym_topology::internals::EntryGateway;
 use nym_topology::{Follower, Settings, Sources};
@@ -33,6 +33,7 @@ async fn restored_stores_spend_no_ticket_twice() {
     let (network, person) = begin(None).await;
     a_vpn_folder(&network, &person).await;
     Box::pin(a_ticketbook_file(&network)).await;
+    a_held_store_generates_no_ticket_offline(&network).await;
     using_up_tickets_is_announced(&network);
     soon(network.discard()).await.unwrap();
 }
@@ -192,6 +193,17 @@ async fn a_stalled_endpoint_does_not_prevent_the_check(network: &Localnet) {
     let buyer = Buyer::new(store, quorum.ecash, quorum.dkg, HttpApis::new(Duration::from_secs(20)).unwrap());
     let today = EcashDay::containing(chain_time(network.queries()).await.unwrap()).unwrap();
     assert_eq!(buyer.skip_spent_tickets(today).await.unwrap().skipped, 2);
+}
+
+async fn a_held_store_generates_no_ticket_offline(network: &Localnet) {
+    let store = Store::open(&network.path("cli.db")).await.unwrap();
+    note_refusal(&store).await.unwrap();
+    store.close().await;
+    let mut offline = command("nym-cli").unwrap();
+    offline.args(["ecash", "generate-ticket", "--credentials-store", "cli.db", "--provider", PROVIDER, "--next"]);
+    let output = offline.env_clear().current_dir(network.path("")).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("reported a ticket as spent"), "{output:?}");
+    assert_eq!(left(network, "cli.db"), 50);
 }
 
 fn using_up_tickets_is_announced(network: &Localnet) {

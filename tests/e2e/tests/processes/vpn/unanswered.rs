@@ -93,7 +93,24 @@ async fn a_silent_entry_is_replaced_without_a_direct_request_and_its_successor_g
     person.types("disconnect").await;
     assert_eq!(status.avoided.values().filter(|reason| reason.contains("reports tickets as spent")).count(), 1);
     assert_eq!(person.left().await, [45, 44], "the lies cost no ticket");
+    Box::pin(a_queried_ticket_is_skipped_if_another_ticketbook_comes_first(&person, &status.entry.unwrap().identity))
+        .await;
     soon(network.discard()).await.unwrap();
+}
+
+async fn a_queried_ticket_is_skipped_if_another_ticketbook_comes_first(person: &Person, entry: &str) {
+    person.types("account obtain-ticketbooks").await;
+    let store = nym_ticketbooks::Store::open(&person.home.path(nym_vpnc::TICKETS)).await.unwrap();
+    let mut books = store.ticketbooks().await.unwrap();
+    store.close().await;
+    books.retain(|held| held.used == 0 && held.ticket_type == nym_vpnc::ticket_type(nym_vpnc::Kind::Exit));
+    let file = person.home.path("sessions.json");
+    let mut sessions: serde_json::Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    sessions["queried"]["serial"] = books[0].book.wallet().serial_number(0).unwrap().to_vec().into();
+    std::fs::write(file, sessions.to_string()).unwrap();
+    person.types(&format!("gateway set --entry-id {entry}")).await;
+    person.types("tunnel export again --tickets 1").await;
+    assert_eq!(person.left().await, [94, 92]);
 }
 
 /// A client delays nothing on a local network, unless it has a trust anchor.
