@@ -323,6 +323,7 @@ impl Client {
         }
         entry.provide().await?;
         exit.provide().await?;
+        self.end_hold().await;
         self.finish_delay().await;
         let is_built_in = first.declared.has_built_in_bridge();
         let hops = Box::pin(register(&mut entry, &mut exit, bridge.as_ref().filter(|_| is_built_in))).await?;

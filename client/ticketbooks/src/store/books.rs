@@ -94,8 +94,7 @@ impl Store {
         Ok(usable.iter().map(HeldTicketbook::left).sum())
     }
 
-    /// Ticketbooks of a type with tickets that can be spent today, the one that expires first in front. Those that wait for a check
-    /// with the signers, because a gateway has called a ticket spent, come last.
+    /// Ticketbooks of a type with tickets that can be spent today, the one that expires first in front.
     ///
     /// # Errors
     /// When the database fails or a row is unusable.
@@ -249,8 +248,7 @@ async fn usable(
     today: EcashDay,
 ) -> Result<Vec<HeldTicketbook>> {
     let rows = sqlx::query(
-        "SELECT * FROM ticketbook WHERE ticket_type = ? AND used < total AND expiration >= ?
-         ORDER BY id IN (SELECT ticketbook FROM stamp WHERE stamp = 'outdated'), expiration, id",
+        "SELECT * FROM ticketbook WHERE ticket_type = ? AND used < total AND expiration >= ? ORDER BY expiration, id",
     )
     .bind(i64::from(ticket_type.number()))
     .bind(i64::from(today.timestamp()))

@@ -321,13 +321,6 @@ async fn after_a_refused_ticket_a_copy_pays_only_with_attestations_or_a_complete
     assert!(may_pay("copy", &[]).await);
     quorum.state.lock().is_chain_unreachable = true;
     assert!(may_pay("copy", &[]).await, "a complete check ends it");
-
-    quorum.state.lock().is_chain_unreachable = false;
-    let bought = start("imported").await.issue(&user(2), TYPE, &mut |_| {}).await.unwrap();
-    quorum.state.lock().is_chain_unreachable = true;
-    assert!(may_pay("imported", &[]).await, "a new ticketbook is used first");
-    let next = start("imported").await.store.usable(TYPE, today).await.unwrap().remove(0);
-    assert_eq!(ticket(&next.book, 0), ticket(&bought, 0));
 }
 
 #[tokio::test]

@@ -154,13 +154,15 @@ impl Client {
         self.screening.is_held.set(true);
     }
 
-    /// If the retry for which payments were waiting has succeeded, they must not follow it at once.
-    pub(crate) async fn end_hold(&self) {
-        if !self.account.has_failed_check() && self.screening.is_held.take() {
+    /// If the retry for which payments were waiting has succeeded, they must not follow it at once. Returns whether it has.
+    pub(crate) async fn end_hold(&self) -> bool {
+        let has_ended = !self.account.has_failed_check() && self.screening.is_held.take();
+        if has_ended {
             // The reports may have been right.
             self.screening.false_reports.take();
             self.delay_after_check().await;
         }
+        has_ended
     }
 
     fn ensure_few_false_reports(&self) -> Result<()> {
@@ -193,7 +195,7 @@ impl Client {
         let entry = screening.entry.borrow().clone();
         let query = async |ticket: TicketQuery| {
             let Some(entry) = &entry else { return TicketStatus::Unknown };
-            // Only one ticket is on record, and another ticketbook may have moved to the front.
+            // Only one ticket is on record, and an imported ticketbook may have moved to the front.
             if kind == Kind::Exit
                 && let Err(error) = self.skip_queried_ticket(|queried| queried.serial != ticket.serial).await
             {

@@ -18,7 +18,6 @@ use crate::{Result, ticket_type};
 const FAREWELL: Duration = Duration::from_millis(200);
 
 pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
-    entry.client.end_hold().await;
     let checks = check_count(&entry.client.account.store);
     // Only the day's first visit is paid for; later ones live on that.
     let mut client = match enter(entry.client, entry.gateway, false, DebugConfig::default()).await? {
@@ -26,7 +25,7 @@ pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
         Err(error) => return Err(entry.fault(format_args!("is also unreachable as a mixnet gateway: {error}"))),
     };
     // A mixnet client does not wait after its check, which also covers the tickets of both hops.
-    if check_count(&entry.client.account.store) > checks {
+    if !entry.client.end_hold().await && check_count(&entry.client.account.store) > checks {
         entry.client.delay_after_check().await;
     }
     let (entry, exit) = (enrol(&mut client, entry).await?, enrol(&mut client, exit).await?);
