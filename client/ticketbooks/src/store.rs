@@ -254,11 +254,17 @@ impl Store {
     /// Brings everything into the one file and ends all connections, so that it can be moved or copied.
     pub async fn close(self) {
         // The last connection does the same when it ends, but several that end at once leave it to each other.
-        let brought = sqlx::raw_sql("PRAGMA wal_checkpoint(TRUNCATE)").execute(&self.pool).await;
-        if let Err(reason) = brought {
+        self.checkpoint().await;
+        self.pool.close().await;
+    }
+
+    /// Also follows each new ticketbook: programs exit without closing the store, and a backup may leave out the `-wal` file.
+    async fn checkpoint(&self) {
+        if self.stamp_file.is_some()
+            && let Err(reason) = sqlx::query("PRAGMA wal_checkpoint(TRUNCATE)").execute(&self.pool).await
+        {
             tracing::warn!("cannot checkpoint the ticketbook store; keep its -wal file with it: {reason}");
         }
-        self.pool.close().await;
     }
 
     /// Whether nobody loses anything with this store: it has no ticketbook with tickets left, no purchase under way, and

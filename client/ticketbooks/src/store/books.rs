@@ -62,7 +62,12 @@ impl Store {
     pub async fn insert(&self, book: &IssuedTicketBook, end: u64) -> Result<()> {
         let failed = || TicketbookError::database("save a ticketbook");
         let mut connection = self.pool.acquire().await.map_err(failed())?;
-        if insert(&mut connection, book, end).await? { Ok(()) } else { Err(TicketbookError::AlreadyHeld) }
+        if !insert(&mut connection, book, end).await? {
+            return Err(TicketbookError::AlreadyHeld);
+        }
+        drop(connection);
+        self.checkpoint().await;
+        Ok(())
     }
 
     /// All ticketbooks, the one that is spent first in front.

@@ -187,6 +187,18 @@ async fn a_closed_store_is_one_file() {
 }
 
 #[tokio::test]
+async fn a_new_ticketbook_is_in_the_main_file_before_the_store_is_closed() {
+    let (quorum, folder) = (Issuers::new(3).await, tempfile::tempdir().unwrap());
+    let open = async |name: &str| Store::open(&folder.path().join(name)).await.unwrap();
+    let (buyer, imported) = (quorum.buyer(open("bought").await), open("imported").await);
+    imported.insert(&buyer.issue(&user(1), TYPE, &mut |_| {}).await.unwrap(), 50).await.unwrap();
+    for (name, copy) in [("bought", "one"), ("imported", "other")] {
+        std::fs::copy(folder.path().join(name), folder.path().join(copy)).unwrap();
+        assert_eq!(open(copy).await.tickets_left(TYPE, quorum.day().await).await.unwrap(), 50, "{name}");
+    }
+}
+
+#[tokio::test]
 async fn a_payment_is_made_again_until_it_is_answered() {
     let quorum = Issuers::new(3).await;
     let store = store_with_books(&quorum, 1).await;

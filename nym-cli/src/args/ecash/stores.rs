@@ -169,7 +169,8 @@ async fn ensure_current(store: &Store, ticket_type: TicketType, today: EcashDay)
         && is_outdated(store, &next.book, next.total).await?
     {
         let cause = "they are needed because a gateway has reported a ticket as spent";
-        let tried = vec![(cause.into(), "select the network, and try again when its signers respond".into())];
+        let advice = "try again with a network whose signers respond (see docs/protocol/spent-tickets.md)";
+        let tried = vec![(cause.into(), advice.into())];
         return Err(TicketbookError::Unavailable { what: "lists of spent tickets", epoch_id: next.epoch_id, tried });
     }
     Ok(())
