@@ -107,6 +107,8 @@ async fn a_queried_ticket_is_skipped_if_another_ticketbook_comes_first(person: &
     let file = person.home.path("sessions.json");
     let mut sessions: serde_json::Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     sessions["queried"]["serial"] = books[0].book.wallet().serial_number(0).unwrap().to_vec().into();
+    let key = nym_sdk::mixnet::NodeIdentity::from_base58_string(entry).unwrap();
+    sessions["queried"]["entry"] = key.to_bytes().to_vec().into();
     std::fs::write(file, sessions.to_string()).unwrap();
     person.types(&format!("gateway set --entry-id {entry}")).await;
     person.types("tunnel export again --tickets 1").await;
