@@ -141,6 +141,8 @@ vpn_in_user_space() {
 
 vpn_in_the_kernel() {
     local address
+    # As udev would. A container's device has the mode of this machine's.
+    on n6 sh -ec 'rm /dev/net/tun; mknod -m 666 /dev/net/tun c 10 200'
     type_block n6 "node server: forward through the kernel"
     eventually 120 "the exit to use its device" exit_says "^ok.*VPN forwards through the kernel"
     daily_use 5000
