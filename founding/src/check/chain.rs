@@ -53,8 +53,10 @@ impl Checker<'_> {
             report.warnings.push("this is nyxlet, a development chain with one owner".to_owned());
             return Ok(report);
         }
-        let consensus =
-            self.chain.rpc().latest_consensus_params().await.map_err(|error| unreadable("consensus_params", error))?;
+        // Without a height, CometBFT reads the parameters of the next block, which are missing while it executes the latest.
+        let rpc = self.chain.rpc();
+        let height = rpc.status().await.map_err(|error| unreadable("status", error))?.sync_info.latest_block_height;
+        let consensus = rpc.consensus_params(height).await.map_err(|error| unreadable("consensus_params", error))?;
         let wasm: wasm::QueryParamsResponse = query_module(&self.chain, "/cosmwasm.wasm.v1.Query/Params", &()).await?;
         let slashing: slashing::QueryParamsResponse =
             query_module(&self.chain, "/cosmos.slashing.v1beta1.Query/Params", &()).await?;
