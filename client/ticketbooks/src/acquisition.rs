@@ -131,6 +131,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let (purchase, deposit_id) = self.begin(user, key, ticket_type, progress).await?;
         let book = self.collect(purchase, deposit_id, progress).await.map_err(|error| error.after(deposit_id))?;
         self.store.mark_unspent(&book).await;
+        self.store.checkpoint().await;
         Ok(book)
     }
 
@@ -246,7 +247,9 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let purchase = self.with_usable_date(purchase).await?;
         self.prepare_public_data(&purchase, progress).await?;
         let is_second = purchase.is_second_request;
-        self.collect(purchase, deposit_id, progress).await.map_err(|error| match error {
+        let outcome = self.collect(purchase, deposit_id, progress).await;
+        self.store.checkpoint().await;
+        outcome.map_err(|error| match error {
             TicketbookError::NotEnoughShares { .. } if is_second => TicketbookError::SecondRequest(Box::new(error)),
             error => error,
         })

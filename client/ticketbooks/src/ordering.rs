@@ -82,6 +82,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         if is_new {
             self.store.mark_unspent(&book).await;
         }
+        self.store.checkpoint().await;
         Ok(book)
     }
 

@@ -259,12 +259,16 @@ impl Store {
     }
 
     /// Also follows each new ticketbook: programs exit without closing the store, and a backup may leave out the `-wal` file.
-    async fn checkpoint(&self) {
-        if self.stamp_file.is_some()
-            && let Err(reason) = sqlx::query("PRAGMA wal_checkpoint(TRUNCATE)").execute(&self.pool).await
-        {
-            tracing::warn!("cannot checkpoint the ticketbook store; keep its -wal file with it: {reason}");
+    pub(crate) async fn checkpoint(&self) {
+        if self.stamp_file.is_none() {
+            return;
         }
+        let reason = match sqlx::query_scalar::<_, i64>("PRAGMA wal_checkpoint(TRUNCATE)").fetch_one(&self.pool).await {
+            Ok(0) => return,
+            Ok(_) => "it is busy".to_owned(),
+            Err(error) => error.to_string(),
+        };
+        tracing::warn!("cannot checkpoint the ticketbook store; keep its -wal file with it: {reason}");
     }
 
     /// Whether nobody loses anything with this store: it has no ticketbook with tickets left, no purchase under way, and

@@ -51,8 +51,6 @@ impl Store {
             super::books::insert(&mut change, book, TICKETBOOK_SIZE).await?;
         }
         sqlx::query("DELETE FROM proxy_order WHERE id = ?").bind(id).execute(&mut *change).await.map_err(failed())?;
-        change.commit().await.map_err(failed())?;
-        self.checkpoint().await;
-        Ok(())
+        change.commit().await.map_err(failed())
     }
 }

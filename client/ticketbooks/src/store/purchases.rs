@@ -258,9 +258,7 @@ impl Store {
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
         super::books::insert(&mut change, book, TICKETBOOK_SIZE).await?;
         sqlx::query("DELETE FROM purchase WHERE id = ?").bind(id).execute(&mut *change).await.map_err(failed())?;
-        change.commit().await.map_err(failed())?;
-        self.checkpoint().await;
-        Ok(())
+        change.commit().await.map_err(failed())
     }
 
     /// Drops a purchase of which nothing has left, unless another program has gone on with it.
