@@ -18,6 +18,7 @@ use crate::{Result, ticket_type};
 const FAREWELL: Duration = Duration::from_millis(200);
 
 pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
+    entry.client.end_hold().await;
     let checks = check_count(&entry.client.account.store);
     // Only the day's first visit is paid for; later ones live on that.
     let mut client = match enter(entry.client, entry.gateway, false, DebugConfig::default()).await? {
