@@ -135,17 +135,18 @@ impl Generate {
         if let Some(buyer) = quorum_if_named(session, &store)? {
             buyer.skip_spent_tickets(today).await?;
         }
-        let is_repeated = match which {
-            Which::Index(index) => store.paid_with(self.ticketbook_type, index, &provider, now).await?.is_some(),
-            Which::Next | Which::Full => false,
-        };
-        if !is_repeated {
-            ensure_current(&store, self.ticketbook_type, today).await?;
-        }
         // Time passes during the check and the question, and a client may be spending from the same store.
         let mut agreed = None;
         let now = loop {
             let now = session.now().await?;
+            let is_repeated = match which {
+                Which::Index(index) => store.paid_with(self.ticketbook_type, index, &provider, now).await?.is_some(),
+                Which::Next | Which::Full => false,
+            };
+            if !is_repeated {
+                ensure_current(&store, self.ticketbook_type, EcashDay::containing(now).map_err(TicketbookError::from)?)
+                    .await?;
+            }
             let notice = ecash::spending_notice(&store, self.ticketbook_type, which, &provider, now).await?;
             let Some(notice) = notice.filter(|notice| agreed.as_ref() != Some(notice)) else { break now };
             say(&format!("note: {notice}"));
