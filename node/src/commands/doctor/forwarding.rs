@@ -40,7 +40,8 @@ async fn report_path(service: &str, device: &str, checks: &mut Checks) {
     if setting("ipv4/ip_forward") == Some(0) || has_ipv6 && setting("ipv6/conf/all/forwarding") == Some(0) {
         checks.bad(NAME, format!("{found}, but IP forwarding is off: {RESTART}"));
     } else if number(&format!("/sys/class/net/{device}/carrier")) != Some(1) {
-        checks.doubtful(NAME, format!("{service} does not use {device} yet: it does from the node's next start"));
+        let advice = "it does from the node's next start, provided that the node's user may open /dev/net/tun";
+        checks.doubtful(NAME, format!("{service} does not use {device} yet: {advice}"));
     } else if sent > MAX_UNANSWERED * (received + 1) || is_unanswered(device, (sent, received)).await {
         checks.bad(NAME, format!("{found}, but gets no responses: let your firewall forward them, and {RESTART}"));
     } else if flows.is_some_and(|(count, max)| count > max / 4 * 3) {
