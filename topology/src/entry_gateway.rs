@@ -60,11 +60,11 @@ impl EntryGateway {
 
     /// Whether the gateway knows this ticket as spent.
     pub async fn ticket_status(&self, ticket: TicketQuery) -> TicketStatus {
-        self.ticket_status_with(ticket, || {}).await
+        self.ticket_status_with(ticket, || true).await
     }
 
-    /// The same. The serial number is sent only after the gateway has responded and `before_sending` has run.
-    pub async fn ticket_status_with(&self, ticket: TicketQuery, before_sending: impl Fn()) -> TicketStatus {
+    /// The same. The serial number is sent only after the gateway has responded and `may_send` has returned true.
+    pub async fn ticket_status_with(&self, ticket: TicketQuery, may_send: impl Fn() -> bool) -> TicketStatus {
         for attempt in 0..if ticket.challenge.is_some() { MAX_ATTEMPTS } else { 1 } {
             if attempt > 0 {
                 tokio::time::sleep(RETRY_DELAY).await;
@@ -74,7 +74,9 @@ impl EntryGateway {
                 Err(TicketStatus::Unanswered) => continue,
                 Err(status) => return status,
             };
-            before_sending();
+            if !may_send() {
+                break;
+            }
             if let Some(status) = self.status(origin, Request::Status(token, ticket)).await {
                 return status;
             }

@@ -40,6 +40,7 @@ pub(super) struct Settings {
     pub(super) waits_for_gateway: bool,
     pub(super) waits_for_topology: bool,
     pub(super) pays: bool,
+    pub(super) skips_ticket_queries: bool,
     tickets: Option<Purse>,
     pub(super) socks5: Option<super::Socks5>,
     pub(super) no_hostname: bool,
@@ -198,6 +199,14 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     pub fn with_shared_ticket_store(mut self, store: nym_ticketbooks::Store) -> Self {
         self.settings.tickets = Some(Purse::new(ReadyStorage::shared(store)));
         self.enable_credentials_mode()
+    }
+
+    /// Whether the gateway is treated as one that takes no queries about tickets. For this project's programs alone.
+    #[cfg(feature = "internals")]
+    #[must_use]
+    pub fn skip_ticket_queries(mut self, skips: bool) -> Self {
+        self.settings.skips_ticket_queries = skips;
+        self
     }
 
     /// A way to the gateway that is not the client's own websocket.

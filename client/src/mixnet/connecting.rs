@@ -238,7 +238,8 @@ impl Plan {
         directory.set_gateway(entry.clone());
         // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
         let wallet = self.settings.pays.then(|| {
-            Arc::new(Wallet::new(self.purse.clone(), gateway.to_bytes(), self.network.clone()).screened_by(entry))
+            let wallet = Wallet::new(self.purse.clone(), gateway.to_bytes(), self.network.clone());
+            Arc::new(wallet.screened_by(entry, self.settings.skips_ticket_queries))
         });
         if let Some(wallet) = &wallet {
             let mut paid = top_up(&account, connection, Some(wallet), true).await;

@@ -41,6 +41,7 @@ pub(super) struct Wallet {
     quorum: Option<QuorumContracts<QueryClient>>,
     /// Tells whether a ticket was spent, so that no signer has to be contacted.
     entry: Option<EntryGateway>,
+    skips_queries: bool,
     is_retrying_check: AtomicBool,
     refusals: AtomicU32,
     in_vain: AtomicU32,
@@ -61,6 +62,7 @@ impl Wallet {
             gateway,
             chain: chain.filter(|_| is_development(&network.details)),
             entry: None,
+            skips_queries: false,
             is_retrying_check: AtomicBool::new(false),
             quorum,
             refusals: AtomicU32::new(0),
@@ -72,8 +74,8 @@ impl Wallet {
         }
     }
 
-    pub(super) fn screened_by(self, entry: Option<EntryGateway>) -> Self {
-        Self { entry, ..self }
+    pub(super) fn screened_by(self, entry: Option<EntryGateway>, skips_queries: bool) -> Self {
+        Self { entry, skips_queries, ..self }
     }
 
     /// The gateway has been given a packet of this length.
@@ -200,8 +202,8 @@ impl Wallet {
             return Ok(self.purse.payment(TYPE, &self.gateway, now, async |_, _| Ok(())).await?);
         };
         let query = async |ticket| match &self.entry {
-            Some(entry) => entry.ticket_status(ticket).await,
-            None => TicketStatus::Unknown,
+            Some(entry) if !self.skips_queries => entry.ticket_status(ticket).await,
+            _ => TicketStatus::Unknown,
         };
         let payment = Box::pin(self.purse.screened_payment(&buyer, (TYPE, &self.gateway), now, query)).await?;
         // Neither a development network nor a monitor's probe has anything to hide.

@@ -26,6 +26,7 @@ const ATTESTED_TICKETS: u64 = 4;
 
 /// Why a ticket is not cleared for a payment.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum ScreeningError {
     /// Spending the ticket could reveal the buyer, and skipping it would let a gateway destroy ticketbooks.
     #[error(
@@ -51,6 +52,8 @@ pub(crate) struct Screening {
     failed: FailedChecks,
     /// A gateway has called a ticket spent. This stands for the marks of an application's own storage, which has no stamps.
     has_report: AtomicBool,
+    /// For [`take_query_outcome`].
+    was_answered: Mutex<Option<bool>>,
     /// Held by [`check_if_copied`], so that concurrent payments share one check.
     copy_check: tokio::sync::Mutex<()>,
     /// Held by [`retry_at_random_times`], so that several clients of the store do not multiply the retries.
@@ -202,6 +205,11 @@ pub async fn is_outdated(store: &Store, book: &IssuedTicketBook, end: u64) -> Re
     Ok(has_report.load(Ordering::Relaxed) && failed.contains_external(&key) || store.is_outdated(book).await?)
 }
 
+/// Whether the gateway has answered the last query since the previous call. `None` if it has not, but no payment is stopped by that.
+pub fn take_query_outcome(store: &Store) -> Option<bool> {
+    store.screening.was_answered.lock().take()
+}
+
 /// Whether the signers' lists are being read, which can hold up a payment for minutes.
 pub fn is_checking(store: &Store) -> bool {
     store.checks.is_running()
@@ -237,11 +245,17 @@ async fn confirm(
 ) -> Result<u64, ScreeningError> {
     let (serial, epoch_id) =
         (book.wallet().serial_number(tickets.start).map_err(TicketbookError::from)?, book.epoch_id);
-    let (key, Screening { trusted_from, suspects, failed, .. }) = (book_key(book, tickets.end), &*store.screening);
+    let (key, Screening { trusted_from, suspects, failed, was_answered, .. }) =
+        (book_key(book, tickets.end), &*store.screening);
     let is_trusted = trusted_from.lock().get(&key).is_some_and(|from| tickets.start >= *from);
     let is_trusted = is_trusted && !is_outdated(store, book, tickets.end).await?;
     let challenge = (!is_checked(store, &key) && !is_trusted).then(rand::random);
+    // The caller's timeout may end the query.
+    *was_answered.lock() = challenge.and(Some(false));
     let mut status = query(TicketQuery { serial, epoch_id, challenge }).await;
+    if status != TicketStatus::Unanswered {
+        *was_answered.lock() = (status != TicketStatus::Unknown).then_some(true);
+    }
     if !matches!(status, TicketStatus::Unspent(_)) && suspects.lock().contains(&serial) {
         status = TicketStatus::Spent;
     }

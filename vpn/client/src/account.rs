@@ -270,13 +270,13 @@ impl Account {
     /// The same before a payment to this gateway, unless the entry's answer to `query` suffices. False if nobody could tell.
     pub(crate) async fn screen(
         &self,
-        kind: Kind,
-        gateway: [u8; 32],
+        (kind, gateway): (Kind, [u8; 32]),
+        today: EcashDay,
         query: impl AsyncFnOnce(TicketQuery) -> TicketStatus,
         before_check: impl AsyncFnOnce(),
-    ) -> Result<Result<bool, ScreeningError>> {
-        let Some(checker) = self.checker() else { return Ok(Ok(true)) };
-        Ok(screen_with(checker, (ticket_type(kind), &gateway), self.today().await?, query, before_check).await)
+    ) -> Result<bool, ScreeningError> {
+        let Some(checker) = self.checker() else { return Ok(true) };
+        screen_with(checker, (ticket_type(kind), &gateway), today, query, before_check).await
     }
 
     /// Gives up this ticket, and returns whether it was still unspent.

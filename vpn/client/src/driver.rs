@@ -320,6 +320,8 @@ impl Client {
             bridge.transpose().map_err(|error| entry.fault(format_args!("is unreachable by QUIC: {error}")))?;
         if first.gateway.vpn.demands_tickets || second.gateway.vpn.demands_tickets {
             Box::pin(self.prepare_screening(first, by_bridge)).await?;
+        } else if self.settings.borrow().legacy {
+            self.prepare_mixnet_screening(first, by_bridge).await?;
         }
         entry.provide().await?;
         exit.provide().await?;

@@ -13,7 +13,7 @@ use nym_program::Exit;
 use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
-use nym_ticketbooks::internals::ScreeningError;
+use nym_ticketbooks::internals::{ScreeningError, take_query_outcome};
 use tokio::time::{Instant, sleep};
 
 use crate::driver::{Client, FEW_TICKETS};
@@ -115,12 +115,14 @@ pub(crate) async fn enter(
     let folder = today.join(entry.identity());
     let (is_first, (before, _)) = (!folder.exists(), take_stock(client).await?);
     let pays = before > 0 && (is_first || keeps_paying) && limit(client, entry).await?.is_none();
+    let _of_earlier_attempt = take_query_outcome(&account.store);
     let connecting = async {
         let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
         let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.identity());
         // A hostname would be resolved through the tunnel.
         let builder = builder.no_hostname(true).debug_config(config).follow_topology(client.topology.clone());
         let builder = if pays { builder.with_shared_ticket_store(account.store.clone()) } else { builder };
+        let builder = builder.skip_ticket_queries(client.are_queries_blocked());
         builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
     };
     let late = ClientCoreError::Deadline { stage: "connecting to the gateway", limit: PATIENCE };
@@ -128,7 +130,9 @@ pub(crate) async fn enter(
         connected = connecting => connected,
         () = client.sleep_outside_checks(PATIENCE) => Err(late.into()),
     };
-    let has_paid = account.left(V1MixnetEntry).await? != before;
+    // A client with any balance connects even if its payment fails.
+    client.note_mixnet_query(entry, !keeps_paying);
+    let has_paid = connected.is_err() && account.left(V1MixnetEntry).await? != before;
     // A first visit that has cost nothing does not count.
     if connected.is_err() && is_first && !has_paid {
         let _never_made = std::fs::remove_dir_all(&folder);
@@ -166,6 +170,7 @@ pub(crate) async fn serve(
 }
 
 async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> Result<Infallible> {
+    client.prepare_mixnet_screening(entry, false).await?;
     let (mixnet, pays) = match enter(client, &entry.gateway, true, timing.config()).await? {
         Ok(entered) => entered,
         Err(error) => return Err(refusal(client, &entry.gateway, error).await?),
@@ -225,6 +230,10 @@ async fn keep_stock(client: &Client, timing: Timing) -> Result<Infallible> {
                 || spent > 0
         });
         sleep(STOCKTAKING).await;
+        // A query without an answer may still be under way. If it fails, so does the next connection's, which is counted.
+        if take_query_outcome(&client.account.store) == Some(true) {
+            client.note_answer();
+        }
         client.mixnet.cover.update(|bytes| bytes + cover);
     }
 }

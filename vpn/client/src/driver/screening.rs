@@ -7,8 +7,11 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use nym_ecash::TicketType::V1MixnetEntry;
 use nym_program::Exit;
-use nym_ticketbooks::internals::{ScreeningError, TicketQuery, TicketStatus, is_checking, note_refusal};
+use nym_ticketbooks::internals::{
+    ScreeningError, TicketQuery, TicketStatus, is_checking, note_refusal, take_query_outcome,
+};
 use nym_topology::internals::EntryGateway;
 use nyxd_client::machine_time;
 use tokio::sync::Mutex;
@@ -40,6 +43,8 @@ pub(super) struct Screening {
     /// Its routes, unless it takes no queries.
     entry: RefCell<Option<EntryGateway>>,
     failures: RefCell<Failures>,
+    /// This attempt makes no queries, because the network seems to block them.
+    is_blocked: Cell<bool>,
     /// The entries that have sent a token.
     with_queries: RefCell<BTreeSet<[u8; 32]>>,
     /// An entry was replaced for its unconfirmed reports, and no ticket has been cleared since.
@@ -54,6 +59,20 @@ pub(super) struct Screening {
     turn: Mutex<()>,
 }
 
+impl Screening {
+    /// Whether this entry takes queries. `None` if it does not respond.
+    async fn probe(&self, key: [u8; 32], http: Option<&EntryGateway>) -> Option<bool> {
+        let Some(http) = http else { return Some(false) };
+        if self.with_queries.borrow().contains(&key) {
+            http.expect_queries();
+        }
+        let takes_queries = http.takes_queries().await?;
+        self.failures.borrow_mut().last_response = Some(machine_time());
+        self.with_queries.borrow_mut().extend(takes_queries.then_some(key));
+        Some(takes_queries)
+    }
+}
+
 /// The payments that have failed in a row for lack of an answer.
 #[derive(Default)]
 struct Failures {
@@ -61,6 +80,8 @@ struct Failures {
     /// Those of them at another entry than the one before. Each may cost an exit ticket.
     changes: usize,
     last_entry: Option<[u8; 32]>,
+    /// Whether the last was a mixnet client's. That uses the plain port even if the hops use a bridge.
+    is_of_mixnet: bool,
     /// When any entry last responded on its port for clients, in Unix seconds.
     last_response: Option<i64>,
 }
@@ -86,21 +107,21 @@ impl Client {
     /// Reads the signers' lists if the store is a copy or the entry cannot be queried. It does so even if no ticket is due, because
     /// the delay would otherwise hold up a top-up.
     pub(super) async fn prepare_screening(&self, entry: &Listed, by_bridge: bool) -> Result<()> {
-        let (screening, http) = (&self.screening, entry.http(by_bridge));
-        let (key, is_first) = (entry.gateway.key, screening.identity.get() == [0; 32]);
-        http.iter().filter(|_| screening.with_queries.borrow().contains(&key)).for_each(EntryGateway::expect_queries);
-        let takes_queries = match &http {
-            Some(http) => http
-                .takes_queries()
-                .await
-                .inspect(|_| screening.failures.borrow_mut().last_response = Some(machine_time())),
-            None => Some(false),
-        };
-        screening.with_queries.borrow_mut().extend((takes_queries == Some(true)).then_some(key));
+        let screening = &self.screening;
+        let uses_plain_port = screening.failures.borrow().is_of_mixnet && self.settings.borrow().legacy;
+        let http = entry.http(by_bridge && !uses_plain_port);
+        let is_first = screening.identity.get() == [0; 32] && screening.failures.borrow().count == 0;
+        let key = entry.gateway.key;
+        let takes_queries = screening.probe(key, http.as_ref()).await;
         // An export makes a single attempt.
         let is_blocked =
             screening.failures.borrow().are_local(machine_time()) || self.exports && takes_queries.is_none();
-        let (has_response, takes_queries) = (takes_queries.is_some(), takes_queries != Some(false) && !is_blocked);
+        let has_response = takes_queries.is_some();
+        // Until a check succeeds, each payment would otherwise fail at three more entries.
+        let stays_blocked =
+            self.are_queries_blocked() && takes_queries != Some(true) && self.account.has_failed_check();
+        screening.is_blocked.set(is_blocked || stays_blocked);
+        let takes_queries = takes_queries != Some(false) && !self.are_queries_blocked();
         if screening.identity.replace(key) != key {
             let (reports, _) = screening.false_reports.take();
             screening.has_replaced_reporter.update(|before| before || reports >= MAX_FALSE_REPORTS);
@@ -116,6 +137,48 @@ impl Client {
             self.account.skip_spent(takes_queries, async || self.begin_delay(is_first).await).await?;
         }
         Ok(())
+    }
+
+    /// The same before a connection to the mixnet. Its client screens its own tickets, so this is needed only after failed queries.
+    pub(crate) async fn prepare_mixnet_screening(&self, entry: &Listed, by_bridge: bool) -> Result<()> {
+        let Failures { count, last_response, .. } = *self.screening.failures.borrow();
+        let mut has_failed = count > 0 || self.are_queries_blocked();
+        if !has_failed && last_response.is_none() && self.account.left(V1MixnetEntry).await? > 0 {
+            // No payment may be due for a while, and a flood at that time must not pass for a blocked network.
+            let response = Box::pin(self.screening.probe(entry.gateway.key, entry.http(by_bridge).as_ref())).await;
+            has_failed = self.exports && response.is_none();
+        }
+        if has_failed {
+            Box::pin(self.prepare_screening(entry, by_bridge)).await?;
+        }
+        self.finish_delay().await;
+        Ok(())
+    }
+
+    pub(crate) fn are_queries_blocked(&self) -> bool {
+        self.screening.is_blocked.get()
+    }
+
+    /// Records the outcome of a mixnet client's last query. If queries for the hops follow, its answer does not end their failures.
+    pub(crate) fn note_mixnet_query(&self, entry: &Gateway, has_hops: bool) {
+        match take_query_outcome(&self.account.store) {
+            Some(false) => self.note_no_answer(entry.key, true),
+            Some(true) if !has_hops || self.screening.failures.borrow().is_of_mixnet => self.note_answer(),
+            _ => {}
+        }
+    }
+
+    pub(crate) fn note_answer(&self) {
+        self.screening.failures.replace(Failures { last_response: Some(machine_time()), ..Failures::default() });
+    }
+
+    fn note_no_answer(&self, entry: [u8; 32], is_of_mixnet: bool) {
+        let mut failures = self.screening.failures.borrow_mut();
+        failures.add(entry, machine_time());
+        failures.is_of_mixnet = is_of_mixnet;
+        if failures.last_response.is_none() {
+            self.extend_wait();
+        }
     }
 
     /// Checks the ticket of the next payment to this gateway. Returns false if it may have been spent before.
@@ -192,24 +255,20 @@ impl Client {
             self.skip_queried_ticket(|queried| queried.entry != self.screening.identity.get()).await?;
         }
         let (screening, mut answer, mut left) = (&self.screening, None, None);
-        let entry = screening.entry.borrow().clone();
+        let (entry, local_error) = (screening.entry.borrow().clone(), Cell::new(None));
         let query = async |ticket: TicketQuery| {
             let Some(entry) = &entry else { return TicketStatus::Unknown };
             // Only one ticket is on record, and an imported ticketbook may have moved to the front.
             if kind == Kind::Exit
                 && let Err(error) = self.skip_queried_ticket(|queried| queried.serial != ticket.serial).await
             {
-                tracing::warn!(%error, "cannot skip an exit ticket whose serial number the entry has seen");
+                local_error.set(Some(error));
+                return TicketStatus::Unanswered;
             }
-            let record = || {
-                if kind == Kind::Exit {
-                    let queried = QueriedTicket { serial: ticket.serial.to_vec(), entry: screening.identity.get() };
-                    if self.sessions.borrow_mut().queried.replace(queried.clone()) != Some(queried) {
-                        self.store_sessions();
-                    }
-                }
+            let may_send = || {
+                kind == Kind::Entry || self.record_query(ticket).map_err(|error| local_error.set(Some(error))).is_ok()
             };
-            let status = entry.ticket_status_with(ticket, record).await;
+            let status = entry.ticket_status_with(ticket, may_send).await;
             if status == TicketStatus::Spent {
                 left = self.account.left(ticket_type(kind)).await.ok();
             }
@@ -219,7 +278,8 @@ impl Client {
             screening.is_held.set(false);
             self.begin_delay(false).await;
         };
-        let outcome = Box::pin(self.account.screen(kind, gateway.key, query, before_check)).await?;
+        let today = self.account.today().await?;
+        let outcome = Box::pin(self.account.screen((kind, gateway.key), today, query, before_check)).await;
         if matches!(outcome, Err(ScreeningError::Held)) {
             self.begin_hold();
         }
@@ -228,17 +288,15 @@ impl Client {
             error => Error::because(Exit::Node, error),
         });
         self.finish_delay().await;
+        local_error.take().map_or(Ok(()), Err)?;
         match answer {
             Some(TicketStatus::Unanswered) if outcome.is_err() => {
-                screening.failures.borrow_mut().add(screening.identity.get(), machine_time());
-                if screening.failures.borrow().last_response.is_none() {
-                    self.extend_wait();
-                }
+                self.note_no_answer(screening.identity.get(), false);
                 return Err(self.entry_fault("does not answer a query about the next ticket on its port for clients"));
             }
             Some(TicketStatus::Unknown | TicketStatus::Unanswered) => return outcome.and(Ok(false)),
             Some(status) => {
-                screening.failures.replace(Failures { last_response: Some(machine_time()), ..Failures::default() });
+                self.note_answer();
                 let is_false =
                     status == TicketStatus::Spent && Some(self.account.left(ticket_type(kind)).await?) == left;
                 screening.with_queries.borrow_mut().insert(screening.identity.get());
@@ -277,6 +335,17 @@ impl Client {
                 self.account.retry_check().await;
             }
         }
+    }
+
+    /// Saves that the entry is about to see this exit ticket's serial number.
+    fn record_query(&self, ticket: TicketQuery) -> Result<()> {
+        let queried = QueriedTicket { serial: ticket.serial.to_vec(), entry: self.screening.identity.get() };
+        let mut sessions = self.sessions.borrow_mut();
+        let before = sessions.queried.replace(queried);
+        if before == sessions.queried {
+            return Ok(());
+        }
+        sessions.store(&self.account.home).inspect_err(|_| sessions.queried = before)
     }
 
     /// An entry that has seen an exit ticket's serial number could recognise this client behind the next entry. The ticket counts

@@ -1,6 +1,8 @@
 //! Entries whose answers about tickets do not arrive, or are false.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,7 +11,10 @@ use axum::extract::State;
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use nym_node_requests::spent_query::{Request, SpentQuery, TicketStatus};
 use parking_lot::Mutex;
+use sqlx::Connection;
 use test_support::process::{Signal, signal};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
 
 use super::person::{Person, download, server, soon};
 use super::{TICKET, begin, begin_on};
@@ -26,6 +31,11 @@ struct Link {
     /// The first of these gateways that is queried calls every ticket spent.
     liars: Vec<ed25519_dalek::SigningKey>,
     last_list_request: Option<Instant>,
+    blocks_lists: bool,
+    /// Requests that name a serial number.
+    queries: usize,
+    /// A file that is replaced by a folder at the next request for a token.
+    breaks: Option<PathBuf>,
 }
 
 async fn forward(
@@ -36,6 +46,13 @@ async fn forward(
     {
         let (mut link, url) = (link.lock(), uri.to_string());
         link.last_list_request = url.contains("spent-tickets").then(Instant::now).or(link.last_list_request);
+        if url.contains("spent-tickets") && link.blocks_lists {
+            return Err(StatusCode::BAD_GATEWAY);
+        }
+        link.queries += usize::from(url.ends_with("spent-ticket") && body.len() > TOKEN_REQUEST_LENGTH);
+        if let Some(file) = link.breaks.take_if(|_| url.ends_with("spent-ticket")) {
+            std::fs::remove_file(&file).and_then(|()| std::fs::create_dir(&file)).unwrap();
+        }
         let opened = link.liars.iter().find_map(|key| Some((key.clone(), SpentQuery::open(key, &body)?)));
         if let Some((key, (query, Request::Status(..)))) = opened {
             link.liars = vec![key];
@@ -53,12 +70,81 @@ async fn forward(
     Ok((response.status(), response.headers().clone(), response.bytes().await.unwrap()))
 }
 
+/// Serves a `CONNECT` request, and passes any other to `server`.
+async fn relay(client: TcpStream, server: SocketAddr) -> std::io::Result<(u64, u64)> {
+    let (mut client, mut destination) = (BufReader::new(client), server.to_string());
+    if client.fill_buf().await?.starts_with(b"C") {
+        let mut head = String::new();
+        while client.read_line(&mut head).await? > 2 {}
+        head.split(' ').nth(1).unwrap().clone_into(&mut destination);
+        client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await?;
+    }
+    tokio::io::copy_bidirectional(&mut client, &mut TcpStream::connect(destination).await?).await
+}
+
 async fn intercept(person: &mut Person) -> Arc<Mutex<Link>> {
     let link = Arc::<Mutex<Link>>::default();
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    person.variables.push(("http_proxy", format!("http://{}", listener.local_addr().unwrap()).into()));
-    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(forward).with_state(link.clone())).into_future());
+    let (front, back) = tokio::try_join!(TcpListener::bind("127.0.0.1:0"), TcpListener::bind("127.0.0.1:0")).unwrap();
+    person.variables.push(("http_proxy", format!("http://{}", front.local_addr().unwrap()).into()));
+    let server = back.local_addr().unwrap();
+    tokio::spawn(axum::serve(back, axum::Router::new().fallback(forward).with_state(link.clone())).into_future());
+    tokio::spawn(async move {
+        while let Ok((client, _)) = front.accept().await {
+            tokio::spawn(relay(client, server));
+        }
+    });
     link
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn mixnet_mode_stops_changing_its_entry_if_the_network_drops_queries() {
+    let (network, mut person) = begin(None).await;
+    person.types("account obtain-ticketbooks --type mixnet").await;
+    person.types("tunnel set --two-hop off").await;
+    person.types("gateway set --entry-random").await;
+    let link = intercept(&mut person).await;
+
+    for (case, gateways, blocks_lists, blamed, left) in [
+        ("a flood", 1, false, 1, 49),
+        ("a network that drops queries", usize::MAX, false, 3, 48),
+        ("one that blocks the signers too", usize::MAX, true, 3, 46),
+    ] {
+        *link.lock() = Link { drops: (0, gateways), blocks_lists, ..Link::default() };
+        let avoided = person.connects().await.avoided;
+        if blocks_lists {
+            let log = person.home.path("nym-vpnc.log");
+            let failures = || std::fs::read_to_string(&log).unwrap().matches("next ticket").count();
+            let before = failures();
+            std::fs::remove_dir_all(person.home.path("mixnet")).unwrap();
+            person.types("reconnect").await;
+            person.connects().await;
+            assert!(before >= blamed && failures() == before, "the next payment fails at no entry");
+        }
+        person.types("disconnect").await;
+        std::fs::remove_file(person.home.path("sessions.json")).unwrap();
+        std::fs::remove_dir_all(person.home.path("mixnet")).unwrap();
+        assert_eq!(avoided.values().filter(|reason| reason.contains("next ticket")).count(), blamed, "{case}");
+        assert_eq!(person.types("account summary").await["ticketbooks"][0]["tickets_left"], left, "{case}");
+        assert_eq!(link.lock().last_list_request.is_some(), gateways > 1, "{case}");
+    }
+    soon(network.discard()).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_exit_ticket_is_named_to_an_entry_unless_that_is_on_record() {
+    let (network, mut person) = begin(None).await;
+    person.types("account obtain-ticketbooks").await;
+    let (link, file) = (intercept(&mut person).await, person.home.path("sessions.json"));
+    link.lock().breaks = Some(file.clone());
+    let output = soon(person.command("tunnel export exported --tickets 1").output()).await.unwrap();
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("sessions.json") && !output.status.success(),
+        "{output:?}"
+    );
+    assert_eq!(link.lock().queries, 0);
+    std::fs::remove_dir(file).unwrap();
+    assert_eq!(person.left().await, [50, 50]);
+    soon(network.discard()).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -111,6 +197,14 @@ async fn a_queried_ticket_is_skipped_if_another_ticketbook_comes_first(person: &
     sessions["queried"]["entry"] = key.to_bytes().to_vec().into();
     std::fs::write(file, sessions.to_string()).unwrap();
     person.types(&format!("gateway set --entry-id {entry}")).await;
+
+    let options = sqlx::sqlite::SqliteConnectOptions::new().filename(person.home.path(nym_vpnc::TICKETS));
+    let mut database = sqlx::SqliteConnection::connect_with(&options).await.unwrap();
+    let fault = "CREATE TRIGGER fault BEFORE UPDATE OF used ON ticketbook WHEN old.used = 0 BEGIN SELECT RAISE(FAIL, 'fault'); END";
+    sqlx::query(fault).execute(&mut database).await.unwrap();
+    let output = soon(person.command("tunnel export failed --tickets 1").output()).await.unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("skip spent") && !output.status.success(), "{output:?}");
+    sqlx::query("DROP TRIGGER fault").execute(&mut database).await.unwrap();
     person.types("tunnel export again --tickets 1").await;
     assert_eq!(person.left().await, [94, 92]);
 }
