@@ -21,6 +21,7 @@ use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
 use outage::Connections;
 use rand::rngs::OsRng;
+pub(crate) use screening::NO_ANSWER;
 use screening::Screening;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;

@@ -16,7 +16,7 @@ use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
 use nym_ticketbooks::internals::{ScreeningError, take_query_outcome};
 use tokio::time::{Instant, sleep};
 
-use crate::driver::{Client, FEW_TICKETS};
+use crate::driver::{Client, FEW_TICKETS, NO_ANSWER};
 use crate::gateways::{Directory, Gateway, Listed};
 use crate::meter::most_tickets;
 use crate::options::Timing;
@@ -46,6 +46,8 @@ pub(crate) struct Spending {
     cover: Cell<u64>,
     /// Tickets in the store at the last look.
     stock: Cell<u64>,
+    /// The last connection's payment has failed because its query was not answered.
+    is_unanswered: Cell<bool>,
     /// The last entry that was avoided because a payment was held there, and when.
     last_hold: Cell<Option<([u8; 32], Instant)>>,
 }
@@ -131,7 +133,7 @@ pub(crate) async fn enter(
         () = client.sleep_outside_checks(PATIENCE) => Err(late.into()),
     };
     // A client with any balance connects even if its payment fails.
-    client.note_mixnet_query(entry, !keeps_paying);
+    client.mixnet.is_unanswered.set(client.note_mixnet_query(entry, !keeps_paying));
     let has_paid = connected.is_err() && account.left(V1MixnetEntry).await? != before;
     // A first visit that has cost nothing does not count.
     if connected.is_err() && is_first && !has_paid {
@@ -178,6 +180,9 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
     client.note(|machine, _| machine.registered());
     let patience = Patience { connect: PATIENCE, ..Patience::default() };
     let stream = IpMixStream::connect(mixnet, exit.router.into_iter().collect(), patience).await;
+    if stream.is_err() && client.mixnet.is_unanswered.get() {
+        return Err(entry.gateway.fault(Kind::Entry, NO_ANSWER));
+    }
     let stream = stream.map_err(|error| exit.gateway.fault(Kind::Exit, format_args!("gives no tunnel: {error}")))?;
     let tunnel = smolmix::Tunnel::from_stream(stream).await.map_err(io::Error::other)?;
     let stack = tunnel.stack().await.map_err(io::Error::other)?;

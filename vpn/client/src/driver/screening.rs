@@ -35,6 +35,8 @@ const RESULT_LIFETIME: u64 = 60;
 /// For the state of the checks.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
+pub(crate) const NO_ANSWER: &str = "does not answer a query about the next ticket on its port for clients";
+
 /// The state of the queries in one run.
 #[derive(Default)]
 pub(super) struct Screening {
@@ -107,12 +109,14 @@ impl Client {
     /// Reads the signers' lists if the store is a copy or the entry cannot be queried. It does so even if no ticket is due, because
     /// the delay would otherwise hold up a top-up.
     pub(super) async fn prepare_screening(&self, entry: &Listed, by_bridge: bool) -> Result<()> {
-        let screening = &self.screening;
-        let uses_plain_port = screening.failures.borrow().is_of_mixnet && self.settings.borrow().legacy;
-        let http = entry.http(by_bridge && !uses_plain_port);
-        let is_first = screening.identity.get() == [0; 32] && screening.failures.borrow().count == 0;
-        let key = entry.gateway.key;
+        let (screening, http) = (&self.screening, entry.http(by_bridge));
+        let Failures { count, is_of_mixnet, last_response, .. } = *screening.failures.borrow();
+        let (key, is_first) = (entry.gateway.key, screening.identity.get() == [0; 32] && count == 0);
         let takes_queries = screening.probe(key, http.as_ref()).await;
+        if by_bridge && is_of_mixnet && self.settings.borrow().legacy {
+            // A response over TLS says nothing about the port that has failed.
+            screening.failures.borrow_mut().last_response = last_response;
+        }
         // An export makes a single attempt.
         let is_blocked =
             screening.failures.borrow().are_local(machine_time()) || self.exports && takes_queries.is_none();
@@ -129,6 +133,9 @@ impl Client {
         }
         screening.entry.replace(http.filter(|_| takes_queries));
         if is_blocked {
+            tracing::warn!(
+                "this network seems to block queries about tickets; relying on a check with the signers instead"
+            );
             self.delays.is_past_start.set(true);
             screening.failures.take();
         }
@@ -160,12 +167,15 @@ impl Client {
     }
 
     /// Records the outcome of a mixnet client's last query. If queries for the hops follow, its answer does not end their failures.
-    pub(crate) fn note_mixnet_query(&self, entry: &Gateway, has_hops: bool) {
-        match take_query_outcome(&self.account.store) {
+    /// Returns whether it went unanswered.
+    pub(crate) fn note_mixnet_query(&self, entry: &Gateway, has_hops: bool) -> bool {
+        let was_answered = take_query_outcome(&self.account.store);
+        match was_answered {
             Some(false) => self.note_no_answer(entry.key, true),
             Some(true) if !has_hops || self.screening.failures.borrow().is_of_mixnet => self.note_answer(),
             _ => {}
         }
+        was_answered == Some(false)
     }
 
     pub(crate) fn note_answer(&self) {
@@ -292,7 +302,7 @@ impl Client {
         match answer {
             Some(TicketStatus::Unanswered) if outcome.is_err() => {
                 self.note_no_answer(screening.identity.get(), false);
-                return Err(self.entry_fault("does not answer a query about the next ticket on its port for clients"));
+                return Err(self.entry_fault(NO_ANSWER));
             }
             Some(TicketStatus::Unknown | TicketStatus::Unanswered) => return outcome.and(Ok(false)),
             Some(status) => {
