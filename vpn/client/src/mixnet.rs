@@ -46,8 +46,6 @@ pub(crate) struct Spending {
     cover: Cell<u64>,
     /// Tickets in the store at the last look.
     stock: Cell<u64>,
-    /// The last connection's payment has failed because its query was not answered.
-    is_unanswered: Cell<bool>,
     /// The last entry that was avoided because a payment was held there, and when.
     last_hold: Cell<Option<([u8; 32], Instant)>>,
 }
@@ -102,13 +100,20 @@ async fn take_stock(client: &Client) -> Result<(u64, u64)> {
     Ok((left, spent))
 }
 
-/// Connects to the mixnet at this entry, and says whether the client pays. Unless it `keeps_paying`, it does so on a first visit only.
+pub(crate) struct Entered {
+    pub(crate) mixnet: MixnetClient,
+    pays: bool,
+    /// Its payment has failed for lack of an answer to the query. A client with any balance connects nevertheless.
+    is_unanswered: bool,
+}
+
+/// Connects to the mixnet at this entry. Unless it `keeps_paying`, the client pays on a first visit only.
 pub(crate) async fn enter(
     client: &Client,
     entry: &Gateway,
     keeps_paying: bool,
     config: DebugConfig,
-) -> Result<nym_sdk::Result<(MixnetClient, bool)>> {
+) -> Result<nym_sdk::Result<Entered>> {
     let account @ Account { home, network, .. } = &client.account;
     let today = visits(account).await?;
     if !today.exists() {
@@ -132,8 +137,7 @@ pub(crate) async fn enter(
         connected = connecting => connected,
         () = client.sleep_outside_checks(PATIENCE) => Err(late.into()),
     };
-    // A client with any balance connects even if its payment fails.
-    client.mixnet.is_unanswered.set(client.note_mixnet_query(entry, !keeps_paying));
+    let is_unanswered = client.note_mixnet_query(entry, !keeps_paying);
     let has_paid = connected.is_err() && account.left(V1MixnetEntry).await? != before;
     // A first visit that has cost nothing does not count.
     if connected.is_err() && is_first && !has_paid {
@@ -150,7 +154,7 @@ pub(crate) async fn enter(
             return Err(Error::because(Exit::Node, ScreeningError::Held));
         }
     }
-    Ok(connected.map(|client| (client, pays)))
+    Ok(connected.map(|mixnet| Entered { mixnet, pays, is_unanswered }))
 }
 
 fn is_held(error: &nym_sdk::Error) -> bool {
@@ -173,14 +177,15 @@ pub(crate) async fn serve(
 
 async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> Result<Infallible> {
     client.prepare_mixnet_screening(entry, false).await?;
-    let (mixnet, pays) = match enter(client, &entry.gateway, true, timing.config()).await? {
+    client.finish_delay().await;
+    let Entered { mixnet, pays, is_unanswered } = match enter(client, &entry.gateway, true, timing.config()).await? {
         Ok(entered) => entered,
         Err(error) => return Err(refusal(client, &entry.gateway, error).await?),
     };
     client.note(|machine, _| machine.registered());
     let patience = Patience { connect: PATIENCE, ..Patience::default() };
     let stream = IpMixStream::connect(mixnet, exit.router.into_iter().collect(), patience).await;
-    if stream.is_err() && client.mixnet.is_unanswered.get() {
+    if stream.is_err() && is_unanswered {
         return Err(entry.gateway.fault(Kind::Entry, NO_ANSWER));
     }
     let stream = stream.map_err(|error| exit.gateway.fault(Kind::Exit, format_args!("gives no tunnel: {error}")))?;

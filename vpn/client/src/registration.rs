@@ -43,7 +43,9 @@ pub(crate) async fn register(
     let mut outer = match outer {
         Ok(outer) => outer,
         Err(error) if may_fall_back => {
-            tracing::warn!(%error, "registering through the mixnet: this tunnel has no pre-shared key");
+            let warning = "the registration uses the mixnet, so this tunnel has no post-quantum pre-shared key";
+            tracing::warn!(%error, "{warning}");
+            entry.key_warning = Some(warning);
             return Box::pin(mixnet::register(entry, exit)).await;
         }
         Err(error) if bridge.is_some() => return Err(entry.fault(format_args!("does not register by QUIC: {error}"))),

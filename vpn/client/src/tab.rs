@@ -32,6 +32,8 @@ pub(crate) struct Tab<'a> {
     pub(crate) timing_warning: Option<&'static str>,
     /// Set if the gateway has just had the other role.
     pub(crate) role_warning: Option<&'static str>,
+    /// Set if the tunnel has no pre-shared key.
+    pub(crate) key_warning: Option<&'static str>,
 }
 
 impl<'a> Tab<'a> {
@@ -40,7 +42,16 @@ impl<'a> Tab<'a> {
         let (identity, now) = (gateway.identity(), machine_time());
         let session = client.sessions.borrow().open(kind, identity, client.exports, now);
         let role_warning = client.role_warning(kind, gateway);
-        Self { client, gateway, kind, session, is_carrying: false, timing_warning: None, role_warning }
+        Self {
+            client,
+            gateway,
+            kind,
+            session,
+            is_carrying: false,
+            timing_warning: None,
+            role_warning,
+            key_warning: None,
+        }
     }
 
     /// Bytes for a ticket.

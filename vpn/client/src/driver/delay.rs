@@ -68,7 +68,7 @@ impl Client {
     }
 
     /// Returns when the gateways may be contacted again.
-    pub(super) async fn finish_delay(&self) {
+    pub(crate) async fn finish_delay(&self) {
         self.end_check();
         if let Some(seconds @ 1..) = self.remaining_delay() {
             let outcome = if self.account.has_failed_check() {

@@ -18,14 +18,11 @@ use tokio::sync::Mutex;
 use tokio::time::sleep;
 
 use super::Client;
+use super::failures::Failures;
 use crate::gateways::{Gateway, Listed};
 use crate::sessions::QueriedTicket;
 use crate::{Error, Kind, Result, ticket_type};
 
-/// Failed payments in a row after which the client may stop relying on queries.
-const MAX_UNANSWERED: usize = 3;
-/// Seconds for which an entry's response shows that this machine's network does not block the port for clients.
-const RESPONSE_LIFETIME: u64 = 3600;
 /// Unconfirmed reports of a spent ticket in a row after which an entry counts as failed. Each causes a check and a delay.
 const MAX_FALSE_REPORTS: usize = 2;
 /// Seconds for which it is then not queried.
@@ -61,62 +58,38 @@ pub(super) struct Screening {
     turn: Mutex<()>,
 }
 
-impl Screening {
-    /// Whether this entry takes queries. `None` if it does not respond.
-    async fn probe(&self, key: [u8; 32], http: Option<&EntryGateway>) -> Option<bool> {
-        let Some(http) = http else { return Some(false) };
-        if self.with_queries.borrow().contains(&key) {
-            http.expect_queries();
-        }
-        let takes_queries = http.takes_queries().await?;
-        self.failures.borrow_mut().last_response = Some(machine_time());
-        self.with_queries.borrow_mut().extend(takes_queries.then_some(key));
-        Some(takes_queries)
-    }
-}
-
-/// The payments that have failed in a row for lack of an answer.
-#[derive(Default)]
-struct Failures {
-    count: usize,
-    /// Those of them at another entry than the one before. Each may cost an exit ticket.
-    changes: usize,
-    last_entry: Option<[u8; 32]>,
-    /// Whether the last was a mixnet client's. That uses the plain port even if the hops use a bridge.
-    is_of_mixnet: bool,
-    /// When any entry last responded on its port for clients, in Unix seconds.
-    last_response: Option<i64>,
-}
-
-impl Failures {
-    fn add(&mut self, entry: [u8; 32], now: i64) {
-        // Nothing is sent there between payments, so the port counts as open until the first failure.
-        if self.count == 0 {
-            self.last_response = self.last_response.and(Some(now));
-        }
-        self.count += 1;
-        self.changes += usize::from(self.last_entry.replace(entry) != Some(entry));
-    }
-
-    /// Whether the cause seems to be this machine's network. A flood of one entry must not lead to a direct request.
-    fn are_local(&self, now: i64) -> bool {
-        let has_response = self.last_response.is_some_and(|at| now.abs_diff(at) < RESPONSE_LIFETIME);
-        self.changes >= MAX_UNANSWERED || self.count >= MAX_UNANSWERED && !has_response
-    }
+/// The result of a request for a token.
+struct Probe {
+    http: Option<EntryGateway>,
+    /// `None` if the entry has not responded.
+    takes_queries: Option<bool>,
 }
 
 impl Client {
     /// Reads the signers' lists if the store is a copy or the entry cannot be queried. It does so even if no ticket is due, because
     /// the delay would otherwise hold up a top-up.
     pub(super) async fn prepare_screening(&self, entry: &Listed, by_bridge: bool) -> Result<()> {
-        let (screening, http) = (&self.screening, entry.http(by_bridge));
-        let Failures { count, is_of_mixnet, last_response, .. } = *screening.failures.borrow();
-        let (key, is_first) = (entry.gateway.key, screening.identity.get() == [0; 32] && count == 0);
-        let takes_queries = screening.probe(key, http.as_ref()).await;
-        if by_bridge && is_of_mixnet && self.settings.borrow().legacy {
-            // A response over TLS says nothing about the port that has failed.
-            screening.failures.borrow_mut().last_response = last_response;
+        let probe = self.probe(entry, by_bridge).await;
+        self.use_entry(entry.gateway.key, probe).await
+    }
+
+    async fn probe(&self, entry: &Listed, by_bridge: bool) -> Probe {
+        let (screening, key) = (&self.screening, entry.gateway.key);
+        let Some(http) = entry.http(by_bridge) else { return Probe { http: None, takes_queries: Some(false) } };
+        if screening.with_queries.borrow().contains(&key) {
+            http.expect_queries();
         }
+        let takes_queries = http.takes_queries().await;
+        if let Some(takes_queries) = takes_queries {
+            screening.failures.borrow_mut().note_response(by_bridge && self.settings.borrow().legacy, machine_time());
+            screening.with_queries.borrow_mut().extend(takes_queries.then_some(key));
+        }
+        Probe { http: Some(http), takes_queries }
+    }
+
+    async fn use_entry(&self, key: [u8; 32], Probe { http, takes_queries }: Probe) -> Result<()> {
+        let screening = &self.screening;
+        let is_first = screening.identity.get() == [0; 32] && screening.failures.borrow().is_empty();
         // An export makes a single attempt.
         let is_blocked =
             screening.failures.borrow().are_local(machine_time()) || self.exports && takes_queries.is_none();
@@ -146,19 +119,17 @@ impl Client {
         Ok(())
     }
 
-    /// The same before a connection to the mixnet. Its client screens its own tickets, so this is needed only after failed queries.
+    /// [`Self::prepare_screening`] for a mixnet client. That screens its own tickets, so this is needed only after failed queries.
     pub(crate) async fn prepare_mixnet_screening(&self, entry: &Listed, by_bridge: bool) -> Result<()> {
-        let Failures { count, last_response, .. } = *self.screening.failures.borrow();
-        let mut has_failed = count > 0 || self.are_queries_blocked();
-        if !has_failed && last_response.is_none() && self.account.left(V1MixnetEntry).await? > 0 {
-            // No payment may be due for a while, and a flood at that time must not pass for a blocked network.
-            let response = Box::pin(self.screening.probe(entry.gateway.key, entry.http(by_bridge).as_ref())).await;
-            has_failed = self.exports && response.is_none();
+        let has_failed = !self.screening.failures.borrow().is_empty() || self.are_queries_blocked();
+        let has_response = self.screening.failures.borrow().has_response();
+        // No payment may be due for a while, and a flood at that time must not pass for a blocked network.
+        if has_failed || !has_response && self.account.left(V1MixnetEntry).await? > 0 {
+            let probe = Box::pin(self.probe(entry, by_bridge)).await;
+            if has_failed || self.exports && probe.takes_queries.is_none() {
+                Box::pin(self.use_entry(entry.gateway.key, probe)).await?;
+            }
         }
-        if has_failed {
-            Box::pin(self.prepare_screening(entry, by_bridge)).await?;
-        }
-        self.finish_delay().await;
         Ok(())
     }
 
@@ -166,27 +137,25 @@ impl Client {
         self.screening.is_blocked.get()
     }
 
-    /// Records the outcome of a mixnet client's last query. If queries for the hops follow, its answer does not end their failures.
-    /// Returns whether it went unanswered.
-    pub(crate) fn note_mixnet_query(&self, entry: &Gateway, has_hops: bool) -> bool {
+    /// Records the outcome of a mixnet client's last query, and returns whether it went unanswered.
+    pub(crate) fn note_mixnet_query(&self, entry: &Gateway, precedes_hops: bool) -> bool {
         let was_answered = take_query_outcome(&self.account.store);
         match was_answered {
             Some(false) => self.note_no_answer(entry.key, true),
-            Some(true) if !has_hops || self.screening.failures.borrow().is_of_mixnet => self.note_answer(),
-            _ => {}
+            Some(true) => self.screening.failures.borrow_mut().note_answer(precedes_hops, machine_time()),
+            None => {}
         }
         was_answered == Some(false)
     }
 
     pub(crate) fn note_answer(&self) {
-        self.screening.failures.replace(Failures { last_response: Some(machine_time()), ..Failures::default() });
+        self.screening.failures.borrow_mut().note_answer(false, machine_time());
     }
 
     fn note_no_answer(&self, entry: [u8; 32], is_of_mixnet: bool) {
         let mut failures = self.screening.failures.borrow_mut();
-        failures.add(entry, machine_time());
-        failures.is_of_mixnet = is_of_mixnet;
-        if failures.last_response.is_none() {
+        failures.add(entry, is_of_mixnet, machine_time());
+        if !failures.has_response() {
             self.extend_wait();
         }
     }
@@ -369,20 +338,5 @@ impl Client {
             self.paid[Kind::Exit as usize].update(|paid| paid + 1);
         }
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn one_entry_that_has_responded_causes_no_direct_request_for_an_hour() {
-        let mut failures = Failures { last_response: Some(-86_400), ..Failures::default() };
-        (0..100).for_each(|now| failures.add([1; 32], now));
-        failures.add([2; 32], 100);
-        assert!(!failures.are_local(3599) && failures.are_local(3600));
-        failures.add([1; 32], 100);
-        assert!(failures.are_local(100));
     }
 }

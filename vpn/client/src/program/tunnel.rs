@@ -235,7 +235,7 @@ fn advise(context: &Context, before: &Options, options: &Options) {
     if before.route().mixnet != Some(timing) && timing.idle_rate() > 0.0 {
         let minutes = TicketType::V1MixnetEntry.bandwidth() as f64 / (timing.idle_rate() * PACKET) / 60.0;
         context.note(format_args!(
-            "mixnet mode spends mixnet tickets. Its cover traffic uses a ticket every {minutes:.0} minutes, also while idle"
+            "mixnet mode spends mixnet tickets. Its cover traffic uses a ticket every {minutes:.1} minutes, also while idle"
         ));
     }
     if options.circumvention_transports {

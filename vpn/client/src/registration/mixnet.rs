@@ -22,7 +22,7 @@ pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<
     let checks = check_count(&entry.client.account.store);
     // Only the day's first visit is paid for; later ones live on that.
     let mut client = match enter(entry.client, entry.gateway, false, DebugConfig::default()).await? {
-        Ok((client, _)) => client,
+        Ok(entered) => entered.mixnet,
         Err(error) => return Err(entry.fault(format_args!("is also unreachable as a mixnet gateway: {error}"))),
     };
     // A mixnet client does not wait after its check, which also covers the tickets of both hops.

@@ -233,6 +233,8 @@ async fn a_blocked_port_is_gone_around_through_the_mixnet_if_that_is_allowed() {
     person.sees(|status| status.avoided.values().any(|reason| reason.contains("--legacy on"))).await;
     person.types("tunnel set --legacy on").await;
     person.gets_through(port).await;
+    let warning = |status: &nym_vpnc::Status| status.entry.clone().and_then(|entry| entry.warning).unwrap_or_default();
+    person.sees(|status| warning(status).contains("pre-shared key")).await;
     assert_eq!(at_exit.connections_seen(), 0);
     // What was paid at one door counts at the other.
     for cut in [Cut::Nowhere, Cut::Port] {
