@@ -140,15 +140,15 @@ impl Work {
         if self.slow_packets.take_if(|slow| *slow == SLOW_PACKETS).is_some() {
             tracing::warn!(
                 ?took,
-                "building packets is too slow to keep the sending schedule: build with --release, or with \
-                 `opt-level = 3` under `[profile.dev.package.\"*\"]`"
+                "building packets is too slow to keep the sending schedule: the machine is overloaded, or the program \
+                 was built without --release or `opt-level = 3` under `[profile.dev.package.\"*\"]`"
             );
         }
         if let Some(lost_percent) = self.loops.look(self.engine.cover_loops(), &self.line) {
             tracing::warn!(
                 lost_percent,
-                "cover loops do not return although the gateway answers: mixnodes are failing, or somebody drops this \
-                 client's packets to trace it"
+                "cover loops do not return although the gateway answers: the bandwidth is used up, this machine or the \
+                 mixnodes are overloaded or failing, or somebody drops this client's packets to trace it"
             );
         }
         Some(packet)

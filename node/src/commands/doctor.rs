@@ -396,7 +396,8 @@ async fn check_bond(api: &NymApiClient, settings: &Settings, identity: &str, che
     let Some(bond) =
         nodes.into_iter().map(|node| node.bond_information).find(|bond| bond.node.identity_key == identity)
     else {
-        checks.bad("bond", format!("no node has identity {identity}: run `nym-node bonding-information`"));
+        let advice = "run `nym-node bonding-information`, or wait a minute if you have just bonded it";
+        checks.bad("bond", format!("no node has identity {identity}: {advice}"));
         return None;
     };
     let port = bond.node.custom_http_port.unwrap_or(USUAL_HTTP_PORT);
