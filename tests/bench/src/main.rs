@@ -58,8 +58,8 @@ pub struct Options {
     /// For the lines: only the one of this name.
     #[arg(long)]
     line: Option<String>,
-    /// For the soak: how long it runs.
-    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(3..=100_000))]
+    /// For the soak: how long it runs. Memory still grows in the first hour, while caches fill.
+    #[arg(long, default_value_t = 120, value_parser = clap::value_parser!(u32).range(3..=100_000))]
     minutes: u32,
     /// Write the rows as a JSON array.
     #[arg(long)]

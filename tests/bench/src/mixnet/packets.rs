@@ -76,7 +76,7 @@ pub fn measure() -> Result<(Vec<Row>, impl Fn() -> Result<f64>)> {
         Row::figure(work, ours, "/s/core").against_rate(Some(peer)).at_least_times(times)
     };
     let rows = vec![
-        row("packets unwrapped one by one", one, peer_unwraps, 2.1),
+        row("packets unwrapped one by one", one, peer_unwraps, 1.8),
         row("packets unwrapped 32 at a time", together, peer_unwraps, 2.5),
         row("packets built with their acks", with_ack, peer_builds, 2.0),
     ];

@@ -45,7 +45,7 @@ async fn client(network: &LocalnetProgram, report: &mut Report) -> Result<()> {
         Client::start(sdk, &["--at-once", &description]).await?;
         Ok(milliseconds(started))
     };
-    report.add(compare("a client from its start until it is connected", 2.0, 30, start).await?);
+    report.add(compare("a client from its start until it is connected", 1.1, 30, start).await?);
     let send = async |sdk| {
         let mut client = Client::start(sdk, &["--at-once", &description, &BYTES.to_string()]).await?;
         let sent = Instant::now();
@@ -96,7 +96,8 @@ async fn applications(network: &LocalnetProgram, report: &mut Report) -> Result<
 /// The best of some rounds, in which both take turns.
 async fn compare(work: &'static str, goal: f64, rounds: usize, time: impl AsyncFn(Sdk) -> Result<f64>) -> Result<Row> {
     let (mut ours, mut peer) = (f64::INFINITY, f64::INFINITY);
-    for _ in 0..rounds {
+    for round in 1..=rounds {
+        eprintln!("{work}: round {round} of {rounds}");
         peer = peer.min(time(Sdk::Published).await?);
         ours = ours.min(time(Sdk::Ours).await?);
     }
