@@ -228,6 +228,8 @@ async fn the_gateway_is_restored(month: &mut Month, moment: Backup) {
         month.all_paid().await;
     }
     month.ordinary_day().await;
+    // The restored gateway would otherwise recover the paid tickets too, and count them.
+    month.all_seen_paid().await;
     month.paid_and_forgotten += month.taken - in_backup;
 
     month.take(3).await;

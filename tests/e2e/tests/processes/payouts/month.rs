@@ -1,5 +1,6 @@
 //! The network of the payout tests, its calendar, and the test's own count of what the gateway is owed.
 
+use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use cosmwasm_std::coins;
@@ -7,6 +8,8 @@ use cw4::Member;
 use ed25519_dalek::SigningKey;
 use localnet::{Account, User, beside, free_port};
 use mixnet_rig::gateway::{GatewayProcess, TicketCounts};
+use nym_api_requests::SignedMessage;
+use nym_api_requests::payouts::UnpaidQuery;
 use nym_ecash::{CredentialSpendingData, EcashDay, TICKETBOOK_SIZE};
 use nyxd_client::{AccountId, chain_time};
 
@@ -194,6 +197,23 @@ impl Month {
         let price = self.network.quorum.ecash.default_deposit().await.unwrap().amount.u128();
         let income = u128::from(owed - self.paid_to_earlier_payees) * price / u128::from(TICKETBOOK_SIZE);
         assert_eq!(self.balance(&self.payee).await, income, "the balance of {}\n{}", self.payee, self.state().await);
+    }
+
+    /// Waits until no ticket is listed as unpaid by a threshold of the members. One that has missed a vote keeps listing its tickets.
+    pub async fn all_seen_paid(&self) {
+        let seed = nym_keyfiles::ED25519.read_private(&self.gateway.folder().join("data/ed25519_identity")).unwrap();
+        let identity = SigningKey::from_bytes(&seed);
+        let query = SignedMessage::sign(UnpaidQuery::new(identity.verifying_key().to_bytes(), 0), &identity);
+        self.until("the signers see the payout", async || {
+            let mut listings = HashMap::<_, usize>::new();
+            for signer in &self.network.signers[..self.members] {
+                for ticket in signer.api().unpaid_tickets(&query).await.unwrap().tickets {
+                    *listings.entry(ticket.serial).or_default() += 1;
+                }
+            }
+            listings.values().all(|count| *count < self.members - self.members / 3)
+        })
+        .await;
     }
 
     pub async fn until(&self, what: &str, condition: impl AsyncFn() -> bool) {
