@@ -327,9 +327,7 @@ impl Client {
         }
         entry.provide().await?;
         exit.provide().await?;
-        // In this order, because a hold can end during the delay.
         self.finish_delay().await;
-        self.end_hold().await;
         let is_built_in = first.declared.has_built_in_bridge();
         let hops = Box::pin(register(&mut entry, &mut exit, bridge.as_ref().filter(|_| is_built_in))).await?;
         self.note(|machine, _| machine.registered());

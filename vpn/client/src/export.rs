@@ -41,10 +41,12 @@ pub async fn export(
     std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
     client.wish(tickets.into());
     let pair = client.select(&mut directory, &settings.gateways, &route, false).await?;
-    tokio::select! {
+    let files = tokio::select! {
         files = Box::pin(pay_and_write(&client, pair.each_ref(), folder, tickets)) => files,
         never = Box::pin(client.complete_checks()) => match never {},
-    }
+    };
+    client.end_check();
+    files
 }
 
 async fn pay_and_write(

@@ -1,5 +1,6 @@
 //! The client's dealings with one gateway: the only place where tickets leave.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -28,12 +29,8 @@ pub(crate) struct Tab<'a> {
     pub(crate) session: Session,
     /// Traffic may flow that the disk does not know of.
     pub(crate) is_carrying: bool,
-    /// Set once a payment could be linked to this machine.
-    pub(crate) timing_warning: Option<&'static str>,
-    /// Set if the gateway has just had the other role.
-    pub(crate) role_warning: Option<&'static str>,
-    /// Set if the tunnel has no pre-shared key.
-    pub(crate) key_warning: Option<&'static str>,
+    /// The risks to the user's anonymity that `status` shows for this hop.
+    pub(crate) warnings: BTreeSet<&'static str>,
 }
 
 impl<'a> Tab<'a> {
@@ -41,17 +38,8 @@ impl<'a> Tab<'a> {
     pub(crate) fn open(client: &'a Client, kind: Kind, gateway: &'a Gateway) -> Self {
         let (identity, now) = (gateway.identity(), machine_time());
         let session = client.sessions.borrow().open(kind, identity, client.exports, now);
-        let role_warning = client.role_warning(kind, gateway);
-        Self {
-            client,
-            gateway,
-            kind,
-            session,
-            is_carrying: false,
-            timing_warning: None,
-            role_warning,
-            key_warning: None,
-        }
+        let warnings = client.role_warning(kind, gateway).into_iter().collect();
+        Self { client, gateway, kind, session, is_carrying: false, warnings }
     }
 
     /// Bytes for a ticket.
@@ -102,7 +90,7 @@ impl<'a> Tab<'a> {
             self.session.unanswered = Some(payment?);
             if let Some(warning) = account.timing_warning() {
                 tracing::warn!(%kind, "{warning}");
-                self.timing_warning = Some(warning);
+                self.warnings.insert(warning);
             }
             self.session.tickets += 1;
             self.client.paid[kind as usize].update(|paid| paid + 1);

@@ -7,6 +7,7 @@ use std::cell::Cell;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use nym_ticketbooks::internals::check_count;
 use nyxd_client::machine_time;
 use rand::Rng as _;
 use rand::rngs::OsRng;
@@ -31,44 +32,67 @@ pub(super) struct Delays {
     pub(super) is_past_start: Cell<bool>,
     /// The delays that have ended.
     pub(super) count: Cell<u64>,
+    /// The store's number of checks before a mixnet client was started for a registration.
+    earlier_checks: Cell<Option<u64>>,
 }
 
 impl Client {
     /// Call it before the signers are contacted, and [`Self::finish_delay`] afterwards. Only at the start of a run has
     /// no server seen or chosen the time.
     pub(super) async fn begin_delay(&self, is_at_start: bool) {
+        if self.begin_check() && !is_at_start {
+            sleep(MAX_DELAY_BEFORE.mul_f64(rand::random())).await;
+        }
+    }
+
+    /// Makes [`Self::finish_delay`] wait after a check that was made without [`Self::begin_delay`].
+    pub(super) fn note_check(&self) {
+        self.delays.is_past_start.set(true);
+        self.begin_check();
+    }
+
+    /// The same for any check that a mixnet client is about to make, even if it then fails to connect.
+    pub(crate) fn watch_checks(&self) {
+        self.delays.earlier_checks.set(Some(check_count(&self.account.store)));
+    }
+
+    /// Returns whether the check needs delays.
+    fn begin_check(&self) -> bool {
         // After a purchase or a direct request for the node list, the user gets a warning instead.
         let is_linkable_anyway =
             !self.delays.is_past_start.get() && !self.is_delayed() && self.account.timing_warning().is_some();
         if is_linkable_anyway || self.account.is_development() {
-            return;
+            return false;
         }
         tracing::warn!("{NOTICE}");
         self.sessions.borrow_mut().is_checking = true;
         self.store_sessions();
         self.show_delay(NOTICE);
-        if !is_at_start {
-            sleep(MAX_DELAY_BEFORE.mul_f64(rand::random())).await;
-        }
-    }
-
-    /// Waits after a check that was made without [`Self::begin_delay`].
-    pub(crate) async fn delay_after_check(&self) {
-        self.delays.is_past_start.set(true);
-        self.begin_delay(true).await;
-        self.finish_delay().await;
+        true
     }
 
     /// Starts the delay after a check, also after one that a failure or a restart has interrupted.
-    pub(super) fn end_check(&self) {
+    pub(crate) fn end_check(&self) {
+        self.end_hold();
+        if self.delays.earlier_checks.take().is_some_and(|earlier| check_count(&self.account.store) > earlier) {
+            self.note_check();
+        }
         if std::mem::take(&mut self.sessions.borrow_mut().is_checking) {
             self.sessions.borrow_mut().delay_end = Some(machine_time() + OsRng.gen_range(DELAY_AFTER));
             self.store_sessions();
         }
     }
 
-    /// Returns when the gateways may be contacted again.
+    /// Returns when the gateways may be contacted again, after a check or after a retry that has ended a hold.
     pub(crate) async fn finish_delay(&self) {
+        self.sleep_after_check().await;
+        // Retries continue during the delay.
+        while self.end_hold() {
+            self.sleep_after_check().await;
+        }
+    }
+
+    async fn sleep_after_check(&self) {
         self.end_check();
         if let Some(seconds @ 1..) = self.remaining_delay() {
             let outcome = if self.account.has_failed_check() {
@@ -113,5 +137,84 @@ impl Client {
             }
             true
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use nym_network::Network;
+    use tempfile::TempDir;
+    use tokio::sync::watch;
+    use tokio::time::Instant;
+
+    use super::*;
+    use crate::gateways::{Directory, Gateway};
+    use crate::names::Rules;
+    use crate::sessions::Sessions;
+    use crate::{Account, Home, Kind, Settings};
+
+    /// Its network is not local, so it has delays, and has no contracts, so nothing is sent. No check has failed, so
+    /// `begin_hold` leaves the state that follows a successful retry.
+    async fn client() -> (Client, TempDir) {
+        let folder = tempfile::tempdir().unwrap();
+        let home = Home::open(&folder.path().join("vpn")).unwrap();
+        let network = Network::local("https://chain.invalid/", "https://api.invalid/").unwrap();
+        let directory = Directory::new(&home, &network.details).unwrap();
+        let rules = watch::channel(Rules::new(&home, &home.options().unwrap()).unwrap()).1;
+        let account = Account::open(home, network).await.unwrap();
+        tokio::time::pause();
+        (Client::new(account, watch::channel(Settings::default()).1, rules, &directory, false).unwrap(), folder)
+    }
+
+    #[tokio::test]
+    async fn a_hold_that_ends_during_a_delay_gets_its_own_delay() {
+        let (client, _folder) = client().await;
+        client.sessions.borrow_mut().delay_end = Some(machine_time() + 50);
+        let retry = async {
+            sleep(Duration::from_secs(10)).await;
+            client.begin_hold();
+            Instant::now()
+        };
+        let ((), retried_at) = tokio::join!(client.finish_delay(), retry);
+        assert!(retried_at.elapsed() >= Duration::from_secs(60), "{:?}", retried_at.elapsed());
+    }
+
+    #[tokio::test]
+    async fn a_check_and_a_hold_that_have_both_ended_share_one_delay() {
+        let (client, _folder) = client().await;
+        client.begin_delay(true).await;
+        client.begin_hold();
+        client.finish_delay().await;
+        assert_eq!(client.delays.count.get(), 1);
+        assert_eq!(screen_after_delay(&client).await, Some(true));
+    }
+
+    #[tokio::test]
+    async fn a_saved_result_is_not_used_right_after_a_hold() {
+        let (client, _folder) = client().await;
+        for _ in 0..2 {
+            client.begin_hold();
+            assert_eq!(screen_after_delay(&client).await, None);
+        }
+        assert_eq!(screen_after_delay(&client).await, Some(true));
+    }
+
+    #[tokio::test]
+    async fn the_delay_after_a_hold_is_stored_when_the_client_stops() {
+        let (client, _folder) = client().await;
+        let before = machine_time();
+        client.begin_hold();
+        client.end_check();
+        assert!(Sessions::load(&client.account.home).unwrap().delay_end > Some(before + 60));
+    }
+
+    /// The wall clock does not follow the paused one, so this removes the last delay's end.
+    async fn screen_after_delay(client: &Client) -> Option<bool> {
+        client.sessions.borrow_mut().delay_end = None;
+        let gateway =
+            Gateway { key: [1; 32], addresses: vec![], performance: 100, vpn: nym_node_requests::Vpn::default() };
+        client.screen(Kind::Entry, &gateway).await.unwrap()
     }
 }

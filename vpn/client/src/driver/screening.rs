@@ -167,17 +167,16 @@ impl Client {
         let (screening, delays) = (&self.screening, self.delays.count.get());
         let _turn = screening.turn.lock().await;
         let earlier = screening.unused_results.borrow_mut()[kind as usize].take();
-        if let Some((is_checked, _)) = earlier.filter(|(_, at)| machine_time().abs_diff(*at) < RESULT_LIFETIME) {
-            self.finish_delay().await;
+        let earlier = earlier.filter(|(_, at)| machine_time().abs_diff(*at) < RESULT_LIFETIME);
+        self.finish_delay().await;
+        if let Some((is_checked, _)) = earlier {
             return Ok((self.delays.count.get() == delays).then_some(is_checked));
         }
-        self.end_hold().await;
         self.ensure_few_false_reports()?;
         // First, because the query must not name an imported ticket that is then skipped.
         Box::pin(self.account.skip_spent(true, async || self.begin_delay(false).await)).await?;
         self.finish_delay().await;
         let outcome = Box::pin(self.query_entry(kind, gateway)).await;
-        self.end_hold().await;
         self.ensure_few_false_reports()?;
         if self.delays.count.get() == delays {
             return outcome.map(Some);
@@ -197,12 +196,12 @@ impl Client {
     }
 
     /// If the retry for which payments were waiting has succeeded, they must not follow it at once. Returns whether it has.
-    pub(crate) async fn end_hold(&self) -> bool {
+    pub(super) fn end_hold(&self) -> bool {
         let has_ended = !self.account.has_failed_check() && self.screening.is_held.take();
         if has_ended {
             // The reports may have been right.
             self.screening.false_reports.take();
-            self.delay_after_check().await;
+            self.note_check();
         }
         has_ended
     }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::{MixnetClient, MixnetMessageSender, Recipient};
-use nym_ticketbooks::internals::check_count;
 use nym_vpn_requests::Error::Malformed;
 use nym_vpn_requests::authenticator::{Answer, Proof, Question, Request, Response, VERSION};
 use nym_wireguard::{Hop, PublicKey};
@@ -18,17 +17,15 @@ use crate::{Result, ticket_type};
 const FAREWELL: Duration = Duration::from_millis(200);
 
 pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
-    entry.client.end_hold().await;
-    let checks = check_count(&entry.client.account.store);
+    entry.client.finish_delay().await;
+    // A mixnet client does not wait after its check, which also covers the tickets of both hops.
+    entry.client.watch_checks();
     // Only the day's first visit is paid for; later ones live on that.
     let mut client = match enter(entry.client, entry.gateway, false, DebugConfig::default()).await? {
         Ok(entered) => entered.mixnet,
         Err(error) => return Err(entry.fault(format_args!("is also unreachable as a mixnet gateway: {error}"))),
     };
-    // A mixnet client does not wait after its check, which also covers the tickets of both hops.
-    if !entry.client.end_hold().await && check_count(&entry.client.account.store) > checks {
-        entry.client.delay_after_check().await;
-    }
+    entry.client.finish_delay().await;
     let (entry, exit) = (enrol(&mut client, entry).await?, enrol(&mut client, exit).await?);
     client.disconnect_within(FAREWELL).await;
     Ok([entry, exit])
