@@ -98,7 +98,11 @@ impl fmt::Display for Standing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotBonded { identity } => {
-                write!(f, "not bonded: no node has identity {identity}; run `nym-node bonding-information`")
+                write!(
+                    f,
+                    "not bonded: no node has identity {identity}; run `nym-node bonding-information`, \
+                     or wait a minute if you have just bonded it"
+                )
             }
             Self::NotListed { node_id, reason } => {
                 write!(f, "node {node_id} is bonded and not listed")?;

@@ -396,8 +396,7 @@ async fn check_bond(api: &NymApiClient, settings: &Settings, identity: &str, che
     let Some(bond) =
         nodes.into_iter().map(|node| node.bond_information).find(|bond| bond.node.identity_key == identity)
     else {
-        let advice = "run `nym-node bonding-information`, or wait a minute if you have just bonded it";
-        checks.bad("bond", format!("no node has identity {identity}: {advice}"));
+        checks.bad("bond", format!("no node has identity {identity}"));
         return None;
     };
     let port = bond.node.custom_http_port.unwrap_or(USUAL_HTTP_PORT);
