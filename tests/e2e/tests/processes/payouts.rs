@@ -184,7 +184,7 @@ async fn a_signer_stalls(month: &mut Month) {
 
 async fn signers_are_down_over_midnight(month: &mut Month) {
     month.begin("too many signers are down from 23:00 to 02:00");
-    let (up, payments) = (month.members - month.members / 3 - 1, month.payments(3).await);
+    let (up, payments) = (month.threshold() - 1, month.payments(3).await);
     for signer in &mut month.network.signers[up..] {
         signer.kill().await;
     }
@@ -277,7 +277,7 @@ async fn the_operator_states_another_payee(month: &mut Month) {
     month.take(1).await;
     let mut state = command("nym-cli").unwrap();
     state.arg("-c").arg(month.network.env_file()).args(["ecash", "state-payee", "--private-key"]);
-    state.arg(month.gateway.folder().join("data/ed25519_identity"));
+    state.arg(month.identity_file());
     let stated = state.args(["--account", month.expect_new_payee().await.as_ref()]).output().unwrap();
     assert!(stated.status.success(), "{stated:?}");
     month.ordinary_day().await;

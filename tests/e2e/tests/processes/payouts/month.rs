@@ -1,6 +1,7 @@
 //! The network of the payout tests, its calendar, and the test's own count of what the gateway is owed.
 
 use std::collections::HashMap;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use cosmwasm_std::coins;
@@ -199,9 +200,18 @@ impl Month {
         assert_eq!(self.balance(&self.payee).await, income, "the balance of {}\n{}", self.payee, self.state().await);
     }
 
+    pub fn threshold(&self) -> usize {
+        self.members - self.members / 3
+    }
+
+    /// The gateway's private identity key.
+    pub fn identity_file(&self) -> PathBuf {
+        self.gateway.folder().join("data/ed25519_identity")
+    }
+
     /// Waits until no ticket is listed as unpaid by a threshold of the members. One that has missed a vote keeps listing its tickets.
     pub async fn all_seen_paid(&self) {
-        let seed = nym_keyfiles::ED25519.read_private(&self.gateway.folder().join("data/ed25519_identity")).unwrap();
+        let seed = nym_keyfiles::ED25519.read_private(&self.identity_file()).unwrap();
         let identity = SigningKey::from_bytes(&seed);
         let query = SignedMessage::sign(UnpaidQuery::new(identity.verifying_key().to_bytes(), 0), &identity);
         self.until("the signers see the payout", async || {
@@ -211,7 +221,7 @@ impl Month {
                     *listings.entry(ticket.serial).or_default() += 1;
                 }
             }
-            listings.values().all(|count| *count < self.members - self.members / 3)
+            listings.values().all(|count| *count < self.threshold())
         })
         .await;
     }
