@@ -6,6 +6,8 @@ repo=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$repo"
 target=${CARGO_TARGET_DIR:-$repo/target}
 stage_report=()
+# Debian keeps ip, nft and nginx outside an ordinary user's PATH.
+PATH=$PATH:/usr/sbin:/sbin
 
 say() { printf '\n== %s\n' "$*" >&2; }
 
@@ -134,10 +136,10 @@ loopback_only="--config=target.'cfg(unix)'.runner = ['$repo/tests/loopback-only'
 # One test more runs than there are cores, because many of them wait.
 nextest() {
     local report=$repo/target/nextest/default/junit.xml status=0
-    PATH=$PATH:/usr/sbin:/sbin need ip iproute2
+    need ip iproute2
     rm -f "$report"
     NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} workspace_cargo nextest run --cargo-profile "$NYM_PROFILE" \
-        --locked --workspace "$loopback_only" "$@" || status=$?
+        --locked --workspace "${loopback_only%]}, '--if-possible']" "$@" || status=$?
     [ ! -f "$report" ] || print_slowest "$report"
     return "$status"
 }
