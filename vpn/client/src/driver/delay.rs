@@ -144,10 +144,16 @@ impl Client {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
+    use mixnet_rig::vpn::Mint;
+    use nym_ecash::TicketType;
     use nym_network::Network;
+    use nym_ticketbooks::{Buyer, HttpApis};
+    use nyxd_client::dkg::Dkg;
+    use nyxd_client::ecash::Ecash;
+    use nyxd_client::{AccountId, QueryClient};
     use tempfile::TempDir;
     use tokio::sync::watch;
-    use tokio::time::Instant;
+    use tokio::time::{Instant, timeout};
 
     use super::*;
     use crate::gateways::{Directory, Gateway};
@@ -208,6 +214,26 @@ mod tests {
         client.begin_hold();
         client.end_check();
         assert!(Sessions::load(&client.account.home).unwrap().delay_end > Some(before + 60));
+    }
+
+    #[tokio::test]
+    async fn a_registration_waits_after_the_check_of_a_mixnet_client_that_was_cancelled() {
+        let (client, _folder) = client().await;
+        client.watch_checks();
+        client.finish_delay().await;
+        assert_eq!(client.delays.count.get(), 0);
+
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/", silent.local_addr().unwrap());
+        let chain = QueryClient::from_network(&Network::local(&url, &url).unwrap()).unwrap();
+        let (contract, limit) = (AccountId::new("n", &[1; 32]).unwrap(), Duration::from_millis(1));
+        let (ecash, dkg) = (Ecash::new(chain.clone(), contract.clone()), Dkg::new(chain, contract));
+        let buyer = Buyer::new(client.account.store.clone(), ecash, dkg, HttpApis::new(limit).unwrap());
+        let book = Mint::default().book(TicketType::V1MixnetEntry);
+        client.watch_checks();
+        assert!(timeout(limit, buyer.is_next_ticket_spent(&book, 1)).await.is_err());
+        client.finish_delay().await;
+        assert_eq!(client.delays.count.get(), 1);
     }
 
     /// The wall clock does not follow the paused one, so this removes the last delay's end.
