@@ -35,7 +35,13 @@ pub struct Sessions {
     /// A check with the signers has begun, and the delay after it has not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_checking: bool,
-    /// When the last such delay ends.
+    /// A gateway has called a ticket spent, and payments wait for a retry of the check.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_held: bool,
+    /// A mixnet client is connecting for a registration, and may make a check.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_entering_mixnet: bool,
+    /// When the delay after the last check ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) delay_end: Option<i64>,
     /// When the timeout of `connect --wait` was last restarted. It must outlast the attempts that show a blocked port, and a mixnet client's check.

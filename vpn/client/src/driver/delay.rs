@@ -4,6 +4,7 @@
 //! to a registration at an exit of their own.
 
 use std::cell::Cell;
+use std::mem::take;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -40,45 +41,43 @@ impl Client {
     /// Call it before the signers are contacted, and [`Self::finish_delay`] afterwards. Only at the start of a run has
     /// no server seen or chosen the time.
     pub(super) async fn begin_delay(&self, is_at_start: bool) {
-        if self.begin_check() && !is_at_start {
-            sleep(MAX_DELAY_BEFORE.mul_f64(rand::random())).await;
-        }
-    }
-
-    /// Makes [`Self::finish_delay`] wait after a check that was made without [`Self::begin_delay`].
-    pub(super) fn note_check(&self) {
-        self.delays.is_past_start.set(true);
-        self.begin_check();
-    }
-
-    /// The same for any check that a mixnet client is about to make, even if it then fails to connect.
-    pub(crate) fn watch_checks(&self) {
-        self.delays.earlier_checks.set(Some(check_count(&self.account.store)));
-    }
-
-    /// Returns whether the check needs delays.
-    fn begin_check(&self) -> bool {
         // After a purchase or a direct request for the node list, the user gets a warning instead.
         let is_linkable_anyway =
             !self.delays.is_past_start.get() && !self.is_delayed() && self.account.timing_warning().is_some();
         if is_linkable_anyway || self.account.is_development() {
-            return false;
+            return;
         }
         tracing::warn!("{NOTICE}");
         self.sessions.borrow_mut().is_checking = true;
         self.store_sessions();
         self.show_delay(NOTICE);
-        true
+        if !is_at_start {
+            sleep(MAX_DELAY_BEFORE.mul_f64(rand::random())).await;
+        }
+    }
+
+    /// Makes [`Self::finish_delay`] wait after any check that a mixnet client is about to make, even if it then fails to connect.
+    pub(crate) fn watch_checks(&self) {
+        self.delays.earlier_checks.set(Some(check_count(&self.account.store)));
+        self.sessions.borrow_mut().is_entering_mixnet = true;
+        self.store_sessions();
     }
 
     /// Starts the delay after a check, also after one that a failure or a restart has interrupted.
     pub(crate) fn end_check(&self) {
-        self.end_hold();
-        if self.delays.earlier_checks.take().is_some_and(|earlier| check_count(&self.account.store) > earlier) {
-            self.note_check();
+        let was_held = self.end_hold();
+        let was_entering = take(&mut self.sessions.borrow_mut().is_entering_mixnet);
+        let was_checking = take(&mut self.sessions.borrow_mut().is_checking);
+        // After a restart the count is unknown, so a check is assumed.
+        let has_mixnet_checked = was_entering
+            && self.delays.earlier_checks.take().is_none_or(|earlier| check_count(&self.account.store) > earlier);
+        if was_held || has_mixnet_checked {
+            self.delays.is_past_start.set(true);
         }
-        if std::mem::take(&mut self.sessions.borrow_mut().is_checking) {
+        if was_checking || (was_held || has_mixnet_checked) && !self.account.is_development() {
             self.sessions.borrow_mut().delay_end = Some(machine_time() + OsRng.gen_range(DELAY_AFTER));
+        }
+        if was_held || was_entering || was_checking {
             self.store_sessions();
         }
     }
@@ -87,7 +86,7 @@ impl Client {
     pub(crate) async fn finish_delay(&self) {
         self.sleep_after_check().await;
         // Retries continue during the delay.
-        while self.end_hold() {
+        while self.is_hold_over() {
             self.sleep_after_check().await;
         }
     }
@@ -100,9 +99,11 @@ impl Client {
             } else {
                 "the signers were contacted"
             };
-            self.show_delay(&format!(
+            let notice = format!(
                 "{outcome}; waiting up to {seconds} s, so that they cannot link the check of the tickets to this tunnel"
-            ));
+            );
+            tracing::warn!("{notice}");
+            self.show_delay(&notice);
             // The fraction of a second would otherwise be that of the check.
             sleep(Duration::from_secs(seconds.unsigned_abs()) + Duration::from_secs_f64(rand::random())).await;
             self.delays.count.update(|count| count + 1);
@@ -165,13 +166,48 @@ mod tests {
     /// `begin_hold` leaves the state that follows a successful retry.
     async fn client() -> (Client, TempDir) {
         let folder = tempfile::tempdir().unwrap();
+        (start_in(&folder).await, folder)
+    }
+
+    async fn start_in(folder: &TempDir) -> Client {
         let home = Home::open(&folder.path().join("vpn")).unwrap();
         let network = Network::local("https://chain.invalid/", "https://api.invalid/").unwrap();
         let directory = Directory::new(&home, &network.details).unwrap();
         let rules = watch::channel(Rules::new(&home, &home.options().unwrap()).unwrap()).1;
         let account = Account::open(home, network).await.unwrap();
         tokio::time::pause();
-        (Client::new(account, watch::channel(Settings::default()).1, rules, &directory, false).unwrap(), folder)
+        Client::new(account, watch::channel(Settings::default()).1, rules, &directory, false).unwrap()
+    }
+
+    /// The number of delays in the next run. Dropping a client stores nothing, like a kill.
+    async fn delays_after_kill(client: Client, folder: &TempDir) -> u64 {
+        drop(client);
+        tokio::time::resume();
+        let client = start_in(folder).await;
+        client.finish_delay().await;
+        client.delays.count.get()
+    }
+
+    #[tokio::test]
+    async fn a_client_that_was_killed_during_a_hold_waits() {
+        let (client, folder) = client().await;
+        client.begin_hold();
+        assert_eq!(delays_after_kill(client, &folder).await, 1);
+    }
+
+    #[tokio::test]
+    async fn a_client_that_was_killed_while_its_mixnet_client_connected_waits() {
+        let (client, folder) = client().await;
+        client.watch_checks();
+        assert_eq!(delays_after_kill(client, &folder).await, 1);
+    }
+
+    #[tokio::test]
+    async fn a_mixnet_client_that_connected_without_a_check_delays_no_later_run() {
+        let (client, folder) = client().await;
+        client.watch_checks();
+        client.finish_delay().await;
+        assert_eq!(delays_after_kill(client, &folder).await, 0);
     }
 
     #[tokio::test]

@@ -50,8 +50,6 @@ pub(super) struct Screening {
     has_replaced_reporter: Cell<bool>,
     /// The number of the current entry's unconfirmed reports in a row, and the Unix time of the last.
     false_reports: Cell<(usize, i64)>,
-    /// A gateway has called a ticket spent, and payments wait for the signers.
-    is_held: Cell<bool>,
     /// For each hop, the result and the Unix time of a screening that was delayed.
     unused_results: RefCell<[Option<(bool, i64)>; 2]>,
     /// One hop's query must not fall into the delay around the other's check.
@@ -192,18 +190,25 @@ impl Client {
     }
 
     pub(crate) fn begin_hold(&self) {
-        self.screening.is_held.set(true);
+        if !std::mem::replace(&mut self.sessions.borrow_mut().is_held, true) {
+            self.store_sessions();
+        }
     }
 
-    /// If the retry for which payments were waiting has succeeded, they must not follow it at once. Returns whether it has.
+    /// Whether the retry for which payments were waiting has succeeded. After a restart that is unknown, and is assumed.
+    pub(super) fn is_hold_over(&self) -> bool {
+        self.sessions.borrow().is_held && !self.account.has_failed_check()
+    }
+
+    /// Returns whether a hold was over. The caller stores the sessions together with the delay.
     pub(super) fn end_hold(&self) -> bool {
-        let has_ended = !self.account.has_failed_check() && self.screening.is_held.take();
-        if has_ended {
+        let is_over = self.is_hold_over();
+        if is_over {
+            self.sessions.borrow_mut().is_held = false;
             // The reports may have been right.
             self.screening.false_reports.take();
-            self.note_check();
         }
-        has_ended
+        is_over
     }
 
     fn ensure_few_false_reports(&self) -> Result<()> {
@@ -253,7 +258,7 @@ impl Client {
             answer.insert(status).clone()
         };
         let before_check = async || {
-            screening.is_held.set(false);
+            self.sessions.borrow_mut().is_held = false;
             self.begin_delay(false).await;
         };
         let today = self.account.today().await?;
