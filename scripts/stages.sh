@@ -139,7 +139,7 @@ nextest() {
     need ip iproute2
     rm -f "$report"
     NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} workspace_cargo nextest run --cargo-profile "$NYM_PROFILE" \
-        --locked --workspace "${loopback_only%]}, '--if-possible']" "$@" || status=$?
+        --locked --workspace "$loopback_only" "$@" || status=$?
     [ ! -f "$report" ] || print_slowest "$report"
     return "$status"
 }
