@@ -198,7 +198,7 @@ impl Client {
         directory: &Directory,
         exports: bool,
     ) -> Result<Self> {
-        Ok(Self {
+        let client = Self {
             _lock: account.home.lock()?,
             sessions: RefCell::new(Sessions::load(&account.home)?),
             account,
@@ -223,7 +223,9 @@ impl Client {
             machine: RefCell::default(),
             way: watch::Sender::new(Way::Coming),
             began: Instant::now(),
-        })
+        };
+        client.end_check();
+        Ok(client)
     }
 
     fn spawn(self, directory: Directory, wanted: watch::Receiver<Wanted>) -> JoinHandle<()> {

@@ -97,7 +97,7 @@ impl Client {
             let outcome = if self.account.has_failed_check() {
                 "too few signers have responded"
             } else {
-                "the signers were contacted"
+                "the signers may have seen this machine's address"
             };
             let notice = format!(
                 "{outcome}; waiting up to {seconds} s, so that they cannot link the check of the tickets to this tunnel"
@@ -179,27 +179,25 @@ mod tests {
         Client::new(account, watch::channel(Settings::default()).1, rules, &directory, false).unwrap()
     }
 
-    /// The number of delays in the next run. Dropping a client stores nothing, like a kill.
-    async fn delays_after_kill(client: Client, folder: &TempDir) -> u64 {
+    /// Whether the next run starts with a delay. Dropping a client stores nothing, like a kill.
+    async fn is_delayed_after_kill(client: Client, folder: &TempDir) -> bool {
         drop(client);
         tokio::time::resume();
-        let client = start_in(folder).await;
-        client.finish_delay().await;
-        client.delays.count.get()
+        start_in(folder).await.remaining_delay().is_some()
     }
 
     #[tokio::test]
     async fn a_client_that_was_killed_during_a_hold_waits() {
         let (client, folder) = client().await;
         client.begin_hold();
-        assert_eq!(delays_after_kill(client, &folder).await, 1);
+        assert!(is_delayed_after_kill(client, &folder).await);
     }
 
     #[tokio::test]
     async fn a_client_that_was_killed_while_its_mixnet_client_connected_waits() {
         let (client, folder) = client().await;
         client.watch_checks();
-        assert_eq!(delays_after_kill(client, &folder).await, 1);
+        assert!(is_delayed_after_kill(client, &folder).await);
     }
 
     #[tokio::test]
@@ -207,7 +205,7 @@ mod tests {
         let (client, folder) = client().await;
         client.watch_checks();
         client.finish_delay().await;
-        assert_eq!(delays_after_kill(client, &folder).await, 0);
+        assert!(!is_delayed_after_kill(client, &folder).await);
     }
 
     #[tokio::test]
