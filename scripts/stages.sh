@@ -131,6 +131,8 @@ use_profile() {
 use_profile "${NYM_PROFILE:-dev}"
 cargo_build() { [ -n "${NYM_SKIP_BUILD:-}" ] || workspace_cargo build --profile "$NYM_PROFILE" --locked "$@"; }
 cargo_test() { workspace_cargo test --profile "$NYM_PROFILE" --locked --workspace "$@"; }
+# Only a stage's own command may set it.
+unset NYM_OPTIONAL_NAMESPACE
 loopback_only="--config=target.'cfg(unix)'.runner = ['$repo/tests/loopback-only']"
 
 # One test more runs than there are cores, because many of them wait.
