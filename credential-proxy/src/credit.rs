@@ -199,16 +199,21 @@ mod tests {
     #[tokio::test]
     async fn a_released_database_keeps_stock_credit_and_vouchers() {
         const BUYER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
-        let (released, folder) = (std::path::Path::new("tests/released/5f2fba63"), tempfile::tempdir().unwrap());
-        for name in ["proxy.db", "credential-proxy.version"] {
-            std::fs::copy(released.join(name), folder.path().join(name)).unwrap();
-        }
-        let database = Database::open(folder.path()).await.unwrap();
-        assert_eq!(database.stock().await.unwrap().free, 2);
-        // The buyer has redeemed the first voucher already.
-        for (code, credit) in [("NXJHR-3DR3W-ZX0WZ-C99N7", 1), ("W3BXS-11ZS8-KH1J0-QG1EG", 4)] {
-            database.redeem_voucher(code, BUYER).await.unwrap();
-            assert_eq!(database.account(BUYER).await.unwrap().unwrap().0, credit);
+        for (release, redeemed, unused) in [
+            ("5f2fba63", "NXJHR-3DR3W-ZX0WZ-C99N7", "W3BXS-11ZS8-KH1J0-QG1EG"),
+            ("7ca8ec3a", "SBE99-3SFBP-JA7A9-MZ5B7", "FKWF8-RG2HH-S1VDQ-G0Y38"),
+        ] {
+            let (released, folder) =
+                (std::path::Path::new("tests/released").join(release), tempfile::tempdir().unwrap());
+            for name in ["proxy.db", "credential-proxy.version"] {
+                std::fs::copy(released.join(name), folder.path().join(name)).unwrap();
+            }
+            let database = Database::open(folder.path()).await.unwrap();
+            assert_eq!(database.stock().await.unwrap().free, 2, "{release}");
+            for (code, credit) in [(redeemed, 1), (unused, 4)] {
+                database.redeem_voucher(code, BUYER).await.unwrap();
+                assert_eq!(database.account(BUYER).await.unwrap().unwrap().0, credit, "{release}");
+            }
         }
     }
 }

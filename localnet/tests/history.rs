@@ -8,6 +8,8 @@ mod contracts;
 mod proxy;
 #[path = "history/random.rs"]
 mod random;
+#[path = "history/released.rs"]
+mod released;
 #[path = "history/servers.rs"]
 mod servers;
 

@@ -66,6 +66,11 @@ fn contracts_released_as_5f2fba63_migrate_and_pay_out() {
     assert_all_contracts_migrate_and_pay_out("5f2fba63");
 }
 
+#[test]
+fn contracts_released_as_7ca8ec3a_migrate_and_pay_out() {
+    assert_all_contracts_migrate_and_pay_out("7ca8ec3a");
+}
+
 fn assert_all_contracts_migrate_and_pay_out(commit: &str) {
     let release = load(commit);
     let mut engine = migrated(&release);

@@ -1,5 +1,5 @@
-//! What the programs of `5f2fba63` stored on one localnet. `@ROOT@` in its text files stands for the folder that held them.
-//! The chain's home, the contracts' state and the credential proxy's database have fixtures in their own crates.
+//! What the programs of each release stored on one localnet. `@ROOT@` in the text files stands for the folder that held them.
+//! The chain's home, the contracts' state and the databases of the history and the credential proxy have separate fixtures.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,13 +16,50 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 const USER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
-const NODE: &str = "CjATWv8hdrBmqB1ioY2v39sGiNF9cLbJLB4ZzBMvm7rD";
+
+/// The values that differ between the releases' fixtures, as each release showed them.
+struct Expected {
+    commit: &'static str,
+    signer: &'static str,
+    deposits: usize,
+    node: &'static str,
+    socks_address: &'static str,
+    client: &'static str,
+    client_gateway: &'static str,
+    unfinished_payment: &'static str,
+}
+
+const RELEASES: [Expected; 2] = [
+    Expected {
+        commit: "5f2fba63",
+        signer: "5t8NHGTtdAisbDqbTUR4imumW4ozkQGSRCbGQVngUjFR",
+        deposits: 3,
+        node: "CjATWv8hdrBmqB1ioY2v39sGiNF9cLbJLB4ZzBMvm7rD",
+        socks_address: "71oUXRxKH9M9bPmTtodQ6AWeeHRgTykJUG6ZhZAdu3aP.JCoeaFmb1r4TQx5RMWkzZeu3iV2N3kkaHK777sak3Jtv\
+                        @9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy",
+        client: "Gn1CiCQoNJYMUKx4YUeEQgCabipooXHC32vkhXMipmua",
+        client_gateway: "CjATWv8hdrBmqB1ioY2v39sGiNF9cLbJLB4ZzBMvm7rD",
+        unfinished_payment: "6AFAEAEC0A429A015E58F8BCA6A3011539CD6EB70AA149A43324D9E0360B1C7E",
+    },
+    Expected {
+        commit: "7ca8ec3a",
+        signer: "7rutsPbgSRtxmxZfvA18NgpE8KzaDaJ879q4j9t58TMt",
+        deposits: 13,
+        node: "4VjrC5a1c75xwbenZopCevJYGWSW6pa6v8r3uiMfF7Ka",
+        socks_address: "AkCWW3LQmDmHaDkYchpXD3qypLPBxwm4nHFrubo2E8Ro.vUu9JpbHEqEPVUVYYSiRdWEDPK8DG4Dt49XzWLqnLb7\
+                        @GZUKeMmxkL1dkugfKzN82HSpiLjNSwo2BKUYvwUjicSB",
+        client: "DqNfNifQAaABSiao4k1kyzwNxVaEy3wooH1oqLRMjj7U",
+        client_gateway: "rdFMiP9g2kagxVNoBGtJKu6w4CHtGpCfg6FUYcxjiGr",
+        unfinished_payment: "995B4EE1B6B378EC23BEFCCA2424167FEE922292E328713756588967EB33996C",
+    },
+];
 
 struct Released(TempDir);
 
 impl Released {
-    fn unpack() -> Self {
-        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/5f2fba63/data.tar.gz");
+    fn unpack(commit: &str) -> Self {
+        eprintln!("release {commit}");
+        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/released/{commit}/data.tar.gz"));
         let folder = tempfile::tempdir().unwrap();
         let script = r#"tar --no-same-owner -xzf "$0" && grep -rlI @ROOT@ . | xargs sed -i "s|@ROOT@|$PWD|""#;
         assert!(Command::new("sh").args(["-c", script]).arg(archive).current_dir(&folder).status().unwrap().success());
@@ -52,83 +89,94 @@ impl Released {
 
 #[tokio::test]
 async fn a_signer_and_its_backup_keep_identity_share_and_deposits() {
-    let released = Released::unpack();
-    released.run("nym-api restore signer-backup --folder restored");
-    for folder in ["localnet/signer-1", "restored"] {
-        let shown = released.run(&format!("nym-api identity show --folder {folder}"));
-        assert_eq!(shown["identity"], "5t8NHGTtdAisbDqbTUR4imumW4ozkQGSRCbGQVngUjFR");
-        let config = Config::load(&instance::config_file(&released.path(folder))).unwrap();
-        let cache = config.base.storage_paths.persistent_cache_directory.join("key_generations.json");
-        let generations = Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &cache).unwrap();
-        assert!(generations.in_service().unwrap().own.is_some(), "the secret share matches");
+    for expected in RELEASES {
+        let released = Released::unpack(expected.commit);
+        released.run("nym-api restore signer-backup --folder restored");
+        for folder in ["localnet/signer-1", "restored"] {
+            let shown = released.run(&format!("nym-api identity show --folder {folder}"));
+            assert_eq!(shown["identity"], expected.signer);
+            let config = Config::load(&instance::config_file(&released.path(folder))).unwrap();
+            let cache = config.base.storage_paths.persistent_cache_directory.join("key_generations.json");
+            let generations = Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &cache).unwrap();
+            assert!(generations.in_service().unwrap().own.is_some(), "the secret share matches");
 
-        let storage = Storage::open(&config.node_status_api.storage_paths.database_path).await.unwrap();
-        let mut signed = 0;
-        for deposit in 0..10 {
-            signed += usize::from(storage.deposit_request(deposit, 0).await.unwrap().is_some());
+            let storage = Storage::open(&config.node_status_api.storage_paths.database_path).await.unwrap();
+            let mut signed = 0;
+            for deposit in 0..20 {
+                signed += usize::from(storage.deposit_request(deposit, 0).await.unwrap().is_some());
+            }
+            assert_eq!(signed, expected.deposits, "{folder}");
         }
-        assert_eq!(signed, 3, "{folder}");
     }
 }
 
 #[test]
 fn nodes_keep_identity_description_and_earnings() {
-    let released = Released::unpack();
-    released.run("nym-node -c localnet/localnet.env run --init-only --folder mynode");
-    let details = released.run("nym-node node-details --folder mynode");
-    assert_eq!([&details["ed25519_identity_key"], &details["description"]["moniker"]], [NODE, "Alpine Relay"]);
-    assert_eq!(details["x25519_primary_sphinx_key"]["rotation_id"], 0);
-    let earnings = released.run("nym-node earnings --folder localnet/nodes/node-2");
-    assert_eq!([&earnings["taken"], &earnings["paid"], &earnings["income"]], [1, 1, 1_500_000]);
+    for expected in RELEASES {
+        let released = Released::unpack(expected.commit);
+        released.run("nym-node -c localnet/localnet.env run --init-only --folder mynode");
+        let details = released.run("nym-node node-details --folder mynode");
+        assert_eq!(
+            [&details["ed25519_identity_key"], &details["description"]["moniker"]],
+            [expected.node, "Alpine Relay"]
+        );
+        assert_eq!(details["x25519_primary_sphinx_key"]["rotation_id"], 0);
+        let earnings = released.run("nym-node earnings --folder localnet/nodes/node-2");
+        assert_eq!([&earnings["taken"], &earnings["paid"], &earnings["income"]], [1, 1, 1_500_000]);
+    }
 }
 
 #[tokio::test]
 async fn clients_keep_their_addresses_and_tickets() {
-    let released = Released::unpack();
-    let gateways = released.run("nym-client socks5 list-gateways --id kept");
-    assert_eq!(
-        gateways[0]["address"],
-        "71oUXRxKH9M9bPmTtodQ6AWeeHRgTykJUG6ZhZAdu3aP.JCoeaFmb1r4TQx5RMWkzZeu3iV2N3kkaHK777sak3Jtv\
-         @9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy"
-    );
-    let paths = StoragePaths::new_from_dir(released.path("shop")).unwrap();
-    let storage = paths.initialise_default_persistent_storage().await.unwrap();
-    let identity = storage.key_store().load_keys().await.unwrap().identity_keypair().public_key().to_string();
-    assert_eq!(identity, "Gn1CiCQoNJYMUKx4YUeEQgCabipooXHC32vkhXMipmua");
-    let registration = storage.gateway_details_store().active_gateway().await.unwrap().registration.unwrap();
-    assert_eq!(registration.gateway_id().to_string(), NODE);
-    assert_eq!(released.tickets_left("store.db").await, [49]);
+    for expected in RELEASES {
+        let released = Released::unpack(expected.commit);
+        let gateways = released.run("nym-client socks5 list-gateways --id kept");
+        assert_eq!(gateways[0]["address"], expected.socks_address);
+        let paths = StoragePaths::new_from_dir(released.path("shop")).unwrap();
+        let storage = paths.initialise_default_persistent_storage().await.unwrap();
+        let identity = storage.key_store().load_keys().await.unwrap().identity_keypair().public_key().to_string();
+        assert_eq!(identity, expected.client);
+        let registration = storage.gateway_details_store().active_gateway().await.unwrap().registration.unwrap();
+        assert_eq!(registration.gateway_id().to_string(), expected.client_gateway);
+        assert_eq!(released.tickets_left("store.db").await, [49]);
+    }
 }
 
 #[tokio::test]
 async fn vpn_folders_keep_settings_sessions_and_tickets() {
-    let released = Released::unpack();
-    for (folder, exit) in [("vpnc", "JP"), ("vpnd", "FR")] {
-        let settings = nym_vpnc::Home::open(&released.path(folder)).unwrap().settings().unwrap();
-        assert_eq!(settings.gateways.exit, nym_vpnc::gateways::Wish::Country(exit.to_owned()));
+    for expected in RELEASES {
+        let released = Released::unpack(expected.commit);
+        for (folder, exit) in [("vpnc", "JP"), ("vpnd", "FR")] {
+            let settings = nym_vpnc::Home::open(&released.path(folder)).unwrap().settings().unwrap();
+            assert_eq!(settings.gateways.exit, nym_vpnc::gateways::Wish::Country(exit.to_owned()));
+        }
+        assert_eq!(released.run("nym-vpnc tunnel get --folder vpnc")["mtu"], 1280);
+        assert_eq!(Sessions::load(&nym_vpnc::Home::open(&released.path("vpnc")).unwrap()).unwrap().list().len(), 2);
+        assert_eq!(released.tickets_left("vpnc/tickets.db").await, [49, 49]);
     }
-    assert_eq!(released.run("nym-vpnc tunnel get --folder vpnc")["mtu"], 1280);
-    assert_eq!(Sessions::load(&nym_vpnc::Home::open(&released.path("vpnc")).unwrap()).unwrap().list().len(), 2);
-    assert_eq!(released.tickets_left("vpnc/tickets.db").await, [49, 49]);
 }
 
 #[test]
 fn stored_keys_decrypt_and_an_unfinished_payment_is_listed() {
-    let released = Released::unpack();
-    let sign = "nym-cli -c localnet/localnet.env tx sign unsigned.json --from alice --offline --chain-id nyx-local-1 \
-                --account-number 25 --sequence 8";
-    assert_eq!(released.run(sign)["body"]["messages"][0]["from_address"], USER);
-    let unfinished = released.run("nym-cli tx unfinished");
-    assert_eq!(unfinished[0]["transaction_hash"], "6AFAEAEC0A429A015E58F8BCA6A3011539CD6EB70AA149A43324D9E0360B1C7E");
+    for expected in RELEASES {
+        let released = Released::unpack(expected.commit);
+        let sign = "nym-cli -c localnet/localnet.env tx sign unsigned.json --from alice --offline --chain-id nyx-local-1 \
+                    --account-number 25 --sequence 8";
+        assert_eq!(released.run(sign)["body"]["messages"][0]["from_address"], USER);
+        let unfinished = released.run("nym-cli tx unfinished");
+        assert_eq!(unfinished[0]["transaction_hash"], expected.unfinished_payment);
+    }
 }
 
 #[test]
 fn join_files_still_verify_against_their_plan() {
-    let folder = Released::unpack();
-    let folder = folder.path("founding");
-    let files = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
-    let joins = files.filter(|file| file.extension().is_some_and(|extension| extension == "join"));
-    let joins = joins.map(|file| Join::read(&file).unwrap()).collect();
-    let founding = Founding::new(Plan::read(&folder.join("plan.toml")).unwrap(), joins).unwrap();
-    assert_eq!(founding.roster().count(), 8);
+    for expected in RELEASES {
+        let released = Released::unpack(expected.commit);
+        let folder = released.path("founding");
+        let files = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
+        let joins = files.filter(|file| file.extension().is_some_and(|extension| extension == "join"));
+        let joins = joins.map(|file| Join::read(&file).unwrap()).collect();
+        let founding = Founding::new(Plan::read(&folder.join("plan.toml")).unwrap(), joins).unwrap();
+        assert_eq!(founding.roster().count(), 8);
+    }
 }

@@ -1,0 +1,34 @@
+//! The history that a release stored on a localnet. `history.json` has the rows that its routes returned.
+
+use std::fs;
+use std::path::Path;
+
+use nym_history::{Contracts, Period, Store};
+use nym_network::Network;
+use serde_json::{Value, json};
+
+use crate::servers::reconciled;
+
+const USER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
+
+#[tokio::test]
+async fn a_database_keeps_statements_days_and_epochs() {
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/7ca8ec3a");
+    let read = |name| fs::read_to_string(fixtures.join(name)).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("history.sqlite");
+    fs::copy(fixtures.join("history.sqlite"), &file).unwrap();
+    let network = Network::from_env_text(&read("localnet.env")).unwrap();
+    let store = Store::new(None, &file, Contracts::of(&network.details).unwrap()).unwrap();
+    store.load().await.unwrap();
+
+    let all = Period::default();
+    let rows = json!({
+        "statement": reconciled(store.statement(USER, &all).await.unwrap()).rows,
+        "node_days": store.node_days(1, &all).await.unwrap().rows,
+        "node_epochs": store.node_epochs(1, &all).await.unwrap().rows,
+        "network_days": store.network_days(&all).await.unwrap().rows,
+        "network_epochs": store.network_epochs(&all).await.unwrap().rows,
+    });
+    assert_eq!(rows, read("history.json").parse::<Value>().unwrap());
+}
