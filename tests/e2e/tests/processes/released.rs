@@ -5,13 +5,17 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use nym_api::config::HistorySettings;
 use nym_api::keys::Generations;
 use nym_api::storage::Storage;
-use nym_api::{Config, instance};
+use nym_api::{Config, QuorumKind, instance};
+use nym_ecash::{ImportableTicketBook, Stored as _};
 use nym_founding::{Founding, Join, Plan};
+use nym_network::TrustAnchor;
 use nym_sdk::mixnet::{GatewaysDetailsStore, KeyStore, MixnetClientStorage, StoragePaths};
 use nym_ticketbooks::Store;
 use nym_vpnc::sessions::Sessions;
+use nyxd_client::{LightClient, ProofError, QueryClient};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -21,7 +25,10 @@ const USER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
 struct Expected {
     commit: &'static str,
     signer: &'static str,
+    /// How many key generations the signer has a share of.
+    generations: u64,
     deposits: usize,
+    spent_tickets: usize,
     node: &'static str,
     socks_address: &'static str,
     client: &'static str,
@@ -33,7 +40,9 @@ const RELEASES: [Expected; 2] = [
     Expected {
         commit: "5f2fba63",
         signer: "5t8NHGTtdAisbDqbTUR4imumW4ozkQGSRCbGQVngUjFR",
+        generations: 1,
         deposits: 3,
+        spent_tickets: 3,
         node: "CjATWv8hdrBmqB1ioY2v39sGiNF9cLbJLB4ZzBMvm7rD",
         socks_address: "71oUXRxKH9M9bPmTtodQ6AWeeHRgTykJUG6ZhZAdu3aP.JCoeaFmb1r4TQx5RMWkzZeu3iV2N3kkaHK777sak3Jtv\
                         @9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy",
@@ -44,7 +53,9 @@ const RELEASES: [Expected; 2] = [
     Expected {
         commit: "7ca8ec3a",
         signer: "7rutsPbgSRtxmxZfvA18NgpE8KzaDaJ879q4j9t58TMt",
+        generations: 2,
         deposits: 13,
+        spent_tickets: 10,
         node: "4VjrC5a1c75xwbenZopCevJYGWSW6pa6v8r3uiMfF7Ka",
         socks_address: "AkCWW3LQmDmHaDkYchpXD3qypLPBxwm4nHFrubo2E8Ro.vUu9JpbHEqEPVUVYYSiRdWEDPK8DG4Dt49XzWLqnLb7\
                         @GZUKeMmxkL1dkugfKzN82HSpiLjNSwo2BKUYvwUjicSB",
@@ -88,7 +99,7 @@ impl Released {
 }
 
 #[tokio::test]
-async fn a_signer_and_its_backup_keep_identity_share_and_deposits() {
+async fn a_signer_and_its_backup_keep_identity_shares_deposits_and_tickets() {
     for expected in RELEASES {
         let released = Released::unpack(expected.commit);
         released.run("nym-api restore signer-backup --folder restored");
@@ -99,13 +110,19 @@ async fn a_signer_and_its_backup_keep_identity_share_and_deposits() {
             let cache = config.base.storage_paths.persistent_cache_directory.join("key_generations.json");
             let generations = Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &cache).unwrap();
             assert!(generations.in_service().unwrap().own.is_some(), "the secret share matches");
+            assert!((0..expected.generations).all(|epoch| generations.secret(epoch).is_some()), "{folder}");
 
             let storage = Storage::open(&config.node_status_api.storage_paths.database_path).await.unwrap();
             let mut signed = 0;
             for deposit in 0..20 {
                 signed += usize::from(storage.deposit_request(deposit, 0).await.unwrap().is_some());
             }
-            assert_eq!(signed, expected.deposits, "{folder}");
+            let mut spent = 0;
+            for day in storage.shard_days().await.unwrap() {
+                spent += storage.shard(day).await.unwrap().len();
+            }
+            assert_eq!((signed, spent), (expected.deposits, expected.spent_tickets), "{folder}");
+            assert_eq!(storage.memories().await.unwrap().len() as u64, expected.generations, "{folder}");
         }
     }
 }
@@ -139,6 +156,8 @@ async fn clients_keep_their_addresses_and_tickets() {
         let registration = storage.gateway_details_store().active_gateway().await.unwrap().registration.unwrap();
         assert_eq!(registration.gateway_id().to_string(), expected.client_gateway);
         assert_eq!(released.tickets_left("store.db").await, [49]);
+        let book = ImportableTicketBook::unpack(&fs::read(released.path("book.bin")).unwrap(), 1).unwrap();
+        assert_eq!(book.import().unwrap().ticketbook.epoch_id, expected.generations - 1);
     }
 }
 
@@ -179,4 +198,38 @@ fn join_files_still_verify_against_their_plan() {
         let founding = Founding::new(Plan::read(&folder.join("plan.toml")).unwrap(), joins).unwrap();
         assert_eq!(founding.roster().count(), 8);
     }
+}
+
+#[test]
+fn a_signer_keeps_its_history_role_and_its_kind_of_quorum() {
+    let released = Released::unpack("7ca8ec3a");
+    let config = Config::load(&instance::config_file(&released.path("localnet/signer-1"))).unwrap();
+    assert!(HistorySettings::load(&config).unwrap().enabled);
+    assert_eq!(QuorumKind::of(&config), QuorumKind::Upstream);
+}
+
+/// These fields have defaults, so a file would still load if one of them were no longer read.
+#[test]
+fn a_vpn_folder_keeps_the_roles_of_its_gateways_and_its_queried_ticket() {
+    let released = Released::unpack("7ca8ec3a");
+    let stored: Value = serde_json::from_slice(&fs::read(released.path("vpnc/sessions.json")).unwrap()).unwrap();
+    let sessions = Sessions::load(&nym_vpnc::Home::open(&released.path("vpnc")).unwrap()).unwrap();
+    let loaded = serde_json::to_value(sessions).unwrap();
+    for key in ["roles", "queried", "consent"] {
+        assert_eq!(stored.get(key), Some(&loaded[key]), "{key}");
+    }
+}
+
+/// A node wrote this file on a second localnet, because only `nyxd` gives proofs.
+#[tokio::test]
+async fn a_light_client_keeps_its_last_verified_block() {
+    let released = Released::unpack("7ca8ec3a");
+    let anchor: TrustAnchor = "29:79C3C0E3D6276CD93423DC1F5DCBF81DF7D633B1E5B4C3239410EC96388FCD9E".parse().unwrap();
+    let url = format!("http://127.0.0.1:{}", localnet::free_port().unwrap());
+    let node = QueryClient::connect(nyxd_client::Config::new(url.parse().unwrap())).unwrap();
+    let error = async |file| LightClient::new(anchor, file).state_after(&node, 1).await.err().unwrap();
+    assert!(matches!(error(None).await, ProofError::Invalid(_)));
+    // Depending on the date, the block has expired, or it is still trusted and the request to the absent node fails.
+    let error = error(Some(released.path("topology.trust.json"))).await;
+    assert!(matches!(error, ProofError::Expired { height: 38, .. } | ProofError::Node(_)), "{error}");
 }
