@@ -7,7 +7,7 @@ use nym_history::{Contracts, Period, Store};
 use nym_network::Network;
 use serde_json::{Value, json};
 
-use crate::servers::reconciled;
+use crate::servers::whole_statement;
 
 const USER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
 
@@ -24,7 +24,7 @@ async fn a_database_keeps_statements_days_and_epochs() {
 
     let all = Period::default();
     let rows = json!({
-        "statement": reconciled(store.statement(USER, &all).await.unwrap()).rows,
+        "statement": whole_statement(&store, &USER.parse().unwrap()).await.rows,
         "node_days": store.node_days(1, &all).await.unwrap().rows,
         "node_epochs": store.node_epochs(1, &all).await.unwrap().rows,
         "network_days": store.network_days(&all).await.unwrap().rows,
