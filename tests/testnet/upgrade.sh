@@ -7,19 +7,20 @@ checkout=${XDG_CACHE_HOME:-$HOME/.cache}/nym/release-$release
 
 release_packages() {
     local package
-    if [ ! -d "$checkout/packages" ]; then
+    if [ ! -d "$checkout/packages/daemon" ]; then
         git cat-file -e "$release^{commit}" || fail "the commit $release is missing: run 'git fetch --unshallow'"
         mkdir -p "$checkout" && git archive $release | tar --extract --directory "$checkout"
         cd "$checkout" || return
         unset CARGO_TARGET_DIR CARGO_INCREMENTAL NYM_SKIP_BUILD NYM_CLIPPY
         export NYM_PROFILE=dev
-        NYM_COMMIT=$release cargo build --locked --workspace --bin=nym-{node,api,cli,client,vpnc}
+        NYM_COMMIT=$release cargo build --locked --workspace --bin=nym-{node,api,cli,client,vpnc,vpnd}
         scripts/contracts ours
         for package in nym-node nym-api nym-cli nym-clients; do
             deploy/debian/build --package $package "target/debug/${package%s}" target/packages
         done
+        deploy/debian/build --package nym-vpnd target/debug/nym-vpnd target/packages/daemon
         deploy/debian/build --package nyxd "$(scripts/nyxd build)" target/packages
-        mv target/packages . && rm -r target
+        rm -rf packages && mv target/packages . && rm -r target
     fi
     cp -r "$checkout/packages" "$shared/released"
 }
@@ -75,6 +76,20 @@ upgrade_signers() {
     done
 }
 
+roll_signer_back() {
+    type_block s2 "signer: roll back" PACKAGE="$(echo "$shared"/released/nym-api_*.deb)" </dev/null
+    [[ $(on s2 nym-api --version) = *$release* ]] || fail "s2 does not run the release"
+    eventually 120 "the rolled-back signer" signs s2
+    # Three of four signers are needed, so this purchase needs the rolled-back one.
+    on s3 systemctl stop nym-api
+    eventually 300 "a ticketbook from the rolled-back signer" buy_ticketbook
+    on s3 systemctl start nym-api
+    on s2 rm -r /var/backups/nym-api-before-0.2.0
+    type_block s2 "signer: upgrade" </dev/null
+    eventually 120 "the signer's second upgrade" signs s2
+    still_serves
+}
+
 name_governance_keys() {
     local host
     for host in "${signers[@]}"; do
@@ -114,10 +129,44 @@ second_start_after_upgrade() {
     second_client_start
 }
 
+connect_released_daemon() {
+    local host
+    for host in n5 n6; do type_block $host "node server: bridge on port 443"; done
+    start_web
+    prepare_exit
+    for host in n5 n6; do
+        eventually 300 "the VPN gateway $host" on laptop sh -c \
+            "rm -rf list; nym-vpnc --folder list -c $(home coordinator)/network.env gateway list | grep $(identity_of $host)"
+    done
+    connect_laptop "$shared/released/daemon" "$(home coordinator)/network.env"
+    eventually 60 "the released daemon's tunnel" connects laptop "${far[0]}"
+}
+
+upgrade_daemon() {
+    local verified=/var/lib/nym-vpnd/nodes.trust.json
+    start_capture laptop "dst host ${far[0]}"
+    on laptop systemd-run --quiet bash -c "while sleep 0.02; do echo >/dev/udp/${far[0]}/9; done 2>/dev/null"
+    on laptop apt-get install -y "$shared"/{packages/nym-clients,daemon/nym-vpnd}_*.deb >"$lab/laptop/apt.log" 2>&1 ||
+        fail "$(cat "$lab/laptop/apt.log")"
+    eventually 300 "the upgraded daemon's tunnel" connects laptop "${far[0]}"
+    on laptop test ! -e $verified || fail "the release's network file already has an anchor"
+    cp "$(home user)/network.env" "$(home laptop)"
+    type_block laptop "VPN user: renew the network file"
+    eventually 300 "the tunnel with the renewed file" connects laptop "${far[0]}"
+    # A resumed tunnel does not read the node list.
+    eventually 300 "the daemon to verify a block" on laptop sh -c "nym-vpnc gateway list && test -s $verified"
+    ! grep ^IP "$lab/laptop/capture" || fail "traffic has bypassed the tunnel"
+    on laptop nym-vpnc disconnect >/dev/null
+    eventually 30 "the capture to show unprotected traffic" grep -q ^IP "$lab/laptop/capture"
+    stop_capture laptop
+    halt laptop
+}
+
 upgrade_from_release() {
     # That release kept the operators' keys on their servers.
     # shellcheck disable=SC2034 # make_hosts reads it
     computers=(coordinator user "${owners[@]}")
+    need tcpdump tcpdump
     prepare_lab
     stage "packages of $release" release_packages
     stage "hosts" make_hosts "$shared/released"
@@ -132,10 +181,13 @@ upgrade_from_release() {
     stage "the chain is upgraded" upgrade_released_chain
     stage "the contracts are migrated" migrate_contracts
     stage "the signers are upgraded" upgrade_signers
+    stage "a signer is rolled back" roll_signer_back
     stage "the signers name governance keys" name_governance_keys
     stage "the nodes are upgraded" upgrade_nodes
     stage "the client is upgraded" upgrade_client
     stage "a second start of nym-client" second_start_after_upgrade
+    stage "the release's VPN daemon" connect_released_daemon
+    stage "the daemon is upgraded" upgrade_daemon
     stage "nothing is lost" nothing_is_lost
     print_stages
 }

@@ -43,14 +43,15 @@ prepare_exit() {
     on n6 sh -ec 'ufw default allow incoming; ufw --force enable; systemctl restart nym-node' >/dev/null
 }
 
+# connect_laptop PACKAGES NETWORK_FILE
 connect_laptop() {
     on laptop ip -4 address flush dev eth0
     printf '%s\n' '[Match]' Name=eth0 '[Network]' "Address=$(address_of laptop)/24" {Gateway,DNS}="$(address_of web)" Domains=provider.example |
         on laptop tee /etc/systemd/network/eth0.network >/dev/null
     on laptop sh -ec 'ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf; systemctl restart systemd-networkd systemd-resolved'
-    install_on "$shared"/daemon/*.deb laptop
+    install_on "$1"/nym-vpnd_*.deb laptop
     eventually 30 "the laptop's network" connects laptop "${far[0]}"
-    on laptop nym-vpnc network set "$(home user)/network.env"
+    on laptop nym-vpnc network set "$2"
     mnemonic_of user | on laptop nym-vpnc account set
     on laptop nym-vpnc account obtain-ticketbooks --type wireguard
     on laptop nym-vpnc gateway set --entry-id "$(identity_of n5)" --exit-id "$(identity_of n6)" --allow-related on
@@ -131,7 +132,7 @@ daily_use() {
 vpn_in_user_space() {
     start_web
     prepare_exit
-    connect_laptop
+    connect_laptop "$shared/daemon" "$(home user)/network.env"
     exit_says "VPN forwards in user space" >&2
     names_resolve
     nothing_leaks
