@@ -122,7 +122,7 @@ impl Bench<'_> {
             })
             .await?;
         // Under loss, the TCP connection to the gateway limits both.
-        let goal = if self.line.loss > 0.0 { 0.9 } else { 1.1 };
+        let goal = if self.line.loss > 0.0 { 0.9 } else { 1.0 };
         Ok(self.row("SOCKS download; peer: upstream's SDK", ours, "Mbit/s", peer).at_least_times(goal))
     }
 

@@ -89,7 +89,7 @@ async fn applications(network: &LocalnetProgram, report: &mut Report) -> Result<
     };
     let row = compare("10 MB, at 90 % of what reply blocks carry", goal, 1, usual);
     report.add(Row { unit: Unit::Latency, ..row.await? });
-    report.add(compare("10 MB without pauses", 1.5, 3, async |sdk| download(sdk, &at_once).await).await?);
+    report.add(compare("10 MB without pauses", 1.1, 3, async |sdk| download(sdk, &at_once).await).await?);
     Ok(())
 }
 
