@@ -20,7 +20,8 @@ release_packages() {
         done
         deploy/debian/build --package nym-vpnd target/debug/nym-vpnd target/packages/daemon
         deploy/debian/build --package nyxd "$(scripts/nyxd build)" target/packages
-        rm -rf packages && mv target/packages . && rm -r target
+        rm -rf packages
+        mv target/packages . && rm -r target
     fi
     cp -r "$checkout/packages" "$shared/released"
 }
