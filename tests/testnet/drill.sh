@@ -167,11 +167,13 @@ validators_vote() {
     for host in v1 v2 v3; do wait -n || fail "a validator could not vote"; done
 }
 
-# install_on PACKAGE HOST…
+# install_on [OPTION…] PACKAGE… HOST…
 install_on() {
-    local host
-    for host in "${@:2}"; do
-        on "$host" apt-get install -y "$1" >"$lab/$host/apt.log" 2>&1 || fail "$host cannot install $1: $(cat "$lab/$host/apt.log")"
+    local host arguments=()
+    while [[ $1 = -* || $1 = *.deb ]]; do arguments+=("$1") && shift; done
+    for host; do
+        on "$host" apt-get install -y "${arguments[@]}" >"$lab/$host/apt.log" 2>&1 ||
+            fail "$host cannot install ${arguments[*]}: $(cat "$lab/$host/apt.log")"
     done
 }
 

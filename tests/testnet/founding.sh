@@ -16,6 +16,9 @@ type_block() {
         fail "$1 failed in '$2': $(tail -n 20 "$lab/$1/typed.log")"
 }
 
+# paste_block HOST TITLE [NAME=VALUE…]: continues after a failed command, as a terminal does, and fails only if the last one fails.
+paste_block() { (preamble='set +e +o pipefail' type_block "$@") 2>/dev/null; }
+
 # type_on TITLE HOST…
 type_on() {
     local host

@@ -4,6 +4,24 @@
 
 signs() { holds .body.hasSigningKeys on user curl -fsS "https://$1.test/v1/ecash/signer-status"; }
 
+# Three of four signers are needed, so a purchase without s3 needs s2.
+s2_issues() {
+    eventually 120 "the key share of s2" signs s2
+    on s3 systemctl stop nym-api
+    eventually 300 "a ticketbook from s2" buy_ticketbook
+    on s3 systemctl start nym-api
+}
+
+# keeps_omitted_files COMMAND…: the files that backups omit are still in the folder of s2 after the command.
+# Empty files stand in for those of roles that s2 does not have.
+keeps_omitted_files() {
+    local before files=(/var/lib/nym-api/data/{monitor_tickets.sqlite,history.sqlite,validator_rewards.json})
+    on s2 sudo -u nym-api touch -a "${files[@]}"
+    before=$(on s2 stat -c '%i %U' "${files[@]}")
+    "$@"
+    [ "$(on s2 stat -c '%i %U' "${files[@]}")" = "$before" ] || fail "s2 has lost files that backups omit"
+}
+
 restore_signer() {
     local identity round backup
     identity=$(on s2 sudo -u nym-api nym-api identity show --folder /var/lib/nym-api)
@@ -16,18 +34,20 @@ restore_signer() {
     done
     [ "$(on s2 ls /var/backups/nym-api | wc -l)" = 2 ] || fail "the timer does not keep exactly two backups"
     backup=/var/backups/nym-api/$(on s2 ls /var/backups/nym-api | tail -n 1)
-    on s2 sh -c 'systemctl stop nym-api && rm -r /var/lib/nym-api/data'
+    eventually 120 "the monitor's ticket store" on s2 test -s /var/lib/nym-api/data/monitor_tickets.sqlite
+    echo damaged | on s2 tee /var/lib/nym-api/data/monitor_tickets.toml >/dev/null
+    keeps_omitted_files type_block s2 "signer: restore" BACKUP="$backup"
+    keeps_omitted_files paste_block s2 "signer: restore" BACKUP="$backup"
+    s2_issues
+    on s2 sh -c 'systemctl stop nym-api && rm -r /var/lib/nym-api.old /var/lib/nym-api/data'
     for round in 4 5; do
         sleep 1
         if on s2 systemctl start nym-api-backup 2>/dev/null; then fail "backup $round of a signer without data is reported as good"; fi
     done
+    on s2 rm -r /var/lib/nym-api
     type_block s2 "signer: restore" BACKUP="$backup"
-    eventually 120 "the restored signer" signs s2
     [ "$(on s2 sudo -u nym-api nym-api identity show --folder /var/lib/nym-api)" = "$identity" ] || fail "it has another identity"
-    # Three of four signers are needed, so this purchase needs the restored one.
-    on s3 systemctl stop nym-api
-    eventually 300 "a ticketbook from the restored signer" buy_ticketbook
-    on s3 systemctl start nym-api
+    s2_issues
 }
 
 reinstall_signer() {
@@ -45,8 +65,7 @@ fail_node_upgrade() {
     if on n3 apt-get install -y "$package" >"$lab/n3/apt.log" 2>&1; then fail "the failed upgrade is reported as done"; fi
     [ "$(on n3 nym-node --version)" = "$before" ] || fail "the earlier node is not back: $(cat "$lab/n3/apt.log")"
     on n3 curl -fsS http://n3.test:8080/api/v1/health >/dev/null
-    on n3 apt-get install -y --reinstall "$shared"/packages/nym-cli_*.deb >"$lab/n3/apt.log" 2>&1 ||
-        fail "apt is unusable: $(cat "$lab/n3/apt.log")"
+    install_on --reinstall "$shared"/packages/nym-cli_*.deb n3
     [ -z "$(on n3 dpkg --audit)" ] || fail "a package is left half configured"
 }
 
