@@ -78,13 +78,9 @@ upgrade_signers() {
 }
 
 roll_signer_back() {
-    type_block s2 "signer: roll back" PACKAGE="$(echo "$shared"/released/nym-api_*.deb)" </dev/null
+    keeps_omitted_files type_block s2 "signer: roll back" PACKAGE="$(echo "$shared"/released/nym-api_*.deb)" </dev/null
     [[ $(on s2 nym-api --version) = *$release* ]] || fail "s2 does not run the release"
-    eventually 120 "the rolled-back signer" signs s2
-    # Three of four signers are needed, so this purchase needs the rolled-back one.
-    on s3 systemctl stop nym-api
-    eventually 300 "a ticketbook from the rolled-back signer" buy_ticketbook
-    on s3 systemctl start nym-api
+    s2_issues
     on s2 rm -r /var/backups/nym-api-before-0.2.0
     type_block s2 "signer: upgrade" </dev/null
     eventually 120 "the signer's second upgrade" signs s2
@@ -112,13 +108,24 @@ upgrade_nodes() {
     still_serves
 }
 
+roll_gateway_back() {
+    local host gateway
+    for host in "${nodes[@]}"; do
+        if [[ $(messages | jq -r .recipient) = *@"$(identity_of "$host")" ]]; then gateway=$host; fi
+    done
+    [[ $(on "$gateway" nym-node-rollback) = *$release* ]] || fail "$gateway does not run the release"
+    goes_on
+    install_on --reinstall "$shared"/packages/nym-node_*.deb "$gateway"
+    [[ $(on "$gateway" nym-node --version) != *$release* ]] || fail "$gateway still runs the release"
+    goes_on
+}
+
 upgrade_client() {
     local address
     stop_sending
     address=$(messages | jq .recipient)
     halt user && boot user
-    install_on "$shared"/packages/nym-cli_*.deb user
-    install_on "$shared"/packages/nym-clients_*.deb user
+    install_on "$shared"/packages/nym-{cli,clients}_*.deb user
     from_genesis user "newcomer: env"
     has_anchor
     start_sending
@@ -143,16 +150,27 @@ connect_released_daemon() {
     eventually 60 "the released daemon's tunnel" connects laptop "${far[0]}"
 }
 
+refuses_wrong_network_files() {
+    local change before copy=/var/lib/nym-vpnd/network.env
+    before=$(on laptop cat $copy)
+    for change in 's/^NYXD_CHAIN_ID=.*/&0/' "s/$(contract ECASH)/$(contract GROUP)/" '/^NYXD=/d' d; do
+        sed "$change" "$(home user)/network.env" >"$(home laptop)/network.env"
+        if paste_block laptop "VPN user: renew the network file"; then fail "the change '$change' is accepted"; fi
+        [ "$(on laptop cat $copy)" = "$before" ] || fail "the change '$change' has reached the daemon"
+    done
+}
+
 upgrade_daemon() {
     local verified=/var/lib/nym-vpnd/nodes.trust.json
     start_capture laptop "dst host ${far[0]}"
     on laptop systemd-run --quiet bash -c "while sleep 0.02; do echo >/dev/udp/${far[0]}/9; done 2>/dev/null"
-    on laptop apt-get install -y "$shared"/{packages/nym-clients,daemon/nym-vpnd}_*.deb >"$lab/laptop/apt.log" 2>&1 ||
-        fail "$(cat "$lab/laptop/apt.log")"
+    install_on "$shared"/{packages/nym-clients,daemon/nym-vpnd}_*.deb laptop
     eventually 300 "the upgraded daemon's tunnel" connects laptop "${far[0]}"
     on laptop test ! -e $verified || fail "the release's network file already has an anchor"
-    cp "$(home user)/network.env" "$(home laptop)"
-    type_block laptop "VPN user: renew the network file"
+    refuses_wrong_network_files
+    sed 's/$/\r/' "$(home user)/network.env" >"$(home laptop)/network.env"
+    type_on "VPN user: renew the network file" laptop laptop
+    if on laptop cmp -s /var/lib/nym-vpnd/network.env{,~}; then fail "the second renewal has replaced the earlier file"; fi
     eventually 300 "the tunnel with the renewed file" connects laptop "${far[0]}"
     # A resumed tunnel does not read the node list.
     eventually 300 "the daemon to verify a block" on laptop sh -c "nym-vpnc gateway list && test -s $verified"
@@ -185,6 +203,7 @@ upgrade_from_release() {
     stage "a signer is rolled back" roll_signer_back
     stage "the signers name governance keys" name_governance_keys
     stage "the nodes are upgraded" upgrade_nodes
+    stage "a gateway is rolled back" roll_gateway_back
     stage "the client is upgraded" upgrade_client
     stage "a second start of nym-client" second_start_after_upgrade
     stage "the release's VPN daemon" connect_released_daemon
