@@ -89,6 +89,21 @@ proxy_beside_node() {
     on user nym-vpnc account obtain-ticketbooks >/dev/null
 }
 
+restore_proxy() {
+    local kept lost dir=/var/lib/nym-credential-proxy voucher=(on n2 sudo -u nym-credential-proxy nym-credential-proxy voucher --books 6)
+    kept=$("${voucher[@]}")
+    on n2 nym-credential-proxy backup proxy.backup >/dev/null
+    lost=$("${voucher[@]}")
+    if paste_block n2 "proxy: restore" BACKUP=missing; then fail "a missing backup is accepted"; fi
+    on n2 systemctl is-active --quiet nym-credential-proxy || fail "a missing backup has stopped the proxy"
+    type_block n2 "proxy: restore" BACKUP=proxy.backup
+    on n2 sh -c "test -s $dir.old-*/proxy.db" || fail "the previous folder is gone"
+    [ "$(on n2 stat -c %a $dir)" = 700 ] || fail "other users can enter the restored folder"
+    on user nym-vpnc account voucher "$kept" >/dev/null
+    if on user nym-vpnc account voucher "$lost" >/dev/null 2>&1; then fail "the proxy does not use the backup"; fi
+    eventually 60 "the restored proxy's doctor" on n2 bash -ec "$(block "proxy: check")"
+}
+
 wallet_files() {
     local rest
     type_block "$(honest_rpc)" "RPC operator: serve REST"
