@@ -90,12 +90,15 @@ proxy_beside_node() {
 }
 
 restore_proxy() {
-    local kept lost dir=/var/lib/nym-credential-proxy voucher=(on n2 sudo -u nym-credential-proxy nym-credential-proxy voucher --books 6)
+    local kept lost file dir=/var/lib/nym-credential-proxy voucher=(on n2 sudo -u nym-credential-proxy nym-credential-proxy voucher --books 6)
     kept=$("${voucher[@]}")
     on n2 nym-credential-proxy backup proxy.backup >/dev/null
     lost=$("${voucher[@]}")
-    if paste_block n2 "proxy: restore" BACKUP=missing; then fail "a missing backup is accepted"; fi
-    on n2 systemctl is-active --quiet nym-credential-proxy || fail "a missing backup has stopped the proxy"
+    on n2 touch empty
+    for file in missing empty; do
+        if paste_block n2 "proxy: restore" BACKUP=$file; then fail "the $file backup is accepted"; fi
+        on n2 systemctl is-active --quiet nym-credential-proxy || fail "the $file backup has stopped the proxy"
+    done
     type_block n2 "proxy: restore" BACKUP=proxy.backup
     on n2 sh -c "test -s $dir.old-*/proxy.db" || fail "the previous folder is gone"
     [ "$(on n2 stat -c %a $dir)" = 700 ] || fail "other users can enter the restored folder"
