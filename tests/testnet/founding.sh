@@ -84,7 +84,7 @@ make_hosts() {
 
     create image "$base" && boot image
     name_hosts image
-    on image apt-get install -y "$1"/*.deb >"$lab/image/apt.log" 2>&1 || fail "$(cat "$lab/image/apt.log")"
+    install_on "$1"/*.deb image
     cat "$(home ca)"/{own,root}.pem | on image tee -a /etc/ssl/certs/ca-certificates.crt >/dev/null
     echo "server = https://ca.test:14000/dir" | on image tee -a /etc/letsencrypt/cli.ini >/dev/null
     # All hosts share one limit on inotify instances, and nobody logs in.

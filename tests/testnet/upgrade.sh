@@ -109,9 +109,10 @@ upgrade_nodes() {
 }
 
 roll_gateway_back() {
-    local host gateway
+    local host gateway address
+    address=$(messages | jq -r .recipient)
     for host in "${nodes[@]}"; do
-        if [[ $(messages | jq -r .recipient) = *@"$(identity_of "$host")" ]]; then gateway=$host; fi
+        if [[ $address = *@"$(identity_of "$host")" ]]; then gateway=$host; fi
     done
     [[ $(on "$gateway" nym-node-rollback) = *$release* ]] || fail "$gateway does not run the release"
     goes_on
