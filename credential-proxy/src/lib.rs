@@ -4,6 +4,7 @@
 //! `stock` buys deposits ahead, `issuing` turns an order and a deposit into shares, and `database` holds both, with the accounts'
 //! `credit`. Each step is on disk before it takes effect elsewhere, and can be repeated.
 
+mod backup;
 mod config;
 mod credit;
 mod database;

@@ -99,9 +99,7 @@ impl Cli {
                 output.print(codes.join("\n"), &json!({"books": books, "codes": codes}));
             }
             Command::Backup { file } => {
-                let database = existing(&self.folder).await?;
-                nym_keyfiles::create_private(file, b"")?;
-                sqlx::query("VACUUM INTO ?").bind(file.to_string_lossy()).execute(&database.0).await?;
+                existing(&self.folder).await?.back_up(file).await?;
                 output.print(format_args!("wrote {}", file.display()), &json!({"file": file.to_string_lossy()}));
             }
         }

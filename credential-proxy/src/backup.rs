@@ -1,0 +1,40 @@
+//! Backups of the database. A backup gets its name only when it is complete, because an empty file opens as a new database.
+
+use std::fs::File;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
+use nym_keyfiles::{create_private, failed, folder_of};
+use nym_program::Exit;
+use tempfile::{NamedTempFile, TempDir};
+
+use crate::database::Database;
+use crate::error::{Error, Result};
+
+impl Database {
+    /// Writes a consistent copy to a new file that only its owner may read.
+    pub(crate) async fn back_up(&self, file: &Path) -> Result<()> {
+        let (folder, write_error) = (folder_of(file), failed("write", file));
+        // The folder also holds SQLite's journal. Its path is absolute, so SQLite cannot read it as a URI.
+        let scratch = TempDir::with_prefix_in(".incomplete-", folder).map_err(write_error)?;
+        let copy = NamedTempFile::new_in(&scratch).map_err(write_error)?;
+        // The cast allows a path that is not UTF-8.
+        sqlx::query("VACUUM INTO CAST(? AS TEXT)")
+            .bind(copy.path().as_os_str().as_bytes())
+            .execute(&self.0)
+            .await
+            .map_err(|error| {
+                Error::setup(Exit::Other, format_args!("cannot back up to {}: {error}", file.display()))
+            })?;
+        copy.as_file().sync_all().map_err(write_error)?;
+        if let Err(refused) = copy.into_temp_path().persist_noclobber(file) {
+            // Some file systems have only a rename that replaces. Creating the file first fails if the name is taken.
+            create_private(file, b"")?;
+            refused.path.persist(file).map_err(|failure| {
+                let _ = std::fs::remove_file(file);
+                write_error(failure.error)
+            })?;
+        }
+        Ok(File::open(folder).and_then(|folder| folder.sync_all()).map_err(write_error)?)
+    }
+}

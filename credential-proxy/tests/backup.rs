@@ -1,0 +1,77 @@
+//! `backup` as a process, on a released database.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+use std::ffi::OsStr;
+use std::fs;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use sqlx::ConnectOptions;
+use sqlx::sqlite::SqliteConnectOptions;
+use tempfile::tempdir;
+
+/// 32 KiB is enough for SQLite's shared memory file, but not for the copy.
+const SIZE_LIMIT: &str = "ulimit -c 0; ulimit -f 64";
+
+/// Runs in `folder`, after the shell commands `setup`.
+fn backup(setup: &str, folder: &Path, file: impl AsRef<OsStr>) -> Output {
+    let proxy = tempdir().unwrap();
+    fs::copy("tests/released/5f2fba63/proxy.db", proxy.path().join("proxy.db")).unwrap();
+    Command::new("sh")
+        .args(["-c", &format!("{setup}\nexec \"$0\" backup \"$1\" --folder \"$2\"")])
+        .args([env!("CARGO_BIN_EXE_nym-credential-proxy").as_ref(), file.as_ref(), proxy.path().as_ref()])
+        .current_dir(folder)
+        .output()
+        .unwrap()
+}
+
+async fn assert_complete(file: &Path) {
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    let restored = tempdir().unwrap();
+    let database = restored.path().join("proxy.db");
+    fs::copy(file, &database).unwrap();
+    let mut connection = SqliteConnectOptions::new().filename(database).connect().await.unwrap();
+    let free = sqlx::query_scalar("SELECT count(*) FROM deposit WHERE is_free").fetch_one(&mut connection).await;
+    assert_eq!(free.ok(), Some(2), "{}", file.display());
+}
+
+#[test]
+fn a_failed_backup_leaves_nothing() {
+    let folder = tempdir().unwrap();
+    let output = backup(&format!("trap '' XFSZ; {SIZE_LIMIT}"), folder.path(), "copy.db");
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 0);
+    assert!(String::from_utf8_lossy(&output.stderr).contains("copy.db"), "{output:?}");
+}
+
+#[tokio::test]
+async fn a_killed_backup_leaves_its_name_free() {
+    let folder = tempdir().unwrap();
+    assert!(!backup(SIZE_LIMIT, folder.path(), "copy.db").status.success());
+    assert!(!folder.path().join("copy.db").exists());
+    assert!(backup("", folder.path(), "copy.db").status.success());
+    assert_complete(&folder.path().join("copy.db")).await;
+}
+
+#[test]
+fn a_backup_replaces_no_file() {
+    let folder = tempdir().unwrap();
+    assert!(!backup("echo earlier >copy.db", folder.path(), "copy.db").status.success());
+    assert_eq!(fs::read(folder.path().join("copy.db")).unwrap(), b"earlier\n");
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
+}
+
+#[tokio::test]
+async fn the_backup_is_in_the_named_file_whatever_the_name_means_to_sqlite() {
+    for name in [&b":memory:"[..], b"file:copy.db", b"caf\xe9.db", b"file:a/copy.db", b"caf\xe9/copy.db"] {
+        let (folder, name) = (tempdir().unwrap(), OsStr::from_bytes(name));
+        let file = folder.path().join(name);
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        let output = backup("", folder.path(), name);
+        assert!(output.status.success(), "{output:?}");
+        assert_complete(&file).await;
+        assert_eq!(fs::read_dir(file.parent().unwrap()).unwrap().count(), 1);
+    }
+}
