@@ -1,10 +1,12 @@
 //! Backups of the database. A backup gets its name only when it is complete, because an empty file opens as a new database.
 
-use std::fs::File;
+use std::fs::{self, File, Permissions};
+use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use nym_keyfiles::{create_private, failed, folder_of};
+use nym_keyfiles::{failed, folder_of, owner_only};
 use nym_program::Exit;
 use tempfile::{NamedTempFile, TempDir};
 
@@ -15,8 +17,13 @@ impl Database {
     /// Writes a consistent copy to a new file that only its owner may read.
     pub(crate) async fn back_up(&self, file: &Path) -> Result<()> {
         let (folder, write_error) = (folder_of(file), failed("write", file));
-        // The folder also holds SQLite's journal. Its path is absolute, so SQLite cannot read it as a URI.
+        if file.symlink_metadata().is_ok() {
+            return Err(write_error(io::Error::new(ErrorKind::AlreadyExists, "File exists")).into());
+        }
+        // The scratch folder also holds SQLite's journal. Its path is absolute, so SQLite cannot read it as a URI.
         let scratch = TempDir::with_prefix_in(".incomplete-", folder).map_err(write_error)?;
+        // A umask may remove the permission to enter it. Some file systems have no modes.
+        let _unsupported = fs::set_permissions(&scratch, Permissions::from_mode(0o700));
         let copy = NamedTempFile::new_in(&scratch).map_err(write_error)?;
         // The cast allows a path that is not UTF-8.
         sqlx::query("VACUUM INTO CAST(? AS TEXT)")
@@ -29,9 +36,9 @@ impl Database {
         copy.as_file().sync_all().map_err(write_error)?;
         if let Err(refused) = copy.into_temp_path().persist_noclobber(file) {
             // Some file systems have only a rename that replaces. Creating the file first fails if the name is taken.
-            create_private(file, b"")?;
+            owner_only().write(true).create_new(true).open(file).map_err(write_error)?;
             refused.path.persist(file).map_err(|failure| {
-                let _ = std::fs::remove_file(file);
+                let _ = fs::remove_file(file);
                 write_error(failure.error)
             })?;
         }

@@ -79,6 +79,12 @@ impl Database {
         FORMAT.check(folder)?;
         FORMAT.record(folder)?;
         let file = folder.join(FILE);
+        if file.metadata().is_ok_and(|metadata| metadata.len() == 0) {
+            tracing::warn!(
+                "{} is empty and becomes a new database: if it came from a backup, stop the proxy and restore another",
+                file.display()
+            );
+        }
         owner_only().create(true).append(true).open(&file).map_err(failed("write", &file))?;
         let options = SqliteConnectOptions::new().filename(file).journal_mode(SqliteJournalMode::Wal);
         let options = options.synchronous(SqliteSynchronous::Full).busy_timeout(Duration::from_secs(10));

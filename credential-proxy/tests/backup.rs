@@ -15,7 +15,7 @@ use tempfile::tempdir;
 /// 32 KiB is enough for SQLite's shared memory file, but not for the copy.
 const SIZE_LIMIT: &str = "ulimit -c 0; ulimit -f 64";
 
-/// Runs in `folder`, after the shell commands `setup`.
+/// Runs in `folder`, after the shell commands `setup`, in which `$2` is the proxy's folder.
 fn backup(setup: &str, folder: &Path, file: impl AsRef<OsStr>) -> Output {
     let proxy = tempdir().unwrap();
     fs::copy("tests/released/5f2fba63/proxy.db", proxy.path().join("proxy.db")).unwrap();
@@ -49,8 +49,14 @@ fn a_failed_backup_leaves_nothing() {
 #[tokio::test]
 async fn a_killed_backup_leaves_its_name_free() {
     let folder = tempdir().unwrap();
-    assert!(!backup(SIZE_LIMIT, folder.path(), "copy.db").status.success());
-    assert!(!folder.path().join("copy.db").exists());
+    let output = backup(&format!("umask 177; {SIZE_LIMIT}"), folder.path(), "copy.db");
+    assert!(!folder.path().join("copy.db").exists(), "{output:?}");
+    // The process is not killed if it inherits an ignored SIGXFSZ.
+    if output.status.code() != Some(1) {
+        let scratch = fs::read_dir(&folder).unwrap().next().unwrap().unwrap();
+        assert!(scratch.file_name().as_bytes().starts_with(b".incomplete-"));
+        assert_eq!(scratch.metadata().unwrap().permissions().mode() & 0o777, 0o700);
+    }
     assert!(backup("", folder.path(), "copy.db").status.success());
     assert_complete(&folder.path().join("copy.db")).await;
 }
@@ -58,7 +64,8 @@ async fn a_killed_backup_leaves_its_name_free() {
 #[test]
 fn a_backup_replaces_no_file() {
     let folder = tempdir().unwrap();
-    assert!(!backup("echo earlier >copy.db", folder.path(), "copy.db").status.success());
+    let output = backup(&format!("echo earlier >copy.db; {SIZE_LIMIT}"), folder.path(), "copy.db");
+    assert_eq!(output.status.code(), Some(9), "the name is checked before the copy: {output:?}");
     assert_eq!(fs::read(folder.path().join("copy.db")).unwrap(), b"earlier\n");
     assert_eq!(fs::read_dir(&folder).unwrap().count(), 1);
 }
@@ -73,5 +80,13 @@ async fn the_backup_is_in_the_named_file_whatever_the_name_means_to_sqlite() {
         assert!(output.status.success(), "{output:?}");
         assert_complete(&file).await;
         assert_eq!(fs::read_dir(file.parent().unwrap()).unwrap().count(), 1);
+    }
+}
+
+#[test]
+fn an_empty_database_file_is_reported() {
+    for (setup, is_empty) in [("", false), (r#": >"$2/proxy.db""#, true)] {
+        let output = backup(setup, tempdir().unwrap().path(), "copy.db");
+        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("proxy.db is empty"), is_empty, "{output:?}");
     }
 }
