@@ -1,12 +1,13 @@
 //! Backups of the database. A backup gets its name only when it is complete, because an empty file opens as a new database.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use nym_keyfiles::{failed, folder_of, owner_only};
+use nym_keyfiles::internals::rename_without_replacing;
+use nym_keyfiles::{failed, folder_of};
 use nym_program::Exit;
 use tempfile::{NamedTempFile, TempDir};
 
@@ -34,14 +35,6 @@ impl Database {
                 Error::setup(Exit::Other, format_args!("cannot back up to {}: {error}", file.display()))
             })?;
         copy.as_file().sync_all().map_err(write_error)?;
-        if let Err(refused) = copy.into_temp_path().persist_noclobber(file) {
-            // Some file systems have only a rename that replaces. Creating the file first fails if the name is taken.
-            owner_only().write(true).create_new(true).open(file).map_err(write_error)?;
-            refused.path.persist(file).map_err(|failure| {
-                let _ = fs::remove_file(file);
-                write_error(failure.error)
-            })?;
-        }
-        Ok(File::open(folder).and_then(|folder| folder.sync_all()).map_err(write_error)?)
+        Ok(rename_without_replacing(&copy.into_temp_path(), file).map_err(write_error)?)
     }
 }

@@ -114,15 +114,27 @@ fn write_new(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
 /// # Errors
 /// Also if there is a file already: nothing is overwritten.
 pub fn create_private(path: &Path, content: &[u8]) -> Result<(), FileError> {
-    let folder = folder_of(path);
     // A random name, because the folder may hold a user's files and have other writers.
-    let beside = folder.join(format!(".{:016x}.new", RandomState::new().hash_one(path)));
-    let created = write_new(&beside, content, 0o600).and_then(|()| {
-        // Unlike a rename, a link replaces nothing. Without links, an empty file claims the name first.
-        fs::hard_link(&beside, path).or_else(|_| write_new(path, b"", 0o600).and_then(|()| fs::rename(&beside, path)))
-    });
-    let _may_be_gone = fs::remove_file(&beside);
-    created.and_then(|()| File::open(folder)?.sync_all()).map_err(failed("write", path))
+    let beside = folder_of(path).join(format!(".{:016x}.new", RandomState::new().hash_one(path)));
+    write_new(&beside, content, 0o600)
+        .and_then(|()| rename_without_replacing(&beside, path))
+        .inspect_err(|_| drop(fs::remove_file(&beside)))
+        .map_err(failed("write", path))
+}
+
+/// Renames a file and syncs its new folder. On a file system without hard links, a crash can leave an empty file at `to`.
+///
+/// # Errors
+/// Also if `to` exists.
+pub fn rename_without_replacing(from: &Path, to: &Path) -> io::Result<()> {
+    // Unlike a rename, a link replaces nothing. Without links, an empty file claims the name first.
+    if fs::hard_link(from, to).is_ok() {
+        drop(fs::remove_file(from));
+    } else {
+        owner_only().write(true).create_new(true).open(to)?;
+        fs::rename(from, to).inspect_err(|_| drop(fs::remove_file(to)))?;
+    }
+    File::open(folder_of(to))?.sync_all()
 }
 
 /// The folder that holds a file: `.` for a bare name.
@@ -204,6 +216,14 @@ mod tests {
         assert_eq!(fs::read(&path).unwrap(), b"one");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
         assert_eq!(mode(&path), 0o600);
+    }
+
+    #[test]
+    fn a_failed_rename_leaves_no_empty_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let error = rename_without_replacing(&folder.path().join("missing"), &folder.path().join("new")).unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::NotFound);
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     }
 
     #[test]

@@ -29,3 +29,9 @@ pub use format::FolderFormat;
 pub use lock::FileLock;
 pub use pem::{ED25519, KeyFileError, KeyKind, X25519};
 pub use secret::{Secret, empty_is_none};
+
+/// For this project's programs alone. These items may change in any release.
+#[cfg(feature = "internals")]
+pub mod internals {
+    pub use crate::files::rename_without_replacing;
+}
