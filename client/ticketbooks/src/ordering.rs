@@ -114,17 +114,20 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     }
 
     /// A signer that this buyer contacted would link the proxy's next request to its address. So signers are contacted only if the
-    /// proxy has no valid signatures.
+    /// proxy has no valid signatures, and not if it is busy or unreachable.
     async fn public_data_from(
         &self,
         proxy: &CredentialProxy,
         generation: &KeyGeneration,
         expiration: EcashDay,
-    ) -> Result<()> {
+    ) -> Result<(), ProxyError> {
         let (epoch_id, key) = (generation.epoch_id, generation.master());
         if self.store.public_data(epoch_id, expiration).await.is_err()
-            && let Ok(PublicSignatures { coin_indices, expiration_dates }) =
-                proxy.call(&format!("signatures/{epoch_id}/{expiration}"), None).await
+            && let Some(PublicSignatures { coin_indices, expiration_dates }) =
+                match proxy.call(&format!("signatures/{epoch_id}/{expiration}"), None).await {
+                    Err(ProxyError::Refused { status: 400 | 404, .. }) => None,
+                    response => response?,
+                }
             && (coin_indices.epoch_id, expiration_dates.epoch_id, expiration_dates.expiration_date)
                 == (epoch_id, epoch_id, expiration)
             && verify_coin_indices(key.key(), key, &coin_indices.signatures, &mut OsRng).is_ok()
@@ -133,7 +136,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             self.store.keep_coin_indices(&coin_indices, true).await?;
             self.store.keep_expiration_dates(&expiration_dates, true).await?;
         }
-        self.fetch_public_data(generation, expiration).await
+        Ok(self.fetch_public_data(generation, expiration).await?)
     }
 
     async fn shares_of(&self, proxy: &CredentialProxy, order: &Purchase, is_new: bool) -> Result<Shares, ProxyError> {
