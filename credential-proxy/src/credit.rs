@@ -1,10 +1,6 @@
 //! Accounts and their credit. Vouchers, transfers and backends all add to it by a payment whose id counts once.
 
-use cosmrs::bank::MsgSend;
-use cosmrs::tx::Msg;
-use futures::StreamExt as _;
-use futures::stream::FuturesUnordered;
-use nyxd_client::{Hash, QueryClient, Transaction, machine_time, parse_address};
+use nyxd_client::machine_time;
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
 use sha2::{Digest, Sha256};
@@ -12,7 +8,6 @@ use sqlx::{query, query_as, query_scalar};
 
 use crate::database::Database;
 use crate::error::{Error, Result};
-use crate::service::Proxy;
 
 /// Crockford's base 32, which has no look-alikes. A code has 100 bits.
 const LETTERS: &[u8] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -90,63 +85,6 @@ impl Database {
     }
 }
 
-impl Proxy {
-    /// A transfer is for the address in its memo, and otherwise for its sender.
-    pub(crate) async fn claim_transfer(&self, hash: &str, address: &str) -> Result<()> {
-        let price = self.config.book_price.ok_or_else(|| Error::refused(403, "this proxy sells no credit for NYM"))?;
-        let hash = hex::decode(hash.trim()).ok().and_then(|bytes| bytes.try_into().ok()).map(Hash::Sha256);
-        let hash = hash.ok_or_else(|| Error::refused(400, "a transaction's hash has 64 hex digits"))?;
-        let sent = confirmed(&self.endpoints, hash).await?;
-        let body = cosmrs::Tx::from_bytes(&sent.tx).ok().filter(|_| sent.code == 0).map(|tx| tx.body);
-        let body = body.ok_or_else(|| Error::refused(400, "this transaction has failed"))?;
-        let named = parse_address(body.memo.trim(), self.chain.prefix()).ok();
-        let transfers = body.messages.iter().filter_map(|message| MsgSend::from_any(message).ok());
-        let paid = transfers.filter(|transfer| {
-            transfer.to_address == self.address && named.as_ref().unwrap_or(&transfer.from_address).as_ref() == address
-        });
-        let coins = paid.flat_map(|transfer| transfer.amount).filter(|coin| coin.denom.as_ref() == self.denom);
-        let amount = i64::try_from(coins.fold(0, |sum: u128, coin| sum.saturating_add(coin.amount))).ok();
-        let other = || {
-            Error::refused(
-                403,
-                format_args!(
-                    "this transaction pays {} nothing for this account: it counts for the address in its memo, or else for its sender",
-                    self.address
-                ),
-            )
-        };
-        let (amount, price) = (amount.filter(|amount| *amount > 0).ok_or_else(other)?, self.units(price).cast_signed());
-        self.database.pay(&format!("transfer {hash} {address}"), address, Worth::Tokens { amount, price }).await
-    }
-}
-
-/// A transaction as two endpoints report it, or the only one. No proof covers its result, so one endpoint could invent it.
-async fn confirmed(endpoints: &[QueryClient], hash: Hash) -> Result<Transaction> {
-    let mut answers: FuturesUnordered<_> = endpoints.iter().map(|endpoint| endpoint.transaction(hash)).collect();
-    let (mut reports, mut failure, mut is_unknown) = (Vec::<Transaction>::new(), None, false);
-    while let Some(answer) = answers.next().await {
-        match answer {
-            Ok(Some(sent)) if Sha256::digest(&sent.tx)[..] == *hash.as_bytes() => {
-                if endpoints.len() == 1 || reports.iter().any(|other| other.code == sent.code) {
-                    return Ok(sent);
-                }
-                reports.push(sent);
-            }
-            Ok(Some(_)) => {
-                tracing::error!(%hash, "an RPC endpoint returned another transaction: it is faulty or dishonest")
-            }
-            Ok(None) => is_unknown = true,
-            Err(error) => failure = Some(error),
-        }
-    }
-    if !reports.is_empty() {
-        tracing::warn!(%hash, "only one RPC endpoint reports a transfer; if others are gone, remove them from the network file");
-    }
-    Err(failure
-        .filter(|_| !is_unknown)
-        .map_or_else(|| Error::refused(404, "no block has this transaction yet: try again later"), Into::into))
-}
-
 /// Of a code however it was typed.
 fn voucher_hash(code: &str) -> String {
     let letters: String = code.chars().filter(char::is_ascii_alphanumeric).collect();
@@ -157,44 +95,7 @@ fn voucher_hash(code: &str) -> String {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
-    use serde_json::json;
-
     use super::*;
-
-    /// An endpoint that answers every request with these bytes, in base64, and this result, or with "not found".
-    async fn endpoint(report: Option<(&str, u32)>) -> QueryClient {
-        let answer = match report {
-            Some((tx, code)) => {
-                let result = json!({"code": code, "data": null, "log": "", "info": "", "gas_wanted": "1", "gas_used": "1", "events": [], "codespace": ""});
-                let hash = "00".repeat(32);
-                json!({"jsonrpc": "2.0", "id": 1, "result": {"hash": hash, "height": "7", "index": 0, "tx_result": result, "tx": tx}})
-            }
-            None => {
-                json!({"jsonrpc": "2.0", "id": 1, "error": {"code": -32603, "message": "Internal error", "data": "tx not found"}})
-            }
-        };
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let url = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
-        let router = axum::Router::new().fallback(move || std::future::ready(answer.to_string()));
-        tokio::spawn(axum::serve(listener, router).into_future());
-        QueryClient::connect(nyxd_client::Config::new(url)).unwrap()
-    }
-
-    #[tokio::test]
-    async fn one_endpoint_of_several_cannot_invent_a_transfer_or_its_success() {
-        let hash = Hash::Sha256(Sha256::digest(b"transfer").into());
-        let (paid, failed, other) = (Some(("dHJhbnNmZXI=", 0)), Some(("dHJhbnNmZXI=", 5)), Some(("b3RoZXI=", 0)));
-        for (reports, code) in [
-            (vec![paid], Some(0)),
-            (vec![other], None),
-            (vec![paid, None, None], None),
-            (vec![paid, failed, failed], Some(5)),
-            (vec![other, paid, paid], Some(0)),
-        ] {
-            let endpoints = futures::future::join_all(reports.iter().copied().map(endpoint)).await;
-            assert_eq!(confirmed(&endpoints, hash).await.ok().map(|sent| sent.code), code, "{reports:?}");
-        }
-    }
 
     #[tokio::test]
     async fn a_released_database_keeps_stock_credit_and_vouchers() {

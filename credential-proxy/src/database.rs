@@ -6,11 +6,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use nym_keyfiles::{FolderFormat, failed, owner_only};
+use nym_program::Exit;
 use nyxd_client::machine_time;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
-use sqlx::{Sqlite, SqlitePool, Transaction, query, query_as};
+use sqlx::{Sqlite, SqlitePool, Transaction, query, query_as, query_scalar};
 
-use crate::error::Result;
+use crate::error::{Error, Result};
 
 pub(crate) const FILE: &str = "proxy.db";
 const FORMAT: FolderFormat = FolderFormat::new("credential-proxy", 1);
@@ -60,6 +61,15 @@ CREATE INDEX IF NOT EXISTS orders_by_account ON book_order (account);
 CREATE INDEX IF NOT EXISTS orders_by_expiration ON book_order (expiration);
 ";
 
+/// Only a new database gets these tables. One that `5f2fba63` created does not know where or when it began, and a guess could lock its
+/// operator out or refuse a paid transfer.
+const ORIGIN_TABLES: &str = "
+BEGIN IMMEDIATE;
+CREATE TABLE IF NOT EXISTS network (id INTEGER PRIMARY KEY CHECK (id = 0), ecash_contract TEXT NOT NULL) STRICT;
+CREATE TABLE IF NOT EXISTS start_height (wallet TEXT, chain TEXT, height INTEGER NOT NULL, PRIMARY KEY (wallet, chain)) STRICT;
+COMMIT;
+";
+
 #[derive(Clone, Debug)]
 pub(crate) struct Database(pub(crate) SqlitePool);
 
@@ -89,8 +99,41 @@ impl Database {
         let options = SqliteConnectOptions::new().filename(file).journal_mode(SqliteJournalMode::Wal);
         let options = options.synchronous(SqliteSynchronous::Full).busy_timeout(Duration::from_secs(10));
         let pool = SqlitePoolOptions::new().max_connections(1).test_before_acquire(false).connect_with(options).await?;
-        sqlx::raw_sql(TABLES).execute(&pool).await?;
-        Ok(Self(pool))
+        let database = Self(pool);
+        if !database.has_table("payment").await? {
+            sqlx::raw_sql(ORIGIN_TABLES).execute(&database.0).await?;
+        }
+        sqlx::raw_sql(TABLES).execute(&database.0).await?;
+        Ok(database)
+    }
+
+    pub(crate) async fn has_table(&self, name: &str) -> Result<bool> {
+        Ok(query_scalar("SELECT count(*) > 0 FROM sqlite_schema WHERE name = ?").bind(name).fetch_one(&self.0).await?)
+    }
+
+    /// Refuses any network but the one on which the deposits were made.
+    pub(crate) async fn check_network(&self, ecash_contract: &str) -> Result<()> {
+        let other = "SELECT ecash_contract FROM network WHERE ecash_contract != ? AND EXISTS (SELECT 1 FROM deposit)";
+        if self.has_table("network").await?
+            && let Some(other) = query_scalar::<_, String>(other).bind(ecash_contract).fetch_optional(&self.0).await?
+        {
+            return Err(Error::setup(
+                Exit::Network,
+                format_args!(
+                    "the folder's deposits and credit belong to another network, whose ecash contract is {other}: select that network, or another --folder"
+                ),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Records the network on which deposits will be made. The first deposit makes it final.
+    pub(crate) async fn record_network(&self, ecash_contract: &str) -> Result<()> {
+        if self.has_table("network").await? {
+            let record = query("REPLACE INTO network SELECT 0, ? WHERE NOT EXISTS (SELECT 1 FROM deposit)");
+            record.bind(ecash_contract).execute(&self.0).await?;
+        }
+        Ok(())
     }
 
     pub(crate) async fn begin(&self) -> Result<Transaction<'static, Sqlite>> {
@@ -108,21 +151,52 @@ impl Database {
         Ok(Stock { free, demand, spent })
     }
 
-    /// Does nothing for a deposit that is known.
+    /// Does nothing for a deposit that is known. A known id with another key is an error, so that the caller keeps that key.
     pub(crate) async fn add_deposit(&self, id: u32, key: &[u8; 32], price: u64) -> Result<()> {
         let mut change = self.begin().await?;
         let adding = query("INSERT OR IGNORE INTO deposit VALUES (?, ?, 1)").bind(id).bind(&key[..]);
         if adding.execute(&mut *change).await?.rows_affected() == 1 {
             expense(price).execute(&mut *change).await?;
         }
+        let stored: Vec<u8> =
+            query_scalar("SELECT key FROM deposit WHERE id = ?").bind(id).fetch_one(&mut *change).await?;
+        if stored != key {
+            return Err(Error::setup(
+                Exit::Network,
+                format_args!("the folder already has a deposit {id} with another key: it may belong to another chain"),
+            ));
+        }
         Ok(change.commit().await?)
     }
 
-    pub(crate) async fn add_expense(&self, amount: u64) -> Result<()> {
-        Ok(expense(amount).execute(&self.0).await.map(drop)?)
+    /// Returns the id for [`Self::remove_expense`].
+    pub(crate) async fn add_expense(&self, amount: u64) -> Result<i64> {
+        Ok(expense(amount).execute(&self.0).await?.last_insert_rowid())
+    }
+
+    pub(crate) async fn remove_expense(&self, id: i64) -> Result<()> {
+        Ok(query("DELETE FROM expense WHERE rowid = ?").bind(id).execute(&self.0).await.map(drop)?)
     }
 }
 
 fn expense(amount: u64) -> sqlx::query::Query<'static, Sqlite, sqlx::sqlite::SqliteArguments<'static>> {
     query("INSERT INTO expense VALUES (?, ?)").bind(machine_time()).bind(i64::try_from(amount).unwrap_or(i64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_known_deposit_is_accepted_only_with_its_own_key() {
+        let folder = tempfile::tempdir().unwrap();
+        let database = Database::open(folder.path()).await.unwrap();
+        for (key, is_accepted) in [(1, true), (1, true), (2, false)] {
+            assert_eq!(database.add_deposit(7, &[key; 32], 75).await.is_ok(), is_accepted);
+        }
+        let stock = database.stock().await.unwrap();
+        assert_eq!((stock.free, stock.spent), (1, 75));
+    }
 }

@@ -18,6 +18,7 @@ mod orders;
 pub mod program;
 mod service;
 mod stock;
+mod transfers;
 mod upkeep;
 
 pub use config::Config;

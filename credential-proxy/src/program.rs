@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::database::{self, Database};
 use crate::error::Result;
 use crate::http::backends::MOST_BOOKS;
-use crate::service::Proxy;
+use crate::service::{LOCK_FILE, Proxy};
 use crate::{Config, Error, Service};
 
 /// Pays the deposits of ticketbooks, so that your users need no NYM and do not appear on the chain.
@@ -75,6 +75,12 @@ pub async fn main() -> ExitCode {
 impl Cli {
     async fn run(&self) -> Result<()> {
         let output = self.common.output;
+        if matches!(self.folder.join(LOCK_FILE).try_exists(), Ok(false)) {
+            tracing::warn!(
+                "no proxy has run in {} yet: check --folder, unless it is new or restored",
+                self.folder.display()
+            );
+        }
         match &self.command {
             Command::Run(config) => {
                 let stop = nym_program::stop_signal().map_err(|error| Error::setup(Exit::Other, error))?;

@@ -1,8 +1,9 @@
 //! Starting and stopping, and what all parts share.
 
+use std::collections::HashSet;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use nym_admission::RateLimit;
@@ -36,6 +37,10 @@ const MOST_REQUESTS: usize = 512;
 /// Requests that one address may make at once; then it gets one a second.
 const BURST: u32 = 60;
 const SHORTEST_TOKEN: usize = 16;
+/// How long the start waits for the chain's height. After that, the proxy requests it in the background.
+const START_HEIGHT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The file stays in the folder after the proxy has stopped.
+pub(crate) const LOCK_FILE: &str = "lock";
 
 /// A running proxy. Dropping it stops it.
 pub struct Service {
@@ -54,13 +59,16 @@ pub(crate) struct Proxy {
     /// Each RPC endpoint alone, so that their answers can be compared.
     pub(crate) endpoints: Vec<QueryClient>,
     pub(crate) address: AccountId,
+    /// Only transfers after this block give credit. None are offered until it is known.
+    pub(crate) start_height: OnceLock<u64>,
     pub(crate) denom: String,
     /// Base units of one NYM.
     unit: u64,
     pub(crate) http: reqwest::Client,
     keys: Mutex<Option<(Instant, Arc<KeyGeneration>)>>,
-    /// Held from a look at the daily limit until the payment is recorded.
-    pub(crate) spending: Mutex<()>,
+    /// Held from a look at the daily limit until the payment is recorded. It holds the deposits and amounts of the top-ups that are
+    /// recorded although their outcome is unknown.
+    pub(crate) spending: Mutex<HashSet<(u32, u64)>>,
     /// A deposit was taken or is needed.
     pub(crate) wanted: Notify,
     /// Changes when deposits have come, or with the reason why none will.
@@ -83,18 +91,24 @@ impl Service {
         let address = SocketAddr::new(config.bind_address.ip(), config.port.unwrap_or(config.bind_address.port()));
         let mut proxy = Proxy::open(folder, network, config).await?;
         let busy = || Error::setup(Exit::Other, format_args!("another proxy is running in {}", folder.display()));
-        let lock = FileLock::try_new(&folder.join("lock"))?.ok_or_else(busy)?;
+        let lock = FileLock::try_new(&folder.join(LOCK_FILE))?.ok_or_else(busy)?;
         let unusable = |error| Error::setup(Exit::Other, format_args!("cannot listen on {address}: {error}"));
         let listener = TcpListener::bind(address).await.map_err(unusable)?;
         let own = format!("http://{}", listener.local_addr().map_err(unusable)?);
         proxy.url = proxy.config.public_url.as_ref().map_or(own, |url| url.as_str().trim_end_matches('/').to_owned());
+        proxy.database.record_network(proxy.buyer.ecash.address().as_ref()).await?;
+        drop(timeout(START_HEIGHT_TIMEOUT, Box::pin(proxy.wait_for_start_height())).await);
 
         let (proxy, stop) = (Arc::new(proxy), CancellationToken::new());
         proxy.tasks.spawn(http::serve(listener, proxy.clone(), stop.clone()));
         // A purchase verifies signatures, and its future is not `Send`.
         let (keeper, stopped) = (proxy.clone(), stop.clone());
         proxy.tasks.spawn_blocking(move || {
-            let keeping = futures::future::join(Box::pin(keeper.keep_stock()), Box::pin(keeper.keep_up()));
+            let keeping = futures::future::join3(
+                Box::pin(keeper.keep_stock()),
+                Box::pin(keeper.keep_up()),
+                Box::pin(keeper.wait_for_start_height()),
+            );
             Handle::current().block_on(stopped.run_until_cancelled(keeping));
         });
         Ok(Self { proxy, stop: stop.drop_guard(), _lock: lock })
@@ -144,6 +158,7 @@ impl Proxy {
         let QuorumContracts { ecash, dkg, .. } = contracts.map_err(|error| Error::setup(Exit::Network, error))?;
         let no_http = |error| Error::setup(Exit::Other, error);
         let database = Database::open(folder).await?;
+        database.check_network(ecash.address().as_ref()).await?;
         let store =
             Store::open(&folder.join("purchases.db")).await.map_err(|error| Error::setup(Exit::Input, error))?;
         Ok(Self {
@@ -154,6 +169,7 @@ impl Proxy {
             chain,
             endpoints,
             address,
+            start_height: OnceLock::new(),
             denom: denom.base.clone(),
             unit: 10_u64.saturating_pow(denom.display_exponent),
             http: http_client(PATIENCE).map_err(no_http)?,

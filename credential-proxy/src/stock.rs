@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use nym_ecash::{IssuanceTicketBook, SecretKeyUser, TicketType};
-use nym_ticketbooks::is_bought_by;
+use nym_io::backoff::Backoff;
 use nym_ticketbooks::store::Purchase;
-use nyxd_client::ClientError;
+use nym_ticketbooks::{TicketbookError, is_bought_by};
+use nyxd_client::{ClientError, Stage};
 use tokio::time::{sleep, timeout};
 
 use crate::error::{Error, Result};
@@ -19,13 +20,18 @@ const AT_ONCE: u8 = 4;
 /// Between two looks while nobody takes a deposit, and after a failure.
 const LOOK: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_secs(5);
+const BACKOFF: Backoff = Backoff::new(RETRY, Duration::from_secs(600));
 const LIMIT_REACHED: &str = "the proxy's daily spending limit is reached";
 
 impl Proxy {
     pub(crate) async fn keep_stock(&self) -> Infallible {
+        let mut backoff = BACKOFF;
         loop {
             match self.refill().await {
-                Ok(true) => drop(self.stocked.send_replace(None)),
+                Ok(true) => {
+                    backoff.reset();
+                    self.stocked.send_replace(None);
+                }
                 Ok(false) => {
                     // A deposit may have come from an interrupted purchase, or from an order that has failed.
                     if self.database.stock().await.is_ok_and(|stock| stock.free > 0 || stock.demand == 0) {
@@ -42,7 +48,7 @@ impl Proxy {
                 Err(error) => {
                     tracing::warn!(%error, "cannot buy a deposit");
                     self.stocked.send_replace(Some("the proxy cannot buy deposits now"));
-                    sleep(RETRY).await;
+                    sleep(retry_delay(&error, &mut backoff)).await;
                 }
             }
         }
@@ -55,16 +61,26 @@ impl Proxy {
 
     /// Pays what a deposit lacks because the price has risen or it has lapsed. False if the chain says that it lacks nothing.
     pub(crate) async fn top_up(&self, deposit: u32) -> Result<bool> {
-        let _alone = self.spending.lock().await;
+        let mut counted = self.spending.lock().await;
         let Some(missing) = self.buyer.ecash.issuance_standing(deposit, "").await?.missing else { return Ok(false) };
         let amount = missing.amount.u128().try_into().unwrap_or(u64::MAX);
-        if self.database.stock().await?.spent.saturating_add(amount) > self.units(self.config.daily_limit) {
-            return Err(Error::refused(503, LIMIT_REACHED));
+        // It counts before it is sent, and unless it has certainly failed. The contract refuses a second one, so retries do not count.
+        let mut expense = None;
+        if !counted.contains(&(deposit, amount)) {
+            if self.database.stock().await?.spent.saturating_add(amount) > self.units(self.config.daily_limit) {
+                return Err(Error::refused(503, LIMIT_REACHED));
+            }
+            expense = Some(self.database.add_expense(amount).await?);
+            counted.insert((deposit, amount));
         }
-        // The contract refuses a second one. It counts unless it has certainly failed.
         let sent = self.buyer.ecash.top_up_deposit(deposit, missing).await;
-        if !matches!(sent, Err(ClientError::Chain(_) | ClientError::NoAccount { .. })) {
-            self.database.add_expense(amount).await?;
+        match (&sent, expense) {
+            (Ok(_), _) => drop(counted.remove(&(deposit, amount))),
+            (Err(ClientError::Chain(_) | ClientError::NoAccount { .. }), Some(expense)) => {
+                counted.remove(&(deposit, amount));
+                self.database.remove_expense(expense).await?;
+            }
+            (Err(_), _) => {}
         }
         Ok(sent.map(|_| true)?)
     }
@@ -112,6 +128,17 @@ impl Proxy {
     }
 }
 
+/// A transaction that fails in its block costs a fee, which the daily limit does not cover.
+fn retry_delay(error: &Error, backoff: &mut Backoff) -> Duration {
+    if let Error::Quorum(error) = error
+        && let TicketbookError::Chain(error) = &**error
+        && error.chain_failure().is_some_and(|failure| failure.stage == Stage::Delivery)
+    {
+        return backoff.fail();
+    }
+    RETRY
+}
+
 fn is_of(purchase: &Purchase, user: &SecretKeyUser) -> bool {
     let (signing_key, ecash_keypair) = (purchase.deposit_key.to_bytes(), purchase.user.clone().into());
     let (ticketbook_type, expiration_date) = (purchase.ticket_type, purchase.expiration);
@@ -119,4 +146,22 @@ fn is_of(purchase: &Purchase, user: &SecretKeyUser) -> bool {
         &IssuanceTicketBook { deposit_id: 0, signing_key, ecash_keypair, ticketbook_type, expiration_date },
         user,
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use nyxd_client::ChainFailure;
+
+    use super::*;
+
+    #[test]
+    fn only_failures_that_cost_a_fee_lengthen_the_delay() {
+        let mut backoff = BACKOFF;
+        let delays = [Stage::Delivery, Stage::Delivery, Stage::Simulation, Stage::Delivery].map(|stage| {
+            let (what, codespace, log) = Default::default();
+            let failure = ChainFailure { stage, what, code: 11, codespace, log, hash: None, height: None, gas: None };
+            retry_delay(&ClientError::Chain(failure).into(), &mut backoff).as_secs()
+        });
+        assert_eq!(delays, [5, 10, 5, 20]);
+    }
 }

@@ -90,3 +90,11 @@ fn an_empty_database_file_is_reported() {
         assert_eq!(String::from_utf8_lossy(&output.stderr).contains("proxy.db is empty"), is_empty, "{output:?}");
     }
 }
+
+#[test]
+fn a_folder_in_which_no_proxy_has_run_is_reported() {
+    for (setup, is_unused) in [("", true), (r#": >"$2/lock""#, false)] {
+        let output = backup(setup, tempdir().unwrap().path(), "copy.db");
+        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("--folder"), is_unused, "{output:?}");
+    }
+}

@@ -81,9 +81,8 @@ pub(super) fn routes() -> OpenApiRouter<Arc<Proxy>> {
 async fn health(State(proxy): Shared) -> Json<Value> {
     let offer =
         |price| json!({"address": proxy.address, "bookPrice": format!("{}{}", proxy.units(price), proxy.denom)});
-    Json(
-        json!({"status": "ok", "timestampUtc": timestamp(machine_time()), "transfers": proxy.config.book_price.map(offer)}),
-    )
+    let transfers = proxy.start_height.get().and(proxy.config.book_price).map(offer);
+    Json(json!({"status": "ok", "timestampUtc": timestamp(machine_time()), "transfers": transfers}))
 }
 
 /// The signers' keys.

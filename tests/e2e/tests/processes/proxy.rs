@@ -83,6 +83,11 @@ impl Proxy {
         metrics.lines().find_map(|line| line.strip_prefix(&name)).unwrap().parse().unwrap()
     }
 
+    async fn wait_for_offer(&self) {
+        let is_offered = async || self.call("/api/public/v1/health", TOKEN, None).await.1.contains("bookPrice");
+        eventually("the offer of credit for transfers", is_offered).await;
+    }
+
     fn account(&self, account: &Account) -> CredentialProxy {
         CredentialProxy::new(&self.url, key(account)).unwrap()
     }
@@ -175,6 +180,7 @@ async fn credit_counts_once_and_spending_has_a_limit_also_after_a_restore() {
         let payment = json!({"paymentId": "invoice 1", "account": account.address, "books": books});
         assert_eq!(proxy.call("/api/v1/credit", token, Some(&payment)).await.0, expected);
     }
+    proxy.wait_for_offer().await;
     // One and a half books each.
     for expected in [4, 6] {
         let (coins, memo) = (vec![cosmwasm_std::coin(150_000_000, "unym")], account.address.to_string());
@@ -208,7 +214,7 @@ async fn credit_counts_once_and_spending_has_a_limit_also_after_a_restore() {
     proxy.restart("--deposits-buffer-size 1").await;
     user.buyer.order(&credit, V1MixnetEntry).await.unwrap();
 
-    // The deposit in stock is topped up after a rise of the price.
+    // The deposit in stock is still used after a rise of the price.
     eventually("a full stock", async || proxy.figure("deposits").await == 1).await;
     proxy.restart("--deposits-buffer-size 0").await;
     let admin = network.accounts.admin("ecash");
@@ -216,6 +222,120 @@ async fn credit_counts_once_and_spending_has_a_limit_also_after_a_restore() {
     user.buyer.order(&credit, V1MixnetEntry).await.unwrap();
     assert_eq!((deposits(&network).await, credit.credit().await.unwrap()), (6, 1));
     assert_eq!(proxy.types("doctor").await["checks"].as_array().unwrap().len(), 4);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_database_credits_no_earlier_transfer() {
+    const OPTIONS: &str = "--deposits-buffer-size 0 --book-price 100nym";
+    let network = Processes::with_keys(1).await;
+    let (payer, mut proxy) = (&network.accounts.users[0], Proxy::start(&network, OPTIONS).await);
+    let (credit, wallet) = (proxy.account(payer), proxy.wallet.address.clone());
+    let transfer = async || {
+        let coins = vec![cosmwasm_std::coin(100_000_000, "unym")];
+        network.client(payer).send(&wallet, coins, "").await.unwrap().hash.to_string()
+    };
+    proxy.wait_for_offer().await;
+    let mut claimed = transfer().await;
+    assert_eq!(credit.claim_transfer(&claimed).await.unwrap(), 1);
+
+    // `doctor` also creates a database, which does not know what another one credits afterwards.
+    let original = std::mem::replace(&mut proxy.folder, network.path("checked"));
+    proxy.types(&format!("doctor {OPTIONS}")).await;
+    std::fs::create_dir(network.path("empty")).unwrap();
+    std::fs::write(network.path("empty/proxy.db"), "").unwrap();
+    let unclaimed = transfer().await;
+    for folder in ["mistyped", "empty", "checked"] {
+        proxy.folder = network.path(folder);
+        proxy.restart(OPTIONS).await;
+        assert_eq!(status(credit.claim_transfer(&claimed).await), 410, "{folder}");
+        // A transfer counts if it is made while the proxy is stopped.
+        proxy.kill().await;
+        claimed = transfer().await;
+        proxy.restart(OPTIONS).await;
+        assert_eq!(credit.claim_transfer(&claimed).await.unwrap(), 1, "{folder}");
+    }
+
+    // A backup keeps the original's start height, and a database of `5f2fba63` has none.
+    let (backup, released) = (network.path("backup.db"), "../../credential-proxy/tests/released/5f2fba63/proxy.db");
+    proxy.folder = original;
+    proxy.types(&format!("backup {}", backup.display())).await;
+    for (folder, file) in [("restored", backup), ("released", released.into())] {
+        proxy.folder = network.path(folder);
+        std::fs::create_dir(&proxy.folder).unwrap();
+        std::fs::copy(file, proxy.folder.join("proxy.db")).unwrap();
+        proxy.restart(OPTIONS).await;
+        let before = credit.credit().await.unwrap();
+        assert_eq!(credit.claim_transfer(&unclaimed).await.unwrap(), before + 1, "{folder}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_folder_with_deposits_is_refused_on_another_network() {
+    let network = Processes::with_keys(1).await;
+    let (other, mut proxy) = (network.path("other.env"), Proxy::start(&network, "--deposits-buffer-size 0").await);
+    let (ecash, dkg) = (network.quorum.ecash.address().as_ref(), network.quorum.dkg.address().as_ref());
+    std::fs::write(&other, std::fs::read_to_string(network.env_file()).unwrap().replace(ecash, dkg)).unwrap();
+    // A wrong network does not lock a folder that has no deposit yet.
+    for env_file in [other.clone(), network.env_file()] {
+        proxy.env_file = env_file;
+        proxy.restart("--deposits-buffer-size 1").await;
+    }
+    eventually("a full stock", async || proxy.figure("deposits").await == 1).await;
+    proxy.kill().await;
+    proxy.env_file = other;
+    for command in ["doctor", "run"] {
+        let output = proxy.command(command).output().await.unwrap();
+        assert!(!output.status.success() && format!("{output:?}").contains(ecash), "{output:?}");
+    }
+    proxy.env_file = network.env_file();
+    proxy.restart("--deposits-buffer-size 0").await;
+    assert_eq!(proxy.figure("deposits").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_top_up_counts_once_and_before_its_outcome_is_known() {
+    let network = Processes::with_keys(1).await;
+    let (account, user) = stranger(&network, "stranger").await;
+    let mut proxy = Proxy::start(&network, "--deposits-buffer-size 1").await;
+    let credit = proxy.account(&account);
+    credit.redeem_voucher(&proxy.voucher(1).await).await.unwrap();
+    eventually("a full stock", async || proxy.figure("deposits").await == 1).await;
+    proxy.restart("--deposits-buffer-size 0").await;
+    let admin = network.accounts.admin("ecash");
+    network.quorum_of(admin).ecash.update_default_deposit(cosmwasm_std::coin(80_000_000, "unym")).await.unwrap();
+    network.chain.warp(Duration::from_secs(15 * 86_400)).await;
+    network.chain.call("nyxlet_setInterval", json!({"seconds": 3600})).await;
+    tokio::select! {
+        outcome = user.buyer.order(&credit, V1MixnetEntry) => panic!("{:?}", outcome.map(drop)),
+        () = eventually("the top-up to count", async || proxy.figure("spent").await >= 80_000_000) => {}
+    }
+    // The proxy abandons an attempt after 20 s, and the next one must not count again.
+    for _ in 0..2 {
+        assert!(proxy.call("/api/v1/ticketbook/shares/1", TOKEN, None).await.1.contains("pending"));
+    }
+    network.chain.call("nyxlet_setInterval", json!({"seconds": 0.5})).await;
+    eventually("the order", async || user.buyer.order(&credit, V1MixnetEntry).await.is_ok()).await;
+    assert_eq!((deposits(&network).await, proxy.figure("spent").await), (1, 80_000_000));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_busy_proxy_does_not_send_a_buyer_to_the_signers() {
+    let network = Processes::with_keys(1).await;
+    let (account, user) = stranger(&network, "stranger").await;
+    // Every request of this buyer to a signer times out.
+    let Buyer { store, ecash, dkg, .. } = &user.buyer;
+    let buyer = Buyer::new(store.clone(), ecash.clone(), dkg.clone(), HttpApis::new(Duration::ZERO).unwrap());
+    for (code, contacts_signers) in [(429, false), (503, false), (404, true)] {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let proxy = CredentialProxy::new(&format!("http://{}", listener.local_addr().unwrap()), key(&account)).unwrap();
+        let respond = async move |uri: axum::http::Uri| {
+            let code = if uri.path().ends_with("summary") { 200 } else { code };
+            (axum::http::StatusCode::from_u16(code).unwrap(), r#"{"credit": 1, "message": "no"}"#)
+        };
+        tokio::spawn(axum::serve(listener, axum::Router::new().fallback(respond)).into_future());
+        let error = buyer.order(&proxy, V1MixnetEntry).await.unwrap_err();
+        assert_eq!(matches!(error, ProxyError::Ticketbook(_)), contacts_signers, "{code}: {error}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
