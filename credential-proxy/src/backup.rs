@@ -1,6 +1,6 @@
 //! Backups of the database. A backup gets its name only when it is complete, because an empty file opens as a new database.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
@@ -35,6 +35,11 @@ impl Database {
                 Error::setup(Exit::Other, format_args!("cannot back up to {}: {error}", file.display()))
             })?;
         copy.as_file().sync_all().map_err(write_error)?;
-        Ok(rename_without_replacing(&copy.into_temp_path(), file).map_err(write_error)?)
+        // An exclusive rename is atomic on FAT too, which has no hard links.
+        let renamed = match copy.into_temp_path().persist_noclobber(file) {
+            Ok(()) => File::open(folder).and_then(|folder| folder.sync_all()),
+            Err(refused) => rename_without_replacing(&refused.path, file),
+        };
+        Ok(renamed.map_err(write_error)?)
     }
 }

@@ -163,7 +163,9 @@ impl Database {
         if stored != key {
             return Err(Error::setup(
                 Exit::Network,
-                format_args!("the folder already has a deposit {id} with another key: it may belong to another chain"),
+                format_args!(
+                    "the folder already has a deposit {id} with another key: select the folder's own network, then stop the proxy and move purchases.db* out of the folder; keep those files, which hold the new key"
+                ),
             ));
         }
         Ok(change.commit().await?)

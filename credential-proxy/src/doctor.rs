@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::error::Result;
 use crate::service::Proxy;
+use crate::transfers::latest_height;
 
 #[derive(Serialize)]
 pub(crate) struct Check {
@@ -28,6 +29,7 @@ impl Proxy {
     async fn wallet(&self) -> Result<(bool, String)> {
         let (price, balance) = (self.price().await?, self.chain.balance(&self.address, &self.denom).await?);
         let deposits = balance.amount.u128() / u128::from(price.max(1));
+        let is_unconfirmed = self.config.book_price.is_some() && latest_height(&self.endpoints).await.is_err();
         let is_a_loss = self.config.book_price.is_some_and(|asked| self.units(asked) < price);
         let advice = match deposits {
             0 => ": send NYM to it",
@@ -38,6 +40,9 @@ impl Proxy {
             }
             _ if self.config.book_price.is_some_and(|asked| is_meant_as_base_units(asked, price)) => {
                 ": --book-price is millions of NYM; if you meant base units, add `unym` to the number"
+            }
+            _ if is_unconfirmed => {
+                ": too few RPC endpoints report a recent block to confirm transfers; check them and the clock"
             }
             _ => "",
         };

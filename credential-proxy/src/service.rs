@@ -1,6 +1,5 @@
 //! Starting and stopping, and what all parts share.
 
-use std::collections::HashSet;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
@@ -23,6 +22,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::database::Database;
 use crate::error::Result;
+use crate::stock::Spending;
 use crate::{Config, Error, http};
 
 /// For a signer, and for the webhook.
@@ -66,9 +66,8 @@ pub(crate) struct Proxy {
     unit: u64,
     pub(crate) http: reqwest::Client,
     keys: Mutex<Option<(Instant, Arc<KeyGeneration>)>>,
-    /// Held from a look at the daily limit until the payment is recorded. It holds the deposits and amounts of the top-ups that are
-    /// recorded although their outcome is unknown.
-    pub(crate) spending: Mutex<HashSet<(u32, u64)>>,
+    /// Held from a look at the daily limit until the payment is recorded.
+    pub(crate) spending: Mutex<Spending>,
     /// A deposit was taken or is needed.
     pub(crate) wanted: Notify,
     /// Changes when deposits have come, or with the reason why none will.

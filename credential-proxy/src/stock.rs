@@ -1,15 +1,17 @@
 //! Buying deposits ahead, within the daily limit. `nym-ticketbooks` makes each one and finds it again after any interruption.
 
+use std::collections::HashSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::future::join_all;
 use nym_ecash::{IssuanceTicketBook, SecretKeyUser, TicketType};
-use nym_io::backoff::Backoff;
+use nym_io::backoff::doubled;
+use nym_program::Exit;
 use nym_ticketbooks::store::Purchase;
 use nym_ticketbooks::{TicketbookError, is_bought_by};
 use nyxd_client::{ClientError, Stage};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::error::{Error, Result};
 use crate::service::Proxy;
@@ -20,18 +22,40 @@ const AT_ONCE: u8 = 4;
 /// Between two looks while nobody takes a deposit, and after a failure.
 const LOOK: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_secs(5);
-const BACKOFF: Backoff = Backoff::new(RETRY, Duration::from_secs(600));
+const MAX_PAUSE: Duration = Duration::from_secs(600);
 const LIMIT_REACHED: &str = "the proxy's daily spending limit is reached";
+const PAUSED: &str = "the proxy's payments are paused because a transaction failed in its block";
+
+/// What the proxy remembers of its transactions until it restarts.
+#[derive(Default)]
+pub(crate) struct Spending {
+    /// The deposits and amounts of the top-ups that count towards the daily limit although their outcome is unknown.
+    counted: HashSet<(u32, u64)>,
+    failures: u32,
+    paused_until: Option<Instant>,
+}
+
+impl Spending {
+    /// Pauses spending if one of these transactions failed in its block. That costs a fee, which the daily limit does not cover.
+    fn record<T>(&mut self, outcomes: &[Result<T>], now: Instant) {
+        if outcomes.iter().filter_map(|outcome| outcome.as_ref().err()).any(has_failed_in_block) {
+            self.paused_until = Some(now + doubled(RETRY, self.failures, MAX_PAUSE));
+            self.failures = self.failures.saturating_add(1);
+        } else if outcomes.iter().all(Result::is_ok) {
+            self.failures = 0;
+        }
+    }
+
+    fn is_paused(&self, now: Instant) -> bool {
+        self.paused_until.is_some_and(|end| now < end)
+    }
+}
 
 impl Proxy {
     pub(crate) async fn keep_stock(&self) -> Infallible {
-        let mut backoff = BACKOFF;
         loop {
             match self.refill().await {
-                Ok(true) => {
-                    backoff.reset();
-                    self.stocked.send_replace(None);
-                }
+                Ok(true) => drop(self.stocked.send_replace(None)),
                 Ok(false) => {
                     // A deposit may have come from an interrupted purchase, or from an order that has failed.
                     if self.database.stock().await.is_ok_and(|stock| stock.free > 0 || stock.demand == 0) {
@@ -48,7 +72,7 @@ impl Proxy {
                 Err(error) => {
                     tracing::warn!(%error, "cannot buy a deposit");
                     self.stocked.send_replace(Some("the proxy cannot buy deposits now"));
-                    sleep(retry_delay(&error, &mut backoff)).await;
+                    sleep(RETRY).await;
                 }
             }
         }
@@ -61,33 +85,38 @@ impl Proxy {
 
     /// Pays what a deposit lacks because the price has risen or it has lapsed. False if the chain says that it lacks nothing.
     pub(crate) async fn top_up(&self, deposit: u32) -> Result<bool> {
-        let mut counted = self.spending.lock().await;
+        let mut spending = self.spending.lock().await;
         let Some(missing) = self.buyer.ecash.issuance_standing(deposit, "").await?.missing else { return Ok(false) };
         let amount = missing.amount.u128().try_into().unwrap_or(u64::MAX);
+        if spending.is_paused(Instant::now()) {
+            return Err(Error::refused(503, PAUSED));
+        }
         // It counts before it is sent, and unless it has certainly failed. The contract refuses a second one, so retries do not count.
         let mut expense = None;
-        if !counted.contains(&(deposit, amount)) {
+        if !spending.counted.contains(&(deposit, amount)) {
             if self.database.stock().await?.spent.saturating_add(amount) > self.units(self.config.daily_limit) {
                 return Err(Error::refused(503, LIMIT_REACHED));
             }
             expense = Some(self.database.add_expense(amount).await?);
-            counted.insert((deposit, amount));
+            spending.counted.insert((deposit, amount));
         }
         let sent = self.buyer.ecash.top_up_deposit(deposit, missing).await;
         match (&sent, expense) {
-            (Ok(_), _) => drop(counted.remove(&(deposit, amount))),
+            (Ok(_), _) => drop(spending.counted.remove(&(deposit, amount))),
             (Err(ClientError::Chain(_) | ClientError::NoAccount { .. }), Some(expense)) => {
-                counted.remove(&(deposit, amount));
+                spending.counted.remove(&(deposit, amount));
                 self.database.remove_expense(expense).await?;
             }
             (Err(_), _) => {}
         }
-        Ok(sent.map(|_| true)?)
+        let outcome = sent.map(|_| true).map_err(Error::from);
+        spending.record(std::slice::from_ref(&outcome), Instant::now());
+        outcome
     }
 
     /// False if nothing is missing.
     async fn refill(&self) -> Result<bool> {
-        let _alone = self.spending.lock().await;
+        let mut spending = self.spending.lock().await;
         for paid in self.buyer.store.pending().await? {
             self.take_in(&paid, self.price().await?).await?;
         }
@@ -95,6 +124,9 @@ impl Proxy {
         let missing = (u32::from(self.config.deposits_buffer_size) + stock.demand).saturating_sub(stock.free);
         if missing == 0 {
             return Ok(false);
+        }
+        if spending.is_paused(Instant::now()) {
+            return Err(Error::setup(Exit::Node, PAUSED));
         }
         let price = self.price().await?;
         if self.config.book_price.is_some_and(|asked| self.units(asked) < price) {
@@ -117,7 +149,9 @@ impl Proxy {
             let paid = self.buyer.deposit_with_new_key(user, TicketType::V1MixnetEntry, &mut drop).await?;
             self.take_in(&paid, price).await
         });
-        join_all(buying).await.into_iter().collect::<Result<()>>().map(|()| true)
+        let outcomes = join_all(buying).await;
+        spending.record(&outcomes, Instant::now());
+        outcomes.into_iter().collect::<Result<()>>().map(|()| true)
     }
 
     async fn take_in(&self, paid: &IssuanceTicketBook, price: u64) -> Result<()> {
@@ -128,15 +162,9 @@ impl Proxy {
     }
 }
 
-/// A transaction that fails in its block costs a fee, which the daily limit does not cover.
-fn retry_delay(error: &Error, backoff: &mut Backoff) -> Duration {
-    if let Error::Quorum(error) = error
-        && let TicketbookError::Chain(error) = &**error
-        && error.chain_failure().is_some_and(|failure| failure.stage == Stage::Delivery)
-    {
-        return backoff.fail();
-    }
-    RETRY
+fn has_failed_in_block(error: &Error) -> bool {
+    let Error::Quorum(error) = error else { return false };
+    matches!(&**error, TicketbookError::Chain(ClientError::Chain(failure)) if failure.stage == Stage::Delivery)
 }
 
 fn is_of(purchase: &Purchase, user: &SecretKeyUser) -> bool {
@@ -155,13 +183,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_failures_that_cost_a_fee_lengthen_the_delay() {
-        let mut backoff = BACKOFF;
-        let delays = [Stage::Delivery, Stage::Delivery, Stage::Simulation, Stage::Delivery].map(|stage| {
+    fn only_failures_that_cost_a_fee_pause_spending() {
+        let failed = |stage| {
             let (what, codespace, log) = Default::default();
             let failure = ChainFailure { stage, what, code: 11, codespace, log, hash: None, height: None, gas: None };
-            retry_delay(&ClientError::Chain(failure).into(), &mut backoff).as_secs()
-        });
-        assert_eq!(delays, [5, 10, 5, 20]);
+            Err(ClientError::Chain(failure).into())
+        };
+        let (mut spending, mut now) = (Spending::default(), Instant::now());
+        for (outcomes, pause) in [
+            (vec![failed(Stage::Delivery)], 5),
+            (vec![failed(Stage::Simulation)], 0),
+            (vec![Ok(()), failed(Stage::Check), failed(Stage::Delivery)], 10),
+            (vec![Ok(())], 0),
+            (vec![failed(Stage::Delivery)], 5),
+        ] {
+            spending.record(&outcomes, now);
+            assert_eq!((0..60).find(|seconds| !spending.is_paused(now + Duration::from_secs(*seconds))), Some(pause));
+            now += MAX_PAUSE;
+        }
     }
 }

@@ -92,7 +92,10 @@ impl Proxy {
         if let Some(height) = self.start_height.get() {
             return Ok(*height);
         }
-        let chain = self.chain.config().chain_id.as_deref().unwrap_or(self.buyer.ecash.address().as_ref());
+        let chain = match &self.chain.config().chain_id {
+            Some(configured) => configured.as_str(),
+            None => self.chain.chain_id().await?.as_str(),
+        };
         let height = self.database.start_height(self.address.as_ref(), chain, latest_height(&self.endpoints)).await?;
         tracing::info!("transfers to {} after block {height} give credit", self.address);
         Ok(*self.start_height.get_or_init(|| height))
@@ -100,7 +103,7 @@ impl Proxy {
 }
 
 /// The chain's height. Too low a value would credit old transfers again, and too high a value would refuse new ones.
-async fn latest_height(endpoints: &[QueryClient]) -> Result<u64> {
+pub(crate) async fn latest_height(endpoints: &[QueryClient]) -> Result<u64> {
     let requests = endpoints.iter().map(|endpoint| async move {
         endpoint.checked_chain_id().await?;
         let block = endpoint.latest_block().await?;

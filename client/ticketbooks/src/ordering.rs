@@ -125,7 +125,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         if self.store.public_data(epoch_id, expiration).await.is_err()
             && let Some(PublicSignatures { coin_indices, expiration_dates }) =
                 match proxy.call(&format!("signatures/{epoch_id}/{expiration}"), None).await {
-                    Err(ProxyError::Refused { status: 400 | 404, .. }) => None,
+                    Err(ProxyError::Refused { status: 404, .. }) => None,
                     response => response?,
                 }
             && (coin_indices.epoch_id, expiration_dates.epoch_id, expiration_dates.expiration_date)

@@ -244,6 +244,10 @@ async fn a_new_database_credits_no_earlier_transfer() {
     std::fs::create_dir(network.path("empty")).unwrap();
     std::fs::write(network.path("empty/proxy.db"), "").unwrap();
     let unclaimed = transfer().await;
+    // The start height does not depend on whether the network's file names the chain.
+    let unnamed = std::fs::read_to_string(network.env_file()).unwrap().replace("NYXD_CHAIN_ID", "# NYXD_CHAIN_ID");
+    proxy.env_file = network.path("unnamed.env");
+    std::fs::write(&proxy.env_file, unnamed).unwrap();
     for folder in ["mistyped", "empty", "checked"] {
         proxy.folder = network.path(folder);
         proxy.restart(OPTIONS).await;
@@ -325,7 +329,7 @@ async fn a_busy_proxy_does_not_send_a_buyer_to_the_signers() {
     // Every request of this buyer to a signer times out.
     let Buyer { store, ecash, dkg, .. } = &user.buyer;
     let buyer = Buyer::new(store.clone(), ecash.clone(), dkg.clone(), HttpApis::new(Duration::ZERO).unwrap());
-    for (code, contacts_signers) in [(429, false), (503, false), (404, true)] {
+    for (code, contacts_signers) in [(400, false), (429, false), (503, false), (404, true)] {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let proxy = CredentialProxy::new(&format!("http://{}", listener.local_addr().unwrap()), key(&account)).unwrap();
         let respond = async move |uri: axum::http::Uri| {
