@@ -47,7 +47,10 @@ impl Database {
         match known.fetch_optional(&mut *change).await? {
             Some(known) if known == (address.to_owned(), amount) => return Ok(()),
             Some(_) => {
-                return Err(Error::refused(409, "this voucher or paymentId was used for another account or amount"));
+                return Err(Error::refused(
+                    409,
+                    "this voucher, transfer or paymentId was already credited, to another account or with another amount",
+                ));
             }
             None => {}
         }

@@ -14,7 +14,8 @@ use sqlx::{Sqlite, SqlitePool, Transaction, query, query_as, query_scalar};
 use crate::error::{Error, Result};
 
 pub(crate) const FILE: &str = "proxy.db";
-const FORMAT: FolderFormat = FolderFormat::new("credential-proxy", 1);
+/// Format 2 adds start heights, which an earlier release would ignore. A folder of format 1 keeps that format.
+const FORMAT: FolderFormat = FolderFormat::new("credential-proxy", 2);
 pub(crate) const DAY: i64 = nym_io::clock::SECONDS_PER_DAY.cast_signed();
 /// An order without a deposit has one bought for so many seconds after somebody has last asked for it.
 const DEMAND: i64 = 60;
@@ -61,14 +62,8 @@ CREATE INDEX IF NOT EXISTS orders_by_account ON book_order (account);
 CREATE INDEX IF NOT EXISTS orders_by_expiration ON book_order (expiration);
 ";
 
-/// Only a new database gets these tables. One that `5f2fba63` created does not know where or when it began, and a guess could lock its
-/// operator out or refuse a paid transfer.
-const ORIGIN_TABLES: &str = "
-BEGIN IMMEDIATE;
-CREATE TABLE IF NOT EXISTS network (id INTEGER PRIMARY KEY CHECK (id = 0), ecash_contract TEXT NOT NULL) STRICT;
-CREATE TABLE IF NOT EXISTS start_height (wallet TEXT, chain TEXT, height INTEGER NOT NULL, PRIMARY KEY (wallet, chain)) STRICT;
-COMMIT;
-";
+/// Only a new database gets this table. One of format 1 does not know when it began, and a guess could refuse a paid transfer.
+const START_HEIGHTS: &str = "CREATE TABLE IF NOT EXISTS start_height (wallet TEXT, chain TEXT, height INTEGER NOT NULL, PRIMARY KEY (wallet, chain)) STRICT";
 
 #[derive(Clone, Debug)]
 pub(crate) struct Database(pub(crate) SqlitePool);
@@ -87,7 +82,6 @@ impl Database {
     pub(crate) async fn open(folder: &Path) -> Result<Self> {
         DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(failed("make", folder))?;
         FORMAT.check(folder)?;
-        FORMAT.record(folder)?;
         let file = folder.join(FILE);
         if file.metadata().is_ok_and(|metadata| metadata.len() == 0) {
             tracing::warn!(
@@ -101,7 +95,10 @@ impl Database {
         let pool = SqlitePoolOptions::new().max_connections(1).test_before_acquire(false).connect_with(options).await?;
         let database = Self(pool);
         if !database.has_table("payment").await? {
-            sqlx::raw_sql(ORIGIN_TABLES).execute(&database.0).await?;
+            sqlx::raw_sql(START_HEIGHTS).execute(&database.0).await?;
+        }
+        if database.has_table("start_height").await? {
+            FORMAT.record(folder)?;
         }
         sqlx::raw_sql(TABLES).execute(&database.0).await?;
         Ok(database)
@@ -111,29 +108,11 @@ impl Database {
         Ok(query_scalar("SELECT count(*) > 0 FROM sqlite_schema WHERE name = ?").bind(name).fetch_one(&self.0).await?)
     }
 
-    /// Refuses any network but the one on which the deposits were made.
-    pub(crate) async fn check_network(&self, ecash_contract: &str) -> Result<()> {
-        let other = "SELECT ecash_contract FROM network WHERE ecash_contract != ? AND EXISTS (SELECT 1 FROM deposit)";
-        if self.has_table("network").await?
-            && let Some(other) = query_scalar::<_, String>(other).bind(ecash_contract).fetch_optional(&self.0).await?
-        {
-            return Err(Error::setup(
-                Exit::Network,
-                format_args!(
-                    "the folder's deposits and credit belong to another network, whose ecash contract is {other}: select that network, or another --folder"
-                ),
-            ));
-        }
-        Ok(())
-    }
-
-    /// Records the network on which deposits will be made. The first deposit makes it final.
-    pub(crate) async fn record_network(&self, ecash_contract: &str) -> Result<()> {
-        if self.has_table("network").await? {
-            let record = query("REPLACE INTO network SELECT 0, ? WHERE NOT EXISTS (SELECT 1 FROM deposit)");
-            record.bind(ecash_contract).execute(&self.0).await?;
-        }
-        Ok(())
+    /// Returns their ids and keys.
+    pub(crate) async fn first_and_last_deposit(&self) -> Result<Vec<(u32, Vec<u8>)>> {
+        let ends =
+            "SELECT id, key FROM deposit WHERE id IN ((SELECT min(id) FROM deposit), (SELECT max(id) FROM deposit))";
+        Ok(query_as(ends).fetch_all(&self.0).await?)
     }
 
     pub(crate) async fn begin(&self) -> Result<Transaction<'static, Sqlite>> {
@@ -164,7 +143,7 @@ impl Database {
             return Err(Error::setup(
                 Exit::Network,
                 format_args!(
-                    "the folder already has a deposit {id} with another key: select the folder's own network, then stop the proxy and move purchases.db* out of the folder; keep those files, which hold the new key"
+                    "the folder already has a deposit {id} with another key: check the network and its RPC endpoints, then stop the proxy and move purchases.db* out of the folder; keep those files, which hold the new key"
                 ),
             ));
         }

@@ -64,6 +64,7 @@ impl Proxy {
     }
 
     async fn stock(&self) -> Result<(bool, String)> {
+        self.check_chain().await?;
         let (stock, limit) = (self.database.stock().await?, self.units(self.config.daily_limit));
         let can_buy = stock.spent.saturating_add(self.price().await?) <= limit;
         let detail = format!("{} deposits; {} of {limit}{} spent in 24 hours", stock.free, stock.spent, self.denom);

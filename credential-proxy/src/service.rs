@@ -61,6 +61,8 @@ pub(crate) struct Proxy {
     pub(crate) address: AccountId,
     /// Only transfers after this block give credit. None are offered until it is known.
     pub(crate) start_height: OnceLock<u64>,
+    /// Set once the folder is known to belong to this chain.
+    pub(crate) chain_checked: OnceLock<()>,
     pub(crate) denom: String,
     /// Base units of one NYM.
     unit: u64,
@@ -95,7 +97,6 @@ impl Service {
         let listener = TcpListener::bind(address).await.map_err(unusable)?;
         let own = format!("http://{}", listener.local_addr().map_err(unusable)?);
         proxy.url = proxy.config.public_url.as_ref().map_or(own, |url| url.as_str().trim_end_matches('/').to_owned());
-        proxy.database.record_network(proxy.buyer.ecash.address().as_ref()).await?;
         drop(timeout(START_HEIGHT_TIMEOUT, Box::pin(proxy.wait_for_start_height())).await);
 
         let (proxy, stop) = (Arc::new(proxy), CancellationToken::new());
@@ -157,7 +158,6 @@ impl Proxy {
         let QuorumContracts { ecash, dkg, .. } = contracts.map_err(|error| Error::setup(Exit::Network, error))?;
         let no_http = |error| Error::setup(Exit::Other, error);
         let database = Database::open(folder).await?;
-        database.check_network(ecash.address().as_ref()).await?;
         let store =
             Store::open(&folder.join("purchases.db")).await.map_err(|error| Error::setup(Exit::Input, error))?;
         Ok(Self {
@@ -169,6 +169,7 @@ impl Proxy {
             endpoints,
             address,
             start_height: OnceLock::new(),
+            chain_checked: OnceLock::new(),
             denom: denom.base.clone(),
             unit: 10_u64.saturating_pow(denom.display_exponent),
             http: http_client(PATIENCE).map_err(no_http)?,

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_ecash::{IssuanceTicketBook, SecretKeyUser, TicketType};
 use nym_io::backoff::doubled;
@@ -78,6 +79,30 @@ impl Proxy {
         }
     }
 
+    /// Fails if the folder's deposits were made on another chain. Only their keys show that, because a rehearsal can have the same chain
+    /// ID and contract addresses.
+    pub(crate) async fn check_chain(&self) -> Result<()> {
+        if self.chain_checked.get().is_some() {
+            return Ok(());
+        }
+        let deposits = self.database.first_and_last_deposit().await?;
+        let mut is_own = deposits.is_empty();
+        for (id, key) in deposits {
+            let stored = SigningKey::try_from(&key[..]).map(|key| bs58::encode(key.verifying_key()).into_string());
+            let found = self.buyer.ecash.deposit_of(id).await?;
+            is_own |= found.zip(stored.ok()).is_some_and(|(found, key)| found.bs58_encoded_ed25519_pubkey == key);
+        }
+        if !is_own {
+            let advice = "select their network, or another --folder";
+            return Err(Error::setup(
+                Exit::Network,
+                format_args!("the folder's deposits are not on this chain: {advice}"),
+            ));
+        }
+        self.chain_checked.get_or_init(|| ());
+        Ok(())
+    }
+
     /// What a deposit costs this wallet, in base units.
     pub(crate) async fn price(&self) -> Result<u64> {
         Ok(self.buyer.ecash.price_for(&self.address).await?.amount.u128().try_into().unwrap_or(u64::MAX))
@@ -116,6 +141,7 @@ impl Proxy {
 
     /// False if nothing is missing.
     async fn refill(&self) -> Result<bool> {
+        self.check_chain().await?;
         let mut spending = self.spending.lock().await;
         for paid in self.buyer.store.pending().await? {
             self.take_in(&paid, self.price().await?).await?;

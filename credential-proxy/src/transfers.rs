@@ -43,8 +43,7 @@ impl Proxy {
     /// A transfer is for the address in its memo, and otherwise for its sender.
     pub(crate) async fn claim_transfer(&self, hash: &str, address: &str) -> Result<()> {
         let price = self.config.book_price.ok_or_else(|| Error::refused(403, "this proxy sells no credit for NYM"))?;
-        let hash = hex::decode(hash.trim()).ok().and_then(|bytes| bytes.try_into().ok()).map(Hash::Sha256);
-        let hash = hash.ok_or_else(|| Error::refused(400, "a transaction's hash has 64 hex digits"))?;
+        let hash = parse_hash(hash).ok_or_else(|| Error::refused(400, "a transaction's hash has 64 hex digits"))?;
         let sent = confirmed(&self.endpoints, hash).await?;
         let body = cosmrs::Tx::from_bytes(&sent.tx).ok().filter(|_| sent.code == 0).map(|tx| tx.body);
         let body = body.ok_or_else(|| Error::refused(400, "this transaction has failed"))?;
@@ -59,7 +58,7 @@ impl Proxy {
             Error::refused(
                 403,
                 format_args!(
-                    "this transaction pays {} nothing for this account: it counts for the address in its memo, or else for its sender",
+                    "this transaction pays {} nothing for this account: it counts for the address in its memo, or else for its sender; if you paid in another way, contact the proxy's operator",
                     self.address
                 ),
             )
@@ -75,7 +74,7 @@ impl Proxy {
                 ),
             ));
         }
-        self.database.pay(&format!("transfer {hash} {address}"), address, Worth::Tokens { amount, price }).await
+        self.database.pay(&payment_id(hash, address), address, Worth::Tokens { amount, price }).await
     }
 
     /// Returns when the start height is known, or at once if the proxy sells no credit for NYM.
@@ -92,6 +91,7 @@ impl Proxy {
         if let Some(height) = self.start_height.get() {
             return Ok(*height);
         }
+        self.check_chain().await?;
         let chain = match &self.chain.config().chain_id {
             Some(configured) => configured.as_str(),
             None => self.chain.chain_id().await?.as_str(),
@@ -100,6 +100,15 @@ impl Proxy {
         tracing::info!("transfers to {} after block {height} give credit", self.address);
         Ok(*self.start_height.get_or_init(|| height))
     }
+}
+
+pub(crate) fn parse_hash(text: &str) -> Option<Hash> {
+    hex::decode(text.trim()).ok()?.try_into().ok().map(Hash::Sha256)
+}
+
+/// A claim and the operator's credit for the same transfer share this id, so only one of them counts.
+pub(crate) fn payment_id(hash: Hash, address: &str) -> String {
+    format!("transfer {hash} {address}")
 }
 
 /// The chain's height. Too low a value would credit old transfers again, and too high a value would refuse new ones.
@@ -271,6 +280,22 @@ mod tests {
         {
             let database = Database::open(folder.path()).await.unwrap();
             assert_eq!(database.start_height(wallet, chain, async { Ok(latest) }).await.unwrap(), start);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_released_database_keeps_its_format_and_start_height() {
+        for (release, format, start) in [("5f2fba63", 1, 0), ("7ca8ec3a", 1, 0)] {
+            let folder = tempfile::tempdir().unwrap();
+            std::fs::copy(format!("tests/released/{release}/proxy.db"), folder.path().join("proxy.db")).unwrap();
+            let database = Database::open(folder.path()).await.unwrap();
+            let wallet = "WALLET";
+            assert_eq!(
+                database.start_height(wallet, "nyx-local-1", async { Ok(9999) }).await.unwrap(),
+                start,
+                "{release}"
+            );
+            assert_eq!(nym_keyfiles::FolderFormat::new("credential-proxy", 2).check(folder.path()).unwrap(), format);
         }
     }
 }

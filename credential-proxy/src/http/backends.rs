@@ -22,6 +22,7 @@ use crate::issuing::compute;
 use crate::messages::{Shares, TicketbookRequest};
 use crate::orders::{Order, Owner};
 use crate::service::Proxy;
+use crate::transfers;
 
 /// Of one payment or voucher.
 pub(crate) const MOST_BOOKS: u32 = 100_000;
@@ -203,7 +204,11 @@ async fn add_credit(State(proxy): Shared, body: Bytes) -> Result<Json<Value>> {
         return Err(Error::refused(400, format_args!("give a paymentId, and from 1 to {MOST_BOOKS} books")));
     }
     let account = account.as_ref().to_ascii_lowercase();
-    proxy.database.pay(&format!("backend {payment_id}"), &account, Worth::Books(books)).await?;
+    let id = match payment_id.strip_prefix("transfer/").and_then(transfers::parse_hash) {
+        Some(hash) => transfers::payment_id(hash, &account),
+        None => format!("backend {payment_id}"),
+    };
+    proxy.database.pay(&id, &account, Worth::Books(books)).await?;
     Ok(Json(json!({"credit": proxy.database.account(&account).await?.unwrap_or_default().0})))
 }
 

@@ -83,9 +83,12 @@ impl Proxy {
         metrics.lines().find_map(|line| line.strip_prefix(&name)).unwrap().parse().unwrap()
     }
 
+    async fn offers_transfers(&self) -> bool {
+        self.call("/api/public/v1/health", TOKEN, None).await.1.contains("bookPrice")
+    }
+
     async fn wait_for_offer(&self) {
-        let is_offered = async || self.call("/api/public/v1/health", TOKEN, None).await.1.contains("bookPrice");
-        eventually("the offer of credit for transfers", is_offered).await;
+        eventually("the offer of credit for transfers", async || self.offers_transfers().await).await;
     }
 
     fn account(&self, account: &Account) -> CredentialProxy {
@@ -259,41 +262,42 @@ async fn a_new_database_credits_no_earlier_transfer() {
         assert_eq!(credit.claim_transfer(&claimed).await.unwrap(), 1, "{folder}");
     }
 
-    // A backup keeps the original's start height, and a database of `5f2fba63` has none.
-    let (backup, released) = (network.path("backup.db"), "../../credential-proxy/tests/released/5f2fba63/proxy.db");
+    // A backup keeps the original's start height.
+    std::fs::create_dir(network.path("restored")).unwrap();
     proxy.folder = original;
-    proxy.types(&format!("backup {}", backup.display())).await;
-    for (folder, file) in [("restored", backup), ("released", released.into())] {
-        proxy.folder = network.path(folder);
-        std::fs::create_dir(&proxy.folder).unwrap();
-        std::fs::copy(file, proxy.folder.join("proxy.db")).unwrap();
-        proxy.restart(OPTIONS).await;
-        let before = credit.credit().await.unwrap();
-        assert_eq!(credit.claim_transfer(&unclaimed).await.unwrap(), before + 1, "{folder}");
+    proxy.types(&format!("backup {}", network.path("restored/proxy.db").display())).await;
+    proxy.folder = network.path("restored");
+    proxy.restart(OPTIONS).await;
+    assert_eq!(credit.claim_transfer(&unclaimed).await.unwrap(), 2);
+
+    // Either the operator credits a transfer, or the buyer claims it.
+    let manual = transfer().await;
+    for (hash, expected) in [(&unclaimed, 409), (&manual, 200), (&manual.to_lowercase(), 200)] {
+        let payment = json!({"paymentId": format!("transfer/{hash}"), "account": payer.address, "books": 1});
+        assert_eq!(proxy.call("/api/v1/credit", TOKEN, Some(&payment)).await.0, expected);
     }
+    assert_eq!((status(credit.claim_transfer(&manual).await), credit.credit().await.unwrap()), (409, 3));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_with_deposits_is_refused_on_another_network() {
+async fn a_folder_of_another_chain_buys_and_offers_nothing() {
     let network = Processes::with_keys(1).await;
-    let (other, mut proxy) = (network.path("other.env"), Proxy::start(&network, "--deposits-buffer-size 0").await);
-    let (ecash, dkg) = (network.quorum.ecash.address().as_ref(), network.quorum.dkg.address().as_ref());
-    std::fs::write(&other, std::fs::read_to_string(network.env_file()).unwrap().replace(ecash, dkg)).unwrap();
-    // A wrong network does not lock a folder that has no deposit yet.
-    for env_file in [other.clone(), network.env_file()] {
-        proxy.env_file = env_file;
-        proxy.restart("--deposits-buffer-size 1").await;
-    }
-    eventually("a full stock", async || proxy.figure("deposits").await == 1).await;
-    proxy.kill().await;
-    proxy.env_file = other;
-    for command in ["doctor", "run"] {
-        let output = proxy.command(command).output().await.unwrap();
-        assert!(!output.status.success() && format!("{output:?}").contains(ecash), "{output:?}");
-    }
-    proxy.env_file = network.env_file();
-    proxy.restart("--deposits-buffer-size 0").await;
-    assert_eq!(proxy.figure("deposits").await, 1);
+    let mut proxy = Proxy::start(&network, "--deposits-buffer-size 2").await;
+    eventually("a full stock", async || proxy.figure("deposits").await == 2).await;
+    // This one is from another localnet, and also has a deposit 1.
+    let own = std::mem::replace(&mut proxy.folder, network.path("other"));
+    std::fs::create_dir(&proxy.folder).unwrap();
+    std::fs::copy("../../credential-proxy/tests/released/5f2fba63/proxy.db", proxy.folder.join("proxy.db")).unwrap();
+    let output = proxy.command("doctor").output().await.unwrap();
+    assert!(!output.status.success() && format!("{output:?}").contains("not on this chain"), "{output:?}");
+    proxy.restart("--book-price 100").await;
+    eventually("a shortage", async || proxy.figure("shortage").await == 1).await;
+    assert_eq!((deposits(&network).await, proxy.offers_transfers().await), (2, false));
+
+    proxy.folder = own;
+    proxy.restart("--deposits-buffer-size 3 --book-price 100").await;
+    proxy.wait_for_offer().await;
+    eventually("a full stock", async || proxy.figure("deposits").await == 3).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
