@@ -105,7 +105,7 @@ mod tests {
         const BUYER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
         for (release, redeemed, unused) in [
             ("5f2fba63", "NXJHR-3DR3W-ZX0WZ-C99N7", "W3BXS-11ZS8-KH1J0-QG1EG"),
-            ("7ca8ec3a", "SBE99-3SFBP-JA7A9-MZ5B7", "FKWF8-RG2HH-S1VDQ-G0Y38"),
+            ("d1cf9e44", "AQKT8-613K8-MQ8MP-JG25D", "GE20K-GSVN7-65RJY-YD3CQ"),
         ] {
             let (released, folder) =
                 (std::path::Path::new("tests/released").join(release), tempfile::tempdir().unwrap());

@@ -285,11 +285,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_released_database_keeps_its_format_and_start_height() {
-        for (release, format, start) in [("5f2fba63", 1, 0), ("7ca8ec3a", 1, 0)] {
+        for (release, format, start) in [("5f2fba63", 1, 0), ("d1cf9e44", 2, 225)] {
             let folder = tempfile::tempdir().unwrap();
             std::fs::copy(format!("tests/released/{release}/proxy.db"), folder.path().join("proxy.db")).unwrap();
             let database = Database::open(folder.path()).await.unwrap();
-            let wallet = "WALLET";
+            let wallet = "n1kjzfjwhs7kxsw3re4ljvweady3qtd527ss8fqz";
             assert_eq!(
                 database.start_height(wallet, "nyx-local-1", async { Ok(9999) }).await.unwrap(),
                 start,
