@@ -31,8 +31,9 @@ impl Database {
         Ok(account.fetch_optional(&self.0).await?)
     }
 
-    /// A repeated payment changes nothing. Its id with another account or amount is refused.
-    pub(crate) async fn pay(&self, id: &str, address: &str, worth: Worth) -> Result<()> {
+    /// A repeated payment changes nothing. Its id with another account or amount is refused, and so is a payment if a stored id matches
+    /// the glob pattern `conflict`.
+    pub(crate) async fn pay(&self, id: &str, conflict: Option<&str>, address: &str, worth: Worth) -> Result<()> {
         let (amount, addition) = match worth {
             Worth::Books(books) => {
                 (books.into(), query("UPDATE account SET credit = credit + ? WHERE address = ?").bind(books))
@@ -47,12 +48,18 @@ impl Database {
         match known.fetch_optional(&mut *change).await? {
             Some(known) if known == (address.to_owned(), amount) => return Ok(()),
             Some(_) => {
-                return Err(Error::refused(
-                    409,
-                    "this voucher, transfer or paymentId was already credited, to another account or with another amount",
-                ));
+                return Err(Error::refused(409, "this voucher or paymentId was used for another account or amount"));
             }
             None => {}
+        }
+        if let Some(pattern) = conflict
+            && query("SELECT 1 FROM payment WHERE id GLOB ?")
+                .bind(pattern)
+                .fetch_optional(&mut *change)
+                .await?
+                .is_some()
+        {
+            return Err(Error::refused(409, "this payment was already credited"));
         }
         let payment = query("INSERT INTO payment VALUES (?, ?, ?, ?)").bind(id).bind(address).bind(amount);
         payment.bind(machine_time()).execute(&mut *change).await?;
@@ -84,7 +91,7 @@ impl Database {
         let books =
             query_scalar("SELECT books FROM voucher WHERE hash = ?").bind(&hash).fetch_optional(&self.0).await?;
         let books = books.ok_or_else(|| Error::refused(404, "there is no such voucher: check it for typos"))?;
-        self.pay(&format!("voucher {hash}"), address, Worth::Books(books)).await
+        self.pay(&format!("voucher {hash}"), None, address, Worth::Books(books)).await
     }
 }
 

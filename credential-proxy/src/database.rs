@@ -130,16 +130,10 @@ impl Database {
         Ok(Stock { free, demand, spent })
     }
 
-    /// Does nothing for a deposit that is known. A known id with another key is an error, so that the caller keeps that key.
-    pub(crate) async fn add_deposit(&self, id: u32, key: &[u8; 32], price: u64) -> Result<()> {
-        let mut change = self.begin().await?;
-        let adding = query("INSERT OR IGNORE INTO deposit VALUES (?, ?, 1)").bind(id).bind(&key[..]);
-        if adding.execute(&mut *change).await?.rows_affected() == 1 {
-            expense(price).execute(&mut *change).await?;
-        }
-        let stored: Vec<u8> =
-            query_scalar("SELECT key FROM deposit WHERE id = ?").bind(id).fetch_one(&mut *change).await?;
-        if stored != key {
+    /// Fails for a known id with another key, so that the caller keeps that key.
+    pub(crate) async fn check_deposit(&self, id: u32, key: &[u8; 32]) -> Result<()> {
+        let other = query("SELECT 1 FROM deposit WHERE id = ? AND key != ?").bind(id).bind(&key[..]);
+        if other.fetch_optional(&self.0).await?.is_some() {
             return Err(Error::setup(
                 Exit::Network,
                 format_args!(
@@ -147,7 +141,18 @@ impl Database {
                 ),
             ));
         }
-        Ok(change.commit().await?)
+        Ok(())
+    }
+
+    /// Does nothing for a deposit that is known.
+    pub(crate) async fn add_deposit(&self, id: u32, key: &[u8; 32], price: u64) -> Result<()> {
+        let mut change = self.begin().await?;
+        let adding = query("INSERT OR IGNORE INTO deposit VALUES (?, ?, 1)").bind(id).bind(&key[..]);
+        if adding.execute(&mut *change).await?.rows_affected() == 1 {
+            expense(price).execute(&mut *change).await?;
+        }
+        change.commit().await?;
+        self.check_deposit(id, key).await
     }
 
     /// Returns the id for [`Self::remove_expense`].

@@ -42,7 +42,7 @@ impl Proxy {
                 ": --book-price is millions of NYM; if you meant base units, add `unym` to the number"
             }
             _ if is_unconfirmed => {
-                ": too few RPC endpoints report a recent block to confirm transfers; check them and the clock"
+                ": RPC endpoints are down, lag or disagree, which delays credit for transfers; check them and the clock"
             }
             _ => "",
         };
@@ -65,6 +65,9 @@ impl Proxy {
 
     async fn stock(&self) -> Result<(bool, String)> {
         self.check_chain().await?;
+        for paid in self.buyer.store.pending().await? {
+            self.database.check_deposit(paid.deposit_id, &paid.signing_key).await?;
+        }
         let (stock, limit) = (self.database.stock().await?, self.units(self.config.daily_limit));
         let can_buy = stock.spent.saturating_add(self.price().await?) <= limit;
         let detail = format!("{} deposits; {} of {limit}{} spent in 24 hours", stock.free, stock.spent, self.denom);

@@ -45,7 +45,9 @@ impl Error {
     pub(crate) fn public(self) -> (StatusCode, String) {
         let (status, words) = match self {
             Self::Refused(status, words) => return (status, words),
-            Self::Quorum(_) => (StatusCode::SERVICE_UNAVAILABLE, "the chain or the quorum is unavailable"),
+            Self::Quorum(_) | Self::Setup(Exit::Network, _) => {
+                (StatusCode::SERVICE_UNAVAILABLE, "the chain or the quorum is unavailable")
+            }
             Self::Setup(..) | Self::Database(_) => (StatusCode::INTERNAL_SERVER_ERROR, "the proxy's storage failed"),
         };
         tracing::warn!(error = %self, "a request failed");

@@ -1,6 +1,6 @@
 //! Buying deposits ahead, within the daily limit. `nym-ticketbooks` makes each one and finds it again after any interruption.
 
-use std::collections::HashSet;
+use std::collections::hash_map::{Entry, HashMap};
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -11,9 +11,10 @@ use nym_io::backoff::doubled;
 use nym_program::Exit;
 use nym_ticketbooks::store::Purchase;
 use nym_ticketbooks::{TicketbookError, is_bought_by};
-use nyxd_client::{ClientError, Stage};
+use nyxd_client::{ClientError, Stage, machine_time};
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::database::DAY;
 use crate::error::{Error, Result};
 use crate::service::Proxy;
 
@@ -30,8 +31,8 @@ const PAUSED: &str = "the proxy's payments are paused because a transaction fail
 /// What the proxy remembers of its transactions until it restarts.
 #[derive(Default)]
 pub(crate) struct Spending {
-    /// The deposits and amounts of the top-ups that count towards the daily limit although their outcome is unknown.
-    counted: HashSet<(u32, u64)>,
+    /// When each top-up with an unknown outcome was counted towards the daily limit, by its deposit and amount.
+    counted: HashMap<(u32, u64), i64>,
     failures: u32,
     paused_until: Option<Instant>,
 }
@@ -93,7 +94,8 @@ impl Proxy {
             is_own |= found.zip(stored.ok()).is_some_and(|(found, key)| found.bs58_encoded_ed25519_pubkey == key);
         }
         if !is_own {
-            let advice = "select their network, or another --folder";
+            let advice =
+                "select their network or another --folder, or see \"Change the network\" in the proxy's manual";
             return Err(Error::setup(
                 Exit::Network,
                 format_args!("the folder's deposits are not on this chain: {advice}"),
@@ -118,12 +120,13 @@ impl Proxy {
         }
         // It counts before it is sent, and unless it has certainly failed. The contract refuses a second one, so retries do not count.
         let mut expense = None;
-        if !spending.counted.contains(&(deposit, amount)) {
+        spending.counted.retain(|_, at| *at > machine_time() - DAY);
+        if let Entry::Vacant(entry) = spending.counted.entry((deposit, amount)) {
             if self.database.stock().await?.spent.saturating_add(amount) > self.units(self.config.daily_limit) {
                 return Err(Error::refused(503, LIMIT_REACHED));
             }
             expense = Some(self.database.add_expense(amount).await?);
-            spending.counted.insert((deposit, amount));
+            entry.insert(machine_time());
         }
         let sent = self.buyer.ecash.top_up_deposit(deposit, missing).await;
         match (&sent, expense) {

@@ -23,6 +23,11 @@ const MAX_HEIGHT_DIFFERENCE: u64 = 10;
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 impl Database {
+    /// The operator's credit for a transfer. It excludes any account's claim of that transfer, and a claim excludes it.
+    pub(crate) async fn credit_transfer(&self, hash: Hash, address: &str, worth: Worth) -> Result<()> {
+        self.pay(&format!("transfer {hash}"), Some(&format!("transfer {hash} *")), address, worth).await
+    }
+
     /// Returns the stored height for this wallet and chain. If there is none, it stores the result of `latest`.
     async fn start_height(&self, wallet: &str, chain: &str, latest: impl Future<Output = Result<u64>>) -> Result<u64> {
         if !self.has_table("start_height").await? {
@@ -74,7 +79,10 @@ impl Proxy {
                 ),
             ));
         }
-        self.database.pay(&payment_id(hash, address), address, Worth::Tokens { amount, price }).await
+        let by_operator = format!("transfer {hash}");
+        self.database
+            .pay(&format!("transfer {hash} {address}"), Some(&by_operator), address, Worth::Tokens { amount, price })
+            .await
     }
 
     /// Returns when the start height is known, or at once if the proxy sells no credit for NYM.
@@ -104,11 +112,6 @@ impl Proxy {
 
 pub(crate) fn parse_hash(text: &str) -> Option<Hash> {
     hex::decode(text.trim()).ok()?.try_into().ok().map(Hash::Sha256)
-}
-
-/// A claim and the operator's credit for the same transfer share this id, so only one of them counts.
-pub(crate) fn payment_id(hash: Hash, address: &str) -> String {
-    format!("transfer {hash} {address}")
 }
 
 /// The chain's height. Too low a value would credit old transfers again, and too high a value would refuse new ones.

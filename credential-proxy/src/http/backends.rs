@@ -204,11 +204,10 @@ async fn add_credit(State(proxy): Shared, body: Bytes) -> Result<Json<Value>> {
         return Err(Error::refused(400, format_args!("give a paymentId, and from 1 to {MOST_BOOKS} books")));
     }
     let account = account.as_ref().to_ascii_lowercase();
-    let id = match payment_id.strip_prefix("transfer/").and_then(transfers::parse_hash) {
-        Some(hash) => transfers::payment_id(hash, &account),
-        None => format!("backend {payment_id}"),
-    };
-    proxy.database.pay(&id, &account, Worth::Books(books)).await?;
+    match payment_id.strip_prefix("transfer/").and_then(transfers::parse_hash) {
+        Some(hash) => proxy.database.credit_transfer(hash, &account, Worth::Books(books)).await?,
+        None => proxy.database.pay(&format!("backend {payment_id}"), None, &account, Worth::Books(books)).await?,
+    }
     Ok(Json(json!({"credit": proxy.database.account(&account).await?.unwrap_or_default().0})))
 }
 

@@ -270,13 +270,13 @@ async fn a_new_database_credits_no_earlier_transfer() {
     proxy.restart(OPTIONS).await;
     assert_eq!(credit.claim_transfer(&unclaimed).await.unwrap(), 2);
 
-    // Either the operator credits a transfer, or the buyer claims it.
+    // Either the operator credits a transfer, to any account, or its sender claims it.
     let manual = transfer().await;
     for (hash, expected) in [(&unclaimed, 409), (&manual, 200), (&manual.to_lowercase(), 200)] {
-        let payment = json!({"paymentId": format!("transfer/{hash}"), "account": payer.address, "books": 1});
+        let payment = json!({"paymentId": format!("transfer/{hash}"), "account": wallet, "books": 1});
         assert_eq!(proxy.call("/api/v1/credit", TOKEN, Some(&payment)).await.0, expected);
     }
-    assert_eq!((status(credit.claim_transfer(&manual).await), credit.credit().await.unwrap()), (409, 3));
+    assert_eq!((status(credit.claim_transfer(&manual).await), proxy.figure("credit").await), (409, 3));
 }
 
 #[tokio::test(flavor = "multi_thread")]
