@@ -229,6 +229,7 @@ drill() {
     stage "a bridge on port 443" bridge_on_443
     stage "a credential proxy beside a node" proxy_beside_node
     stage "the proxy is backed up and restored" restore_proxy
+    stage "the proxy sells credit for NYM" sell_credit
     stage "a second start of nym-client" second_client_start
     stage "a second start of nym-vpnc" second_vpn_start
     stage "nym-vpnc on a network that blocks its queries" vpn_without_queries

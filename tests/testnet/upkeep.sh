@@ -74,6 +74,11 @@ bridge_on_443() {
     on n5 ss -Hlun 'sport = :443' | grep -q . || fail "nothing listens on 443/udp"
 }
 
+# Prints the transaction's hash.
+pay_proxy() {
+    nym user account send "$(account_of n2)" 100nym --memo "$(on user nym-vpnc -o json account get | jq -r .address)" | jq -er .transaction_hash
+}
+
 proxy_beside_node() {
     local code
     on n2 nym-cli keys add n2 >"$lab/n2/typed.log" 2>&1
@@ -85,6 +90,7 @@ proxy_beside_node() {
     code=$(tail -n 1 "$lab/n2/typed.log")
     eventually 60 "the proxy's doctor" on n2 bash -ec "$(block "proxy: check")"
     on user nym-vpnc -c network.env account proxy https://proxy.test >/dev/null
+    pay_proxy >"$lab/early-transfer"
     on user nym-vpnc account voucher "$code" >/dev/null
     on user nym-vpnc account obtain-ticketbooks >/dev/null
 }
@@ -105,6 +111,18 @@ restore_proxy() {
     on user nym-vpnc account voucher "$kept" >/dev/null
     if on user nym-vpnc account voucher "$lost" >/dev/null 2>&1; then fail "the proxy does not use the backup"; fi
     eventually 60 "the restored proxy's doctor" on n2 bash -ec "$(block "proxy: check")"
+}
+
+sell_credit() {
+    local credit hash
+    credit=$(on user nym-vpnc -o json account balance | jq -e .credit)
+    on n2 sh -c 'echo NYM_CREDENTIAL_PROXY_BOOK_PRICE=100nym >>/etc/nym/credential-proxy.env && systemctl restart nym-credential-proxy'
+    eventually 60 "the proxy's offer" holds .transfers on user curl -fsS https://proxy.test/api/public/v1/health
+    eventually 60 "the selling proxy's doctor" on n2 bash -ec "$(block "proxy: check")"
+    hash=$(pay_proxy)
+    eventually 90 "the credit for a transfer" holds ".credit == $credit + 1" on user nym-vpnc -o json account transfer "$hash"
+    [[ $(on user nym-vpnc account transfer "$(cat "$lab/early-transfer")" 2>&1) = *"records begin after"* ]] ||
+        fail "the proxy does not refuse a transfer from before its start height"
 }
 
 wallet_files() {
