@@ -148,11 +148,12 @@ impl Database {
     pub(crate) async fn add_deposit(&self, id: u32, key: &[u8; 32], price: u64) -> Result<()> {
         let mut change = self.begin().await?;
         let adding = query("INSERT OR IGNORE INTO deposit VALUES (?, ?, 1)").bind(id).bind(&key[..]);
-        if adding.execute(&mut *change).await?.rows_affected() == 1 {
-            expense(price).execute(&mut *change).await?;
+        if adding.execute(&mut *change).await?.rows_affected() == 0 {
+            change.rollback().await?;
+            return self.check_deposit(id, key).await;
         }
-        change.commit().await?;
-        self.check_deposit(id, key).await
+        expense(price).execute(&mut *change).await?;
+        Ok(change.commit().await?)
     }
 
     /// Returns the id for [`Self::remove_expense`].

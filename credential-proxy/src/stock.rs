@@ -7,7 +7,7 @@ use std::time::Duration;
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_ecash::{IssuanceTicketBook, SecretKeyUser, TicketType};
-use nym_io::backoff::doubled;
+use nym_io::backoff::Backoff;
 use nym_program::Exit;
 use nym_ticketbooks::store::Purchase;
 use nym_ticketbooks::{TicketbookError, is_bought_by};
@@ -29,22 +29,26 @@ const LIMIT_REACHED: &str = "the proxy's daily spending limit is reached";
 const PAUSED: &str = "the proxy's payments are paused because a transaction failed in its block";
 
 /// What the proxy remembers of its transactions until it restarts.
-#[derive(Default)]
 pub(crate) struct Spending {
     /// When each top-up with an unknown outcome was counted towards the daily limit, by its deposit and amount.
     counted: HashMap<(u32, u64), i64>,
-    failures: u32,
+    backoff: Backoff,
     paused_until: Option<Instant>,
+}
+
+impl Default for Spending {
+    fn default() -> Self {
+        Self { counted: HashMap::new(), backoff: Backoff::new(RETRY, MAX_PAUSE), paused_until: None }
+    }
 }
 
 impl Spending {
     /// Pauses spending if one of these transactions failed in its block. That costs a fee, which the daily limit does not cover.
     fn record<T>(&mut self, outcomes: &[Result<T>], now: Instant) {
         if outcomes.iter().filter_map(|outcome| outcome.as_ref().err()).any(has_failed_in_block) {
-            self.paused_until = Some(now + doubled(RETRY, self.failures, MAX_PAUSE));
-            self.failures = self.failures.saturating_add(1);
+            self.paused_until = Some(now + self.backoff.fail());
         } else if outcomes.iter().all(Result::is_ok) {
-            self.failures = 0;
+            self.backoff.reset();
         }
     }
 
