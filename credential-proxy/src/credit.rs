@@ -1,6 +1,6 @@
 //! Accounts and their credit. Vouchers, transfers and backends all add to it by a payment whose id counts once.
 
-use nyxd_client::machine_time;
+use nyxd_client::{Hash, machine_time};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
 use sha2::{Digest, Sha256};
@@ -15,7 +15,7 @@ const GROUPS: usize = 4;
 const GROUP: usize = 5;
 
 #[derive(Clone, Copy)]
-pub(crate) enum Worth {
+enum Worth {
     Books(u32),
     /// What does not fill a ticketbook is kept for the next transfer.
     Tokens {
@@ -32,8 +32,8 @@ impl Database {
     }
 
     /// A repeated payment changes nothing. Its id with another account or amount is refused, and so is a payment if a stored id matches
-    /// the glob pattern `conflict`.
-    pub(crate) async fn pay(&self, id: &str, conflict: Option<&str>, address: &str, worth: Worth) -> Result<()> {
+    /// one of the glob patterns `conflicts`.
+    async fn pay(&self, id: &str, conflicts: &[String], address: &str, worth: Worth) -> Result<()> {
         let (amount, addition) = match worth {
             Worth::Books(books) => {
                 (books.into(), query("UPDATE account SET credit = credit + ? WHERE address = ?").bind(books))
@@ -52,14 +52,11 @@ impl Database {
             }
             None => {}
         }
-        if let Some(pattern) = conflict
-            && query("SELECT 1 FROM payment WHERE id GLOB ?")
-                .bind(pattern)
-                .fetch_optional(&mut *change)
-                .await?
-                .is_some()
-        {
-            return Err(Error::refused(409, "this payment was already credited"));
+        for pattern in conflicts {
+            let conflict = query("SELECT 1 FROM payment WHERE id GLOB ?").bind(pattern);
+            if conflict.fetch_optional(&mut *change).await?.is_some() {
+                return Err(Error::refused(409, "this payment was already credited"));
+            }
         }
         let payment = query("INSERT INTO payment VALUES (?, ?, ?, ?)").bind(id).bind(address).bind(amount);
         payment.bind(machine_time()).execute(&mut *change).await?;
@@ -67,6 +64,19 @@ impl Database {
         account.bind(machine_time()).execute(&mut *change).await?;
         addition.bind(address).execute(&mut *change).await?;
         Ok(change.commit().await?)
+    }
+
+    /// The id `transfer/HASH` is the operator's credit for a transfer, which fails if any account has received credit for it.
+    pub(crate) async fn credit_backend_payment(&self, payment_id: &str, address: &str, books: u32) -> Result<()> {
+        let hash = payment_id.strip_prefix("transfer/").and_then(parse_hash);
+        let conflicts = hash.map_or_else(Vec::new, |hash| vec![claim_id(hash, "*"), operator_credit_pattern(hash)]);
+        self.pay(&format!("backend {payment_id}"), &conflicts, address, Worth::Books(books)).await
+    }
+
+    /// Fails if the operator has credited this transfer.
+    pub(crate) async fn credit_claim(&self, hash: Hash, address: &str, amount: i64, price: i64) -> Result<()> {
+        let worth = Worth::Tokens { amount, price };
+        self.pay(&claim_id(hash, address), &[operator_credit_pattern(hash)], address, worth).await
     }
 
     /// Only their hashes are kept.
@@ -91,8 +101,23 @@ impl Database {
         let books =
             query_scalar("SELECT books FROM voucher WHERE hash = ?").bind(&hash).fetch_optional(&self.0).await?;
         let books = books.ok_or_else(|| Error::refused(404, "there is no such voucher: check it for typos"))?;
-        self.pay(&format!("voucher {hash}"), None, address, Worth::Books(books)).await
+        self.pay(&format!("voucher {hash}"), &[], address, Worth::Books(books)).await
     }
+}
+
+pub(crate) fn parse_hash(text: &str) -> Option<Hash> {
+    hex::decode(text.trim()).ok()?.try_into().ok().map(Hash::Sha256)
+}
+
+fn claim_id(hash: Hash, address: &str) -> String {
+    format!("transfer {hash} {address}")
+}
+
+/// A backend's id is stored as it was sent, so this matches the hash in either case and with any text around it.
+fn operator_credit_pattern(hash: Hash) -> String {
+    let digits: String =
+        hash.to_string().chars().flat_map(|digit| ['[', digit, digit.to_ascii_lowercase(), ']']).collect();
+    format!("backend transfer/*{digits}*")
 }
 
 /// Of a code however it was typed.
@@ -106,6 +131,18 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
     use super::*;
+
+    /// With other ids, a payment that is repeated after an upgrade or a rollback would count twice.
+    #[tokio::test]
+    async fn payments_keep_the_ids_of_earlier_releases() {
+        let folder = tempfile::tempdir().unwrap();
+        let database = Database::open(folder.path()).await.unwrap();
+        let hash = "aB".repeat(32);
+        database.credit_backend_payment(&format!("transfer/{hash}"), "a", 1).await.unwrap();
+        database.credit_claim(Hash::Sha256([0xcd; 32]), "a", 1, 1).await.unwrap();
+        let ids: Vec<String> = query_scalar("SELECT id FROM payment ORDER BY id").fetch_all(&database.0).await.unwrap();
+        assert_eq!(ids, [format!("backend transfer/{hash}"), format!("transfer {} a", "CD".repeat(32))]);
+    }
 
     #[tokio::test]
     async fn a_released_database_keeps_stock_credit_and_vouchers() {

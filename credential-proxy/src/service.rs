@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -59,8 +60,8 @@ pub(crate) struct Proxy {
     /// Each RPC endpoint alone, so that their answers can be compared.
     pub(crate) endpoints: Vec<QueryClient>,
     pub(crate) address: AccountId,
-    /// Only transfers after this block give credit. None are offered until it is known.
-    pub(crate) start_height: OnceLock<u64>,
+    /// Whether the health route offers credit for transfers.
+    pub(crate) offers_transfers: AtomicBool,
     /// Set once the folder is known to belong to this chain.
     pub(crate) chain_checked: OnceLock<()>,
     pub(crate) denom: String,
@@ -97,7 +98,7 @@ impl Service {
         let listener = TcpListener::bind(address).await.map_err(unusable)?;
         let own = format!("http://{}", listener.local_addr().map_err(unusable)?);
         proxy.url = proxy.config.public_url.as_ref().map_or(own, |url| url.as_str().trim_end_matches('/').to_owned());
-        drop(timeout(START_HEIGHT_TIMEOUT, Box::pin(proxy.wait_for_start_height())).await);
+        drop(timeout(START_HEIGHT_TIMEOUT, Box::pin(proxy.update_offer())).await);
 
         let (proxy, stop) = (Arc::new(proxy), CancellationToken::new());
         proxy.tasks.spawn(http::serve(listener, proxy.clone(), stop.clone()));
@@ -107,7 +108,7 @@ impl Service {
             let keeping = futures::future::join3(
                 Box::pin(keeper.keep_stock()),
                 Box::pin(keeper.keep_up()),
-                Box::pin(keeper.wait_for_start_height()),
+                Box::pin(keeper.keep_offer_current()),
             );
             Handle::current().block_on(stopped.run_until_cancelled(keeping));
         });
@@ -168,7 +169,7 @@ impl Proxy {
             chain,
             endpoints,
             address,
-            start_height: OnceLock::new(),
+            offers_transfers: AtomicBool::new(false),
             chain_checked: OnceLock::new(),
             denom: denom.base.clone(),
             unit: 10_u64.saturating_pow(denom.display_exponent),

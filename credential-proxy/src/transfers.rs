@@ -1,6 +1,8 @@
 //! Credit for transfers of NYM. A database credits only those after its start height, because another database may have credited
 //! earlier ones.
 
+use std::convert::Infallible;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cosmrs::bank::MsgSend;
@@ -13,34 +15,33 @@ use sha2::{Digest, Sha256};
 use sqlx::{query, query_scalar};
 use tokio::time::sleep;
 
-use crate::credit::Worth;
+use crate::credit::parse_hash;
 use crate::database::Database;
 use crate::error::{Error, Result};
 use crate::service::Proxy;
 
 /// The largest difference between two endpoints' heights at which they confirm each other.
 const MAX_HEIGHT_DIFFERENCE: u64 = 10;
-const RETRY_DELAY: Duration = Duration::from_secs(5);
+const OFFER_INTERVAL: Duration = Duration::from_secs(10);
+pub(crate) const BELOW_START_HEIGHT: &str = "the chain is below the start height, so no credit for transfers is offered; if the chain was reset, see \"Change the network\" in the proxy's manual";
 
 impl Database {
-    /// The operator's credit for a transfer. It excludes any account's claim of that transfer, and a claim excludes it.
-    pub(crate) async fn credit_transfer(&self, hash: Hash, address: &str, worth: Worth) -> Result<()> {
-        self.pay(&format!("transfer {hash}"), Some(&format!("transfer {hash} *")), address, worth).await
+    async fn stored_start_height(&self, wallet: &str, chain: &str) -> Result<Option<u64>> {
+        if !self.has_table("start_height").await? {
+            return Ok(Some(0));
+        }
+        let stored = query_scalar("SELECT height FROM start_height WHERE wallet = ? AND chain = ?");
+        Ok(stored.bind(wallet).bind(chain).fetch_optional(&self.0).await?)
     }
 
     /// Returns the stored height for this wallet and chain. If there is none, it stores the result of `latest`.
     async fn start_height(&self, wallet: &str, chain: &str, latest: impl Future<Output = Result<u64>>) -> Result<u64> {
-        if !self.has_table("start_height").await? {
-            return Ok(0);
-        }
-        let stored =
-            || query_scalar("SELECT height FROM start_height WHERE wallet = ? AND chain = ?").bind(wallet).bind(chain);
-        if let Some(height) = stored().fetch_optional(&self.0).await? {
+        if let Some(height) = self.stored_start_height(wallet, chain).await? {
             return Ok(height);
         }
         let insert = query("INSERT OR IGNORE INTO start_height VALUES (?, ?, ?)").bind(wallet).bind(chain);
         insert.bind(latest.await?.cast_signed()).execute(&self.0).await?;
-        Ok(stored().fetch_one(&self.0).await?)
+        Ok(self.stored_start_height(wallet, chain).await?.ok_or(sqlx::Error::RowNotFound)?)
     }
 }
 
@@ -79,39 +80,49 @@ impl Proxy {
                 ),
             ));
         }
-        let by_operator = format!("transfer {hash}");
-        self.database
-            .pay(&format!("transfer {hash} {address}"), Some(&by_operator), address, Worth::Tokens { amount, price })
-            .await
+        self.database.credit_claim(hash, address, amount, price).await
     }
 
-    /// Returns when the start height is known, or at once if the proxy sells no credit for NYM.
-    pub(crate) async fn wait_for_start_height(&self) {
-        while self.config.book_price.is_some()
-            && let Err(error) = self.start_height().await
-        {
-            tracing::warn!(%error, "cannot offer credit for transfers yet");
-            sleep(RETRY_DELAY).await;
+    pub(crate) async fn keep_offer_current(&self) -> Infallible {
+        loop {
+            if let Err(error) = self.update_offer().await {
+                tracing::warn!(%error, "cannot check whether transfers give credit");
+            }
+            sleep(OFFER_INTERVAL).await;
         }
+    }
+
+    /// Offers credit for transfers only if one in the next block would count. A failure leaves the offer as it is.
+    pub(crate) async fn update_offer(&self) -> Result<()> {
+        if self.config.book_price.is_none() {
+            return Ok(());
+        }
+        // The start height is never lowered, because lagging endpoints could then make old transfers count again.
+        let start = self.start_height().await?;
+        if start > 0 && latest_height(&self.endpoints).await? < start {
+            self.offers_transfers.store(false, Ordering::Relaxed);
+            tracing::warn!(start, "{BELOW_START_HEIGHT}");
+        } else if !self.offers_transfers.swap(true, Ordering::Relaxed) {
+            tracing::info!("transfers to {} after block {start} give credit", self.address);
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn stored_start_height(&self) -> Result<Option<u64>> {
+        self.database.stored_start_height(self.address.as_ref(), self.chain_id().await?).await
     }
 
     async fn start_height(&self) -> Result<u64> {
-        if let Some(height) = self.start_height.get() {
-            return Ok(*height);
-        }
         self.check_chain().await?;
-        let chain = match &self.chain.config().chain_id {
-            Some(configured) => configured.as_str(),
-            None => self.chain.chain_id().await?.as_str(),
-        };
-        let height = self.database.start_height(self.address.as_ref(), chain, latest_height(&self.endpoints)).await?;
-        tracing::info!("transfers to {} after block {height} give credit", self.address);
-        Ok(*self.start_height.get_or_init(|| height))
+        self.database.start_height(self.address.as_ref(), self.chain_id().await?, latest_height(&self.endpoints)).await
     }
-}
 
-pub(crate) fn parse_hash(text: &str) -> Option<Hash> {
-    hex::decode(text.trim()).ok()?.try_into().ok().map(Hash::Sha256)
+    async fn chain_id(&self) -> Result<&str> {
+        match &self.chain.config().chain_id {
+            Some(configured) => Ok(configured),
+            None => Ok(self.chain.chain_id().await?.as_str()),
+        }
+    }
 }
 
 /// The chain's height. Too low a value would credit old transfers again, and too high a value would refuse new ones.

@@ -1,6 +1,7 @@
 //! The OrderAPI: the routes for buyers. All but the public ones are reached only with the token of the account that they name.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use axum::Json;
 use axum::body::Bytes;
@@ -81,7 +82,7 @@ pub(super) fn routes() -> OpenApiRouter<Arc<Proxy>> {
 async fn health(State(proxy): Shared) -> Json<Value> {
     let offer =
         |price| json!({"address": proxy.address, "bookPrice": format!("{}{}", proxy.units(price), proxy.denom)});
-    let transfers = proxy.start_height.get().and(proxy.config.book_price).map(offer);
+    let transfers = proxy.config.book_price.filter(|_| proxy.offers_transfers.load(Ordering::Relaxed)).map(offer);
     Json(json!({"status": "ok", "timestampUtc": timestamp(machine_time()), "transfers": transfers}))
 }
 

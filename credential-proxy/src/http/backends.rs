@@ -16,13 +16,11 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::{Shared, parse};
-use crate::credit::Worth;
 use crate::error::{Error, Result};
 use crate::issuing::compute;
 use crate::messages::{Shares, TicketbookRequest};
 use crate::orders::{Order, Owner};
 use crate::service::Proxy;
-use crate::transfers;
 
 /// Of one payment or voucher.
 pub(crate) const MOST_BOOKS: u32 = 100_000;
@@ -204,10 +202,7 @@ async fn add_credit(State(proxy): Shared, body: Bytes) -> Result<Json<Value>> {
         return Err(Error::refused(400, format_args!("give a paymentId, and from 1 to {MOST_BOOKS} books")));
     }
     let account = account.as_ref().to_ascii_lowercase();
-    match payment_id.strip_prefix("transfer/").and_then(transfers::parse_hash) {
-        Some(hash) => proxy.database.credit_transfer(hash, &account, Worth::Books(books)).await?,
-        None => proxy.database.pay(&format!("backend {payment_id}"), None, &account, Worth::Books(books)).await?,
-    }
+    proxy.database.credit_backend_payment(&payment_id, &account, books).await?;
     Ok(Json(json!({"credit": proxy.database.account(&account).await?.unwrap_or_default().0})))
 }
 

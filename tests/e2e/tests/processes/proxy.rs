@@ -8,7 +8,7 @@ use localnet::{Account, Localnet, User, beside, free_port};
 use nym_ecash::TicketType::V1MixnetEntry;
 use nym_ticketbooks::store::Purchase;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, ProxyError};
-use nyxd_client::AccountKey;
+use nyxd_client::{AccountKey, SigningClient};
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -105,6 +105,12 @@ async fn stranger(network: &Localnet, name: &str) -> (Account, User) {
     (account.clone(), network.user(&account, name).await.unwrap())
 }
 
+/// Every request of this buyer to a signer times out.
+fn without_signers(user: &User) -> Buyer<SigningClient, HttpApis> {
+    let Buyer { store, ecash, dkg, .. } = &user.buyer;
+    Buyer::new(store.clone(), ecash.clone(), dkg.clone(), HttpApis::new(Duration::ZERO).unwrap())
+}
+
 async fn deposits(network: &Localnet) -> u64 {
     network.quorum.ecash.latest_deposit().await.unwrap().map_or(0, |deposit| u64::from(deposit.id) + 1)
 }
@@ -122,10 +128,7 @@ async fn no_deposit_or_credit_is_lost_or_used_twice_when_the_proxy_is_killed_and
     let credit = proxy.account(&account);
     credit.redeem_voucher(&proxy.voucher(1000).await).await.unwrap();
     network.signer(4).kill().await;
-    // Every request of this buyer to a signer times out.
-    let Buyer { store, ecash, dkg, .. } = &user.buyer;
-    let without_signers = Buyer::new(store.clone(), ecash.clone(), dkg.clone(), HttpApis::new(Duration::ZERO).unwrap());
-    without_signers.order(&credit, V1MixnetEntry).await.unwrap();
+    without_signers(&user).order(&credit, V1MixnetEntry).await.unwrap();
 
     // Each kill comes later than the last, until one comes too late. So they pass through all steps of a purchase.
     let (mut delay, mut interruptions) = (Duration::from_millis(5), 0);
@@ -272,11 +275,35 @@ async fn a_new_database_credits_no_earlier_transfer() {
 
     // Either the operator credits a transfer, to any account, or its sender claims it.
     let manual = transfer().await;
-    for (hash, expected) in [(&unclaimed, 409), (&manual, 200), (&manual.to_lowercase(), 200)] {
+    let pasted = format!(" {}\n", manual.to_lowercase());
+    for (hash, expected) in [(&unclaimed, 409), (&pasted, 200), (&pasted, 200), (&manual, 409)] {
         let payment = json!({"paymentId": format!("transfer/{hash}"), "account": wallet, "books": 1});
         assert_eq!(proxy.call("/api/v1/credit", TOKEN, Some(&payment)).await.0, expected);
     }
     assert_eq!((status(credit.claim_transfer(&manual).await), proxy.figure("credit").await), (409, 3));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_transfers_are_offered_while_the_chain_is_below_the_start_height() {
+    const OPTIONS: &str = "--deposits-buffer-size 0 --book-price 100nym";
+    let network = Processes::start(1).await;
+    network.chain.call("nyxlet_setInterval", json!({"seconds": 3600})).await;
+    let snapshot = network.chain.call("nyxlet_snapshot", json!([])).await;
+    network.chain.call("nyxlet_mine", json!([20])).await;
+    let mut proxy = Proxy::start(&network, OPTIONS).await;
+    proxy.wait_for_offer().await;
+
+    network.chain.call("nyxlet_revert", json!([snapshot])).await;
+    eventually("the offer to end", async || !proxy.offers_transfers().await).await;
+    network.chain.call("nyxlet_mine", json!([19])).await;
+    proxy.restart(OPTIONS).await;
+    assert!(!proxy.offers_transfers().await);
+    let report = async || format!("{:?}", proxy.command(&format!("doctor {OPTIONS}")).output().await.unwrap());
+    assert!(report().await.contains("below the start height"));
+
+    network.chain.call("nyxlet_mine", json!([1])).await;
+    proxy.wait_for_offer().await;
+    assert!(!report().await.contains("below the start height"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -330,9 +357,7 @@ async fn a_top_up_counts_once_and_before_its_outcome_is_known() {
 async fn a_busy_proxy_does_not_send_a_buyer_to_the_signers() {
     let network = Processes::with_keys(1).await;
     let (account, user) = stranger(&network, "stranger").await;
-    // Every request of this buyer to a signer times out.
-    let Buyer { store, ecash, dkg, .. } = &user.buyer;
-    let buyer = Buyer::new(store.clone(), ecash.clone(), dkg.clone(), HttpApis::new(Duration::ZERO).unwrap());
+    let buyer = without_signers(&user);
     for (code, contacts_signers) in [(400, false), (429, false), (503, false), (404, true)] {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let proxy = CredentialProxy::new(&format!("http://{}", listener.local_addr().unwrap()), key(&account)).unwrap();
