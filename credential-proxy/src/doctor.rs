@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::error::Result;
 use crate::service::Proxy;
-use crate::transfers::{BELOW_START_HEIGHT, latest_height};
+use crate::transfers::{check_height, latest_height};
 
 #[derive(Serialize)]
 pub(crate) struct Check {
@@ -29,7 +29,13 @@ impl Proxy {
     async fn wallet(&self) -> Result<(bool, String)> {
         let (price, balance) = (self.price().await?, self.chain.balance(&self.address, &self.denom).await?);
         let deposits = balance.amount.u128() / u128::from(price.max(1));
-        let transfer_problem = self.transfer_problem().await?.map(|problem| format!(": {problem}")).unwrap_or_default();
+        let mut is_unconfirmed = false;
+        if self.config.book_price.is_some() {
+            match latest_height(&self.endpoints).await {
+                Ok(latest) => check_height(latest, self.stored_start_height().await?.unwrap_or(0))?,
+                Err(_) => is_unconfirmed = true,
+            }
+        }
         let is_a_loss = self.config.book_price.is_some_and(|asked| self.units(asked) < price);
         let advice = match deposits {
             0 => ": send NYM to it",
@@ -41,25 +47,15 @@ impl Proxy {
             _ if self.config.book_price.is_some_and(|asked| is_meant_as_base_units(asked, price)) => {
                 ": --book-price is millions of NYM; if you meant base units, add `unym` to the number"
             }
-            _ => &transfer_problem,
+            _ if is_unconfirmed => {
+                ": RPC endpoints are down, lag or disagree, which delays credit for transfers; check them and the clock"
+            }
+            _ => "",
         };
         Ok((
             advice.is_empty(),
             format!("{} can pay {deposits} deposits of {price}{}{advice}", self.address, self.denom),
         ))
-    }
-
-    async fn transfer_problem(&self) -> Result<Option<&str>> {
-        if self.config.book_price.is_none() {
-            return Ok(None);
-        }
-        let start = self.stored_start_height().await?.unwrap_or(0);
-        Ok(match latest_height(&self.endpoints).await {
-            Ok(latest) => (latest < start).then_some(BELOW_START_HEIGHT),
-            Err(_) => Some(
-                "RPC endpoints are down, lag or disagree, which delays credit for transfers; check them and the clock",
-            ),
-        })
     }
 
     async fn signers(&self) -> Result<(bool, String)> {

@@ -1,5 +1,7 @@
 //! Failures, as the operator's exit codes and as callers' statuses.
 
+use std::fmt::Display;
+
 use axum::http::StatusCode;
 use nym_program::Exit;
 use nym_ticketbooks::TicketbookError;
@@ -27,6 +29,13 @@ pub enum Error {
 impl Error {
     pub(crate) fn setup(exit: Exit, reason: impl ToString) -> Self {
         Self::Setup(exit, reason.to_string())
+    }
+
+    /// The folder belongs to another network, as `evidence` shows.
+    pub(crate) fn other_network(evidence: impl Display) -> Self {
+        let advice =
+            "select the folder's network or another --folder, or see \"Change the network\" in the proxy's manual";
+        Self::setup(Exit::Network, format_args!("{evidence}: {advice}"))
     }
 
     pub(crate) fn refused(status: u16, reason: impl ToString) -> Self {
@@ -57,7 +66,10 @@ impl Error {
 
 impl From<TicketbookError> for Error {
     fn from(error: TicketbookError) -> Self {
-        Self::Quorum(Box::new(error))
+        match error {
+            TicketbookError::OtherNetwork { .. } => Self::other_network("the folder has another quorum's master key"),
+            error => Self::Quorum(Box::new(error)),
+        }
     }
 }
 

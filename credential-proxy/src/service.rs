@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use nym_admission::RateLimit;
@@ -38,8 +38,8 @@ const MOST_REQUESTS: usize = 512;
 /// Requests that one address may make at once; then it gets one a second.
 const BURST: u32 = 60;
 const SHORTEST_TOKEN: usize = 16;
-/// How long the start waits for the chain's height. After that, the proxy requests it in the background.
-const START_HEIGHT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the start waits for the first check of the offer. After that, the proxy repeats it in the background.
+const FIRST_OFFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The file stays in the folder after the proxy has stopped.
 pub(crate) const LOCK_FILE: &str = "lock";
 
@@ -62,8 +62,8 @@ pub(crate) struct Proxy {
     pub(crate) address: AccountId,
     /// Whether the health route offers credit for transfers.
     pub(crate) offers_transfers: AtomicBool,
-    /// Set once the folder is known to belong to this chain.
-    pub(crate) chain_checked: OnceLock<()>,
+    /// Whether the folder's deposits were on the chain at the latest check.
+    pub(crate) is_own_chain: AtomicBool,
     pub(crate) denom: String,
     /// Base units of one NYM.
     unit: u64,
@@ -98,7 +98,7 @@ impl Service {
         let listener = TcpListener::bind(address).await.map_err(unusable)?;
         let own = format!("http://{}", listener.local_addr().map_err(unusable)?);
         proxy.url = proxy.config.public_url.as_ref().map_or(own, |url| url.as_str().trim_end_matches('/').to_owned());
-        drop(timeout(START_HEIGHT_TIMEOUT, Box::pin(proxy.update_offer())).await);
+        let _ = timeout(FIRST_OFFER_TIMEOUT, Box::pin(proxy.update_offer())).await;
 
         let (proxy, stop) = (Arc::new(proxy), CancellationToken::new());
         proxy.tasks.spawn(http::serve(listener, proxy.clone(), stop.clone()));
@@ -170,7 +170,7 @@ impl Proxy {
             endpoints,
             address,
             offers_transfers: AtomicBool::new(false),
-            chain_checked: OnceLock::new(),
+            is_own_chain: AtomicBool::new(false),
             denom: denom.base.clone(),
             unit: 10_u64.saturating_pow(denom.display_exponent),
             http: http_client(PATIENCE).map_err(no_http)?,

@@ -2,6 +2,7 @@
 
 use std::collections::hash_map::{Entry, HashMap};
 use std::convert::Infallible;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
@@ -84,12 +85,14 @@ impl Proxy {
         }
     }
 
+    /// Repeats [`Self::check_chain`] unless its latest result was a match.
+    pub(crate) async fn require_own_chain(&self) -> Result<()> {
+        if self.is_own_chain.load(Ordering::Relaxed) { Ok(()) } else { self.check_chain().await }
+    }
+
     /// Fails if the folder's deposits were made on another chain. Only their keys show that, because a rehearsal can have the same chain
     /// ID and contract addresses.
     pub(crate) async fn check_chain(&self) -> Result<()> {
-        if self.chain_checked.get().is_some() {
-            return Ok(());
-        }
         let deposits = self.database.first_and_last_deposit().await?;
         let mut is_own = deposits.is_empty();
         for (id, key) in deposits {
@@ -97,16 +100,8 @@ impl Proxy {
             let found = self.buyer.ecash.deposit_of(id).await?;
             is_own |= found.zip(stored.ok()).is_some_and(|(found, key)| found.bs58_encoded_ed25519_pubkey == key);
         }
-        if !is_own {
-            let advice =
-                "select their network or another --folder, or see \"Change the network\" in the proxy's manual";
-            return Err(Error::setup(
-                Exit::Network,
-                format_args!("the folder's deposits are not on this chain: {advice}"),
-            ));
-        }
-        self.chain_checked.get_or_init(|| ());
-        Ok(())
+        self.is_own_chain.store(is_own, Ordering::Relaxed);
+        if is_own { Ok(()) } else { Err(Error::other_network("the folder's deposits are not on this chain")) }
     }
 
     /// What a deposit costs this wallet, in base units.
@@ -148,7 +143,7 @@ impl Proxy {
 
     /// False if nothing is missing.
     async fn refill(&self) -> Result<bool> {
-        self.check_chain().await?;
+        self.require_own_chain().await?;
         let mut spending = self.spending.lock().await;
         for paid in self.buyer.store.pending().await? {
             self.take_in(&paid, self.price().await?).await?;

@@ -9,6 +9,8 @@ use cosmrs::bank::MsgSend;
 use cosmrs::tx::Msg;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use nym_program::Exit;
+use nym_ticketbooks::TicketbookError;
 use nyxd_client::internals::{ensure_recent, is_nyxlet};
 use nyxd_client::{ClientError, Hash, QueryClient, Transaction, parse_address};
 use sha2::{Digest, Sha256};
@@ -23,7 +25,6 @@ use crate::service::Proxy;
 /// The largest difference between two endpoints' heights at which they confirm each other.
 const MAX_HEIGHT_DIFFERENCE: u64 = 10;
 const OFFER_INTERVAL: Duration = Duration::from_secs(10);
-pub(crate) const BELOW_START_HEIGHT: &str = "the chain is below the start height, so no credit for transfers is offered; if the chain was reset, see \"Change the network\" in the proxy's manual";
 
 impl Database {
     async fn stored_start_height(&self, wallet: &str, chain: &str) -> Result<Option<u64>> {
@@ -85,27 +86,41 @@ impl Proxy {
 
     pub(crate) async fn keep_offer_current(&self) -> Infallible {
         loop {
-            if let Err(error) = self.update_offer().await {
-                tracing::warn!(%error, "cannot check whether transfers give credit");
-            }
+            self.update_offer().await;
             sleep(OFFER_INTERVAL).await;
         }
     }
 
-    /// Offers credit for transfers only if one in the next block would count. A failure leaves the offer as it is.
-    pub(crate) async fn update_offer(&self) -> Result<()> {
+    /// Only evidence of another network withdraws the offer of credit for transfers. An outage does not.
+    pub(crate) async fn update_offer(&self) {
         if self.config.book_price.is_none() {
-            return Ok(());
+            return;
         }
-        // The start height is never lowered, because lagging endpoints could then make old transfers count again.
+        match self.check_offer().await {
+            Ok(start) => {
+                if !self.offers_transfers.swap(true, Ordering::Relaxed) {
+                    tracing::info!("transfers to {} after block {start} give credit", self.address);
+                }
+            }
+            Err(error @ Error::Setup(Exit::Network, _)) => {
+                self.offers_transfers.store(false, Ordering::Relaxed);
+                tracing::warn!(%error, "no credit for transfers is offered");
+            }
+            Err(error) => tracing::warn!(%error, "cannot check whether transfers give credit"),
+        }
+    }
+
+    /// Returns the start height.
+    async fn check_offer(&self) -> Result<u64> {
         let start = self.start_height().await?;
-        if start > 0 && latest_height(&self.endpoints).await? < start {
-            self.offers_transfers.store(false, Ordering::Relaxed);
-            tracing::warn!(start, "{BELOW_START_HEIGHT}");
-        } else if !self.offers_transfers.swap(true, Ordering::Relaxed) {
-            tracing::info!("transfers to {} after block {start} give credit", self.address);
+        if start > 0 {
+            check_height(latest_height(&self.endpoints).await?, start)?;
         }
-        Ok(())
+        // This compares the stored master key with the chain's. Credit can also be sold while the quorum has no keys.
+        match self.generation().await {
+            Err(Error::Quorum(error)) if matches!(*error, TicketbookError::NoKeys) => Ok(start),
+            generation => generation.map(|_| start),
+        }
     }
 
     pub(crate) async fn stored_start_height(&self) -> Result<Option<u64>> {
@@ -113,7 +128,7 @@ impl Proxy {
     }
 
     async fn start_height(&self) -> Result<u64> {
-        self.check_chain().await?;
+        self.require_own_chain().await?;
         self.database.start_height(self.address.as_ref(), self.chain_id().await?, latest_height(&self.endpoints)).await
     }
 
@@ -123,6 +138,17 @@ impl Proxy {
             None => Ok(self.chain.chain_id().await?.as_str()),
         }
     }
+}
+
+/// Fails if a transfer in the next block would not count. The start height is never lowered, because lagging endpoints could then make
+/// old transfers count again.
+pub(crate) fn check_height(latest: u64, start: u64) -> Result<()> {
+    if latest < start {
+        return Err(Error::other_network(format_args!(
+            "the chain is at block {latest}, below the start height {start}"
+        )));
+    }
+    Ok(())
 }
 
 /// The chain's height. Too low a value would credit old transfers again, and too high a value would refuse new ones.

@@ -83,6 +83,11 @@ impl Proxy {
         metrics.lines().find_map(|line| line.strip_prefix(&name)).unwrap().parse().unwrap()
     }
 
+    async fn doctor_reports(&self, problem: &str) -> bool {
+        let output = self.command("doctor --book-price 100").output().await.unwrap();
+        !output.status.success() && String::from_utf8_lossy(&output.stdout).contains(problem)
+    }
+
     async fn offers_transfers(&self) -> bool {
         self.call("/api/public/v1/health", TOKEN, None).await.1.contains("bookPrice")
     }
@@ -298,33 +303,49 @@ async fn no_transfers_are_offered_while_the_chain_is_below_the_start_height() {
     network.chain.call("nyxlet_mine", json!([19])).await;
     proxy.restart(OPTIONS).await;
     assert!(!proxy.offers_transfers().await);
-    let report = async || format!("{:?}", proxy.command(&format!("doctor {OPTIONS}")).output().await.unwrap());
-    assert!(report().await.contains("below the start height"));
+    assert!(proxy.doctor_reports("below the start height").await);
 
     network.chain.call("nyxlet_mine", json!([1])).await;
     proxy.wait_for_offer().await;
-    assert!(!report().await.contains("below the start height"));
+    assert!(!proxy.doctor_reports("below the start height").await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_folder_of_another_chain_buys_and_offers_nothing() {
     let network = Processes::with_keys(1).await;
-    let mut proxy = Proxy::start(&network, "--deposits-buffer-size 2").await;
+    let mut proxy = Proxy::start(&network, "--deposits-buffer-size 0 --book-price 100").await;
+    proxy.wait_for_offer().await;
+    let without_deposits = network.chain.call("nyxlet_snapshot", json!([])).await;
+    proxy.restart("--deposits-buffer-size 2").await;
     eventually("a full stock", async || proxy.figure("deposits").await == 2).await;
     // This one is from another localnet, and also has a deposit 1.
     let own = std::mem::replace(&mut proxy.folder, network.path("other"));
     std::fs::create_dir(&proxy.folder).unwrap();
     std::fs::copy("../../credential-proxy/tests/released/5f2fba63/proxy.db", proxy.folder.join("proxy.db")).unwrap();
-    let output = proxy.command("doctor").output().await.unwrap();
-    assert!(!output.status.success() && format!("{output:?}").contains("not on this chain"), "{output:?}");
+    assert!(proxy.doctor_reports("not on this chain").await);
     proxy.restart("--book-price 100").await;
     eventually("a shortage", async || proxy.figure("shortage").await == 1).await;
     assert_eq!((deposits(&network).await, proxy.offers_transfers().await), (2, false));
+
+    // This one has no deposits, but `doctor` has stored another quorum's key.
+    let rehearsal = Processes::with_keys(1).await;
+    (proxy.folder, proxy.env_file) = (network.path("rehearsed"), rehearsal.env_file());
+    proxy.types("doctor").await;
+    drop(rehearsal);
+    proxy.env_file = network.env_file();
+    proxy.restart("--book-price 100").await;
+    eventually("a shortage", async || proxy.figure("shortage").await == 1).await;
+    assert_eq!((deposits(&network).await, proxy.offers_transfers().await), (2, false));
+    assert!(proxy.doctor_reports("Change the network").await);
 
     proxy.folder = own;
     proxy.restart("--deposits-buffer-size 3 --book-price 100").await;
     proxy.wait_for_offer().await;
     eventually("a full stock", async || proxy.figure("deposits").await == 3).await;
+
+    // The chain is replaced while the proxy runs, and is not below the start height.
+    network.chain.call("nyxlet_revert", json!([without_deposits])).await;
+    eventually("the offer to end", async || !proxy.offers_transfers().await).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
