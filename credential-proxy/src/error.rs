@@ -33,8 +33,7 @@ impl Error {
 
     /// The folder belongs to another network, as `evidence` shows.
     pub(crate) fn other_network(evidence: impl Display) -> Self {
-        let advice =
-            "select the folder's network or another --folder, or see \"Change the network\" in the proxy's manual";
+        let advice = "unless the RPC endpoints lag, select the folder's network or another --folder, or see \"Change the network\" in the proxy's manual";
         Self::setup(Exit::Network, format_args!("{evidence}: {advice}"))
     }
 

@@ -5,6 +5,7 @@ pub(crate) mod backends;
 mod tokens;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes, to_bytes};
@@ -115,11 +116,13 @@ async fn metrics(State(proxy): Shared) -> Result<String> {
     );
     let ((issued, failed, all, credit), stock): ((u64, u64, u64, u64), _) =
         (counts.fetch_one(&proxy.database.0).await?, proxy.database.stock().await?);
+    let is_suspended = proxy.config.book_price.is_some() && !proxy.offers_transfers.load(Ordering::Relaxed);
     let figures = [
         ("deposits", "Deposits in stock", stock.free.into()),
         ("spent", "Base units spent in 24 hours", stock.spent),
         ("daily_limit", "Base units that may be spent in 24 hours", proxy.units(proxy.config.daily_limit)),
         ("shortage", "1 while no deposit can be bought", proxy.stocked.borrow().is_some().into()),
+        ("transfers_suspended", "1 while --book-price is set but no transfers are offered", is_suspended.into()),
         ("credit", "Ticketbooks that accounts can still order", credit),
         ("orders_issued", "Stored orders that are signed", issued),
         ("orders_failed", "Stored orders that have failed", failed),

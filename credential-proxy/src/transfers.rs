@@ -10,7 +10,6 @@ use cosmrs::tx::Msg;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use nym_program::Exit;
-use nym_ticketbooks::TicketbookError;
 use nyxd_client::internals::{ensure_recent, is_nyxlet};
 use nyxd_client::{ClientError, Hash, QueryClient, Transaction, parse_address};
 use sha2::{Digest, Sha256};
@@ -110,17 +109,16 @@ impl Proxy {
         }
     }
 
-    /// Returns the start height.
+    /// Returns the start height. The chain can be replaced while the proxy runs, so an earlier success proves nothing.
     async fn check_offer(&self) -> Result<u64> {
         let start = self.start_height().await?;
         if start > 0 {
             check_height(latest_height(&self.endpoints).await?, start)?;
         }
-        // This compares the stored master key with the chain's. Credit can also be sold while the quorum has no keys.
-        match self.generation().await {
-            Err(Error::Quorum(error)) if matches!(*error, TicketbookError::NoKeys) => Ok(start),
-            generation => generation.map(|_| start),
-        }
+        self.check_chain().await?;
+        // This fails unless the quorum has a master key, and it matches any stored one.
+        self.generation().await?;
+        Ok(start)
     }
 
     pub(crate) async fn stored_start_height(&self) -> Result<Option<u64>> {

@@ -39,8 +39,6 @@ impl Proxy {
                 })
                 .await;
         }
-        // The chain can be replaced while the proxy runs.
-        self.check_chain().await?;
         // By the chain's clock alone: this machine's may be wrong.
         let time = self.buyer.ecash.ledger().latest_block().await?.time;
         self.database.expire(EcashDay::containing(time.cast_signed())?).await?;

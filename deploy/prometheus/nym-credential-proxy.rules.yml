@@ -15,6 +15,13 @@ groups:
         annotations:
           summary: the credential proxy cannot buy deposits
           what_to_do: Run the proxy's doctor. Its wallet is empty, its daily limit is reached, or the chain is unreachable.
+      - alert: CredentialProxyTransfersSuspended
+        expr: nym_credential_proxy_transfers_suspended == 1
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: the credential proxy offers no credit for transfers
+          what_to_do: Run the proxy's doctor. Its RPC endpoints fail, the quorum has no keys, or its folder belongs to another network.
       - alert: CredentialProxyOrdersWait
         expr: nym_credential_proxy_orders_pending > 0 and delta(nym_credential_proxy_orders_issued[15m]) <= 0
         for: 15m

@@ -291,7 +291,7 @@ async fn a_new_database_credits_no_earlier_transfer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_transfers_are_offered_while_the_chain_is_below_the_start_height() {
     const OPTIONS: &str = "--deposits-buffer-size 0 --book-price 100nym";
-    let network = Processes::start(1).await;
+    let network = Processes::with_keys(1).await;
     network.chain.call("nyxlet_setInterval", json!({"seconds": 3600})).await;
     let snapshot = network.chain.call("nyxlet_snapshot", json!([])).await;
     network.chain.call("nyxlet_mine", json!([20])).await;
@@ -302,12 +302,13 @@ async fn no_transfers_are_offered_while_the_chain_is_below_the_start_height() {
     eventually("the offer to end", async || !proxy.offers_transfers().await).await;
     network.chain.call("nyxlet_mine", json!([19])).await;
     proxy.restart(OPTIONS).await;
-    assert!(!proxy.offers_transfers().await);
+    assert_eq!((proxy.offers_transfers().await, proxy.figure("transfers_suspended").await), (false, 1));
     assert!(proxy.doctor_reports("below the start height").await);
 
     network.chain.call("nyxlet_mine", json!([1])).await;
     proxy.wait_for_offer().await;
-    assert!(!proxy.doctor_reports("below the start height").await);
+    assert_eq!(proxy.figure("transfers_suspended").await, 0);
+    proxy.types(&format!("doctor {OPTIONS}")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
