@@ -1,4 +1,6 @@
 //! Finds the commit that the programs report. `NYM_COMMIT` overrides it, for builds from a source archive.
+//!
+//! A development build names none: most crates depend on this one, and every commit would compile them again.
 
 use std::path::Path;
 use std::process::Command;
@@ -6,7 +8,8 @@ use std::process::Command;
 fn main() {
     println!("cargo:rerun-if-env-changed=NYM_COMMIT");
     let given = std::env::var("NYM_COMMIT").ok().filter(|commit| !commit.is_empty());
-    let commit = given.or_else(checked_out).unwrap_or_else(|| "unknown".to_owned());
+    let development = std::env::var("PROFILE").is_ok_and(|profile| profile == "debug").then(|| "0".repeat(12));
+    let commit = given.or(development).or_else(checked_out).unwrap_or_else(|| "unknown".to_owned());
     println!("cargo:rustc-env=NYM_PROGRAM_COMMIT={commit}");
 }
 

@@ -112,12 +112,14 @@ need_cargo_tool() {
 need_nextest() { need_cargo_tool cargo-nextest 0.9.132 conda; }
 need_cargo_deny() { need_cargo_tool cargo-deny 0.19.0 conda; }
 
+# Nobody edits in CI, and incremental compilation makes a first build slower.
+[ -z "${CI:-}" ] || export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
+
 # Cargo for the root workspace. If NYM_CLIPPY holds a lint option, clippy compiles our crates. That lints and builds in one
-# pass, where `cargo clippy` would check every dependency once more. Such builds are for tests, and name no real commit: most crates
-# contain it, and would be compiled again after every commit.
+# pass, where `cargo clippy` would check every dependency once more. Only CI does so, because plain cargo cannot use the result.
 workspace_cargo() {
     if [ -n "${NYM_CLIPPY:-}" ]; then
-        NYM_COMMIT=${NYM_COMMIT:-000000000000} RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=$NYM_CLIPPY cargo "$@"
+        RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=$NYM_CLIPPY cargo "$@"
     else
         cargo "$@"
     fi
@@ -139,9 +141,13 @@ loopback_only="--config=target.'cfg(unix)'.runner = ['$repo/tests/loopback-only'
 nextest() {
     local report=$repo/target/nextest/default/junit.xml status=0
     need ip iproute2
+    # Each test has its own process, and they compile each contract once between them.
+    local -x NYM_WASM_CACHE
+    NYM_WASM_CACHE=$(mktemp -d)
     rm -f "$report"
     NEXTEST_TEST_THREADS=${NEXTEST_TEST_THREADS:-$(($(nproc) + 1))} workspace_cargo nextest run --cargo-profile "$NYM_PROFILE" \
         --locked --workspace "$loopback_only" "$@" || status=$?
+    rm -rf "$NYM_WASM_CACHE"
     [ ! -f "$report" ] || print_slowest "$report"
     return "$status"
 }
@@ -156,7 +162,8 @@ print_slowest() {
 # `workspace-hack` asks for the features that the tests want too, so that they share all dependencies (scripts/features).
 packages=(localnet nym-api nym-cli nym-client nym-credential-proxy nym-node nym-vpnc nyxlet)
 programs=("${packages[@]}" nym-vpnd)
-programs_selection=(--bins "${packages[@]/#/--package=}" --package=workspace-hack)
+release_selection=(--bins "${packages[@]/#/--package=}")
+programs_selection=("${release_selection[@]}" --package=workspace-hack)
 everything_selection=(--workspace --bins --tests --examples --bench '*')
 
 build_programs() { cargo_build "${programs_selection[@]}" "$@" && link_programs "${programs[@]}"; }

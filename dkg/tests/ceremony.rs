@@ -1,11 +1,8 @@
 //! Whole key generations: fresh and reshared keys, dealers that are left out by name, published keys.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-mod common;
-
 use std::collections::BTreeMap;
 
-use common::{ceremony, key_pairs, node, on_chain, parties, rng};
 use nym_curve::{G1, G1Affine, G2, G2Affine, Point, Scalar, interpolate_at_zero};
 use nym_dkg::{
     Base, Ceremony, Contribution, CopiedDealing, Dealing, DealingPart, DkgError, KeyComponent, KeyPair, NodeIndex,
@@ -16,6 +13,8 @@ use rand_chacha::ChaCha20Rng;
 use serde::Deserialize;
 use serde_json::json;
 use zeroize::Zeroizing;
+
+use crate::common::{ceremony, key_pairs, node, on_chain, parties, rng};
 
 type SecretKeys = BTreeMap<NodeIndex, Zeroizing<Vec<Scalar>>>;
 
@@ -164,15 +163,17 @@ fn bad_dealers_are_left_out_by_name_and_the_rest_goes_on() {
         Err(DkgError::Dealing { index: 0, source: Box::new(DkgError::NotTheSameSecret) })
     );
     assert_eq!(
-        fresh.deal(dealer, Some(&[Scalar::ONE]), &mut common::rng(1)).map(drop),
+        fresh.deal(dealer, Some(&[Scalar::ONE]), &mut crate::common::rng(1)).map(drop),
         Err(DkgError::PreviousKeySize { expected: 2, got: 1 })
     );
 
     // One dealer is left out, the others still make a key.
     let dealt: Vec<_> = [members[0].0, members[2].0, members[3].0]
-        .map(|index| (index, fresh.deal(index, None, &mut common::rng(u8::try_from(index.get()).unwrap())).unwrap()))
+        .map(|index| {
+            (index, fresh.deal(index, None, &mut crate::common::rng(u8::try_from(index.get()).unwrap())).unwrap())
+        })
         .into();
-    let (keys, public) = run(&fresh, &dealt, &members, &mut common::rng(34));
+    let (keys, public) = run(&fresh, &dealt, &members, &mut crate::common::rng(34));
     assert_consistent(&keys, &public, t);
 }
 

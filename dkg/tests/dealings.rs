@@ -1,15 +1,14 @@
 //! Dealings from their creation to the decrypted share, and everything a remote party can get wrong about one.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-mod common;
-
-use common::{node, parties, place, rng, session};
 use nym_curve::{G1Affine, G2, G2Affine, Point, Scalar, interpolate_at_zero};
 use nym_dkg::{
     Binding, Dealing, DealingPart, DkgError, MAX_DEALING_BYTES, NodeIndex, Receivers, Session, keep_searching,
     verify_dealings,
 };
 use proptest::prelude::*;
+
+use crate::common::{node, parties, place, rng, session};
 
 fn placed(dealings: &[Dealing]) -> Vec<(Binding, &Dealing)> {
     dealings.iter().map(|dealing| (place(), dealing)).collect()
@@ -70,7 +69,7 @@ fn a_dealing_counts_only_where_it_was_made_for() {
         assert_eq!(dealing.verify(&place, &receivers, 2, None, &mut rng), Err(DkgError::Invalid { part }), "{place:?}");
     }
     // Both proofs are bound: with one of each place, the other is to blame.
-    let there = Dealing::create(&elsewhere[0], &receivers, 2, &mut common::rng(12)).unwrap().to_bytes();
+    let there = Dealing::create(&elsewhere[0], &receivers, 2, &mut crate::common::rng(12)).unwrap().to_bytes();
     let mut mixed = dealing.to_bytes();
     let sharing = block_ranges(2, 2)[2].clone();
     mixed[sharing.clone()].copy_from_slice(&there[sharing]);

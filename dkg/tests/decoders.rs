@@ -1,17 +1,16 @@
 //! Every decoder against random and mutated bytes: an error or a value, never a panic, and a value encodes to its bytes.
 //!
 //! `cargo test -p nym-dkg` feeds a few thousand inputs to each. The long run is
-//! `NYM_FUZZ_INPUTS=10000000 cargo test --release -p nym-dkg --test decoders -- --nocapture`; the same decoders are
+//! `NYM_FUZZ_INPUTS=10000000 cargo test --release -p nym-dkg --test dkg decoders:: -- --nocapture`; the same decoders are
 //! targets of `dkg/fuzz` for a coverage-guided run.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-mod common;
-
-use common::{key_pairs, parties, place, rng};
 use nym_curve::testing::{Seed, survive_mutations};
 use nym_curve::{G1Affine, G2Affine};
 use nym_dkg::decoders::DECODERS;
 use nym_dkg::{Dealing, DecryptionKey};
+
+use crate::common::{key_pairs, parties, place, rng};
 
 const RECEIVERS: usize = 2;
 const THRESHOLD: usize = 2;

@@ -1,19 +1,18 @@
 //! The published vectors: those of the protocol reference and our own, a whole dealing among them.
 //!
-//! `vectors/README.md` describes the format. `NYM_DKG_WRITE_VECTORS=1 cargo test -p nym-dkg --test vectors` writes our
+//! `vectors/README.md` describes the format. `NYM_DKG_WRITE_VECTORS=1 cargo test -p nym-dkg --test dkg vectors::` writes our
 //! own anew.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-mod common;
-
 use std::path::PathBuf;
 
-use common::{node, rng};
 use nym_dkg::{
     Binding, Dealing, DecryptionKey, DkgError, KeyPair, PublicKeyWithProof, Registration, Session, keep_searching,
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+
+use crate::common::{node, rng};
 
 #[derive(Deserialize)]
 struct Published {

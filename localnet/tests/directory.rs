@@ -1,10 +1,6 @@
 //! What clients and nodes read at their start, from signers that have asked real nodes.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-mod names;
-mod scores;
-mod upstream;
-
 use std::time::Duration;
 
 use localnet::{LocalSigner, Setup};

@@ -1,10 +1,6 @@
 //! Gateways that are paid with tickets, and what can go wrong between a ticket and its payment.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-#[path = "upstream/proxy.rs"]
-#[allow(dead_code, reason = "shared with other tests")]
-mod proxy;
-
 use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -94,11 +90,11 @@ async fn a_gateway_that_gets_no_lists_queries_the_signers_for_its_clients() {
     let mut network = Localnet::deploy(Setup { signers: 1, nodes: Some(0), ..Setup::default() }).await.unwrap();
     network.start_signers().await.unwrap();
     let signer = network.signers[0].url().clone();
-    let allow = |request: &mut proxy::Passing| {
+    let allow = |request: &mut crate::upstream::proxy::Passing| {
         request.keeps_headers = true;
         !request.path.contains("spent-tickets")
     };
-    let api = proxy::proxy(signer, allow, |_, answer| answer).await;
+    let api = crate::upstream::proxy::proxy(signer, allow, |_, answer| answer).await;
     network.signer(1).stop().await;
     network.signer(1).configure(|config| config.ecash_signer.announce_address = Some(api)).unwrap();
     network.signer(1).start().await.unwrap();

@@ -1,16 +1,9 @@
 //! The history role against the real contracts.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-#[path = "history/contracts.rs"]
 mod contracts;
-#[path = "upstream/proxy.rs"]
-#[allow(dead_code, reason = "shared with other tests")]
-mod proxy;
-#[path = "history/random.rs"]
 mod random;
-#[path = "history/released.rs"]
 mod released;
-#[path = "history/servers.rs"]
 mod servers;
 
 use std::path::PathBuf;
@@ -79,7 +72,7 @@ async fn rewriting(rpc: &str, change: impl Fn(&mut Value) + Send + Sync + 'stati
         let refusal = json!({"jsonrpc": "2.0", "id": answer["id"], "error": {"code": -32603, "message": "Internal error", "data": "not available"}});
         if answer["result"].is_null() { refusal } else { answer }.to_string().into()
     };
-    proxy::proxy(rpc.parse().unwrap(), |_| true, rewrite).await
+    crate::upstream::proxy::proxy(rpc.parse().unwrap(), |_| true, rewrite).await
 }
 
 #[tokio::test(flavor = "multi_thread")]

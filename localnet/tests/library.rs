@@ -1,9 +1,6 @@
 //! The network as tests of other crates have it, in their own process.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-mod installed;
-mod released;
-
 use localnet::{Localnet, Setup};
 use nym_ecash::TicketType;
 

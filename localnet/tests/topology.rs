@@ -1,13 +1,9 @@
 //! What nodes and clients believe of the network when those whom they ask lie, lag behind or are away.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-#[path = "topology/approved.rs"]
 mod approved;
-#[path = "topology/caches.rs"]
 mod caches;
-#[path = "topology/proofs.rs"]
 mod proofs;
-#[path = "topology/traffic.rs"]
 mod traffic;
 
 use std::collections::HashMap;

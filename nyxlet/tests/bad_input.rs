@@ -1,8 +1,6 @@
 //! Whatever a client sends, the chain answers as a node does and goes on.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::time::Duration;
@@ -12,7 +10,8 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use nym_network::LOCAL_CHAIN_ID;
 use nyxlet::{Config, Handle, Nyxlet, NyxletError, RpcLimits};
 use serde_json::{Value, json};
-use support::{broadcast, call, call_raw, commit, exchange, get, post, split, transfer};
+
+use crate::support::{broadcast, call, call_raw, commit, exchange, get, post, split, transfer};
 
 fn start() -> Handle {
     Nyxlet::start(Config::default()).unwrap()

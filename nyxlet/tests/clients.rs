@@ -2,8 +2,6 @@
 //! the 0.38 dialect, and the light client's verifier.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
 use std::time::Duration;
 
 use futures::{SinkExt as _, StreamExt as _};
@@ -11,7 +9,6 @@ use nym_network::LOCAL_CHAIN_ID;
 use nyxd_client::HttpClient;
 use nyxlet::{Config, Nyxlet};
 use serde_json::json;
-use support::{commit, transfer};
 use tendermint::block;
 use tendermint_light_client_verifier::options::Options;
 use tendermint_light_client_verifier::types::{LightBlock, TrustThreshold};
@@ -27,6 +24,8 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
+
+use crate::support::{commit, transfer};
 
 /// Far more than an answer takes.
 const WAIT: Duration = Duration::from_secs(60);
@@ -105,7 +104,7 @@ async fn answer(websocket: &mut Websocket) -> Message {
 async fn subscriptions_over_websocket() {
     let chain = Nyxlet::start(Config::default()).unwrap();
     let (mut websocket, _) = connect_async(chain.websocket_url()).await.unwrap();
-    let sent = Query::from(EventType::Tx).and_eq("transfer.recipient", support::account(1).address);
+    let sent = Query::from(EventType::Tx).and_eq("transfer.recipient", crate::support::account(1).address);
     for (id, query) in [(1, EventType::NewBlock.into()), (2, sent)] {
         ask(&mut websocket, id, "subscribe", json!({"query": query.to_string()})).await;
         let subscribed: serde_json::Value = serde_json::from_slice(&answer(&mut websocket).await.into_data()).unwrap();

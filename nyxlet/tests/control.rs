@@ -1,23 +1,14 @@
 //! Blocks on demand, on an interval and on command; time, snapshots and accounts under control; the program.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "control/accounts.rs"]
 mod accounts;
-#[path = "control/at_home.rs"]
 mod at_home;
-#[path = "control/callers.rs"]
 mod callers;
-#[path = "control/events.rs"]
 mod events;
-#[path = "control/kills.rs"]
 mod kills;
-#[path = "control/multisig.rs"]
 mod multisig;
-#[path = "control/program.rs"]
 mod program;
-#[path = "control/snapshots.rs"]
 mod snapshots;
-mod support;
 
 use std::time::Duration;
 
@@ -26,8 +17,9 @@ use nyxlet::chain::Mining;
 use nyxlet::clock::Nanos;
 use nyxlet::{Config, Nyxlet};
 use serde_json::json;
-use support::{account, broadcast, call, call_raw, commit, post, refusal, transfer};
 use test_support::wait_for;
+
+use crate::support::{account, broadcast, call, call_raw, commit, post, refusal, transfer};
 
 fn number(value: &serde_json::Value) -> u64 {
     value.as_str().unwrap().parse().unwrap()

@@ -1,9 +1,7 @@
 //! A chain in a home folder: it goes on where it stood, however it ended.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "restart/released.rs"]
 mod released;
-mod support;
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -13,8 +11,9 @@ use nym_network::LOCAL_CHAIN_ID;
 use nyxlet::chain::ChainError;
 use nyxlet::{Config, Nyxlet, NyxletError};
 use serde_json::{Value, json};
-use support::process::Process;
-use support::{broadcast, call, commit, transfer};
+
+use crate::support::process::Process;
+use crate::support::{broadcast, call, commit, transfer};
 
 fn config(home: &Path) -> Config {
     Config { home: Some(home.to_owned()), ..Config::default() }

@@ -2,13 +2,9 @@
 //! pages, proofs; REST and gRPC.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "services/fuzz.rs"]
 mod fuzz;
-#[path = "services/grpc.rs"]
 mod grpc;
-#[path = "services/rest.rs"]
 mod rest;
-mod support;
 
 use std::net::SocketAddr;
 
@@ -30,7 +26,8 @@ use nyxlet::{Config, Nyxlet};
 use prost::Message;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use support::{account, broadcast, call, commit, get, transfer};
+
+use crate::support::{account, broadcast, call, commit, get, transfer};
 
 fn ask<Q: Message, A: Message + Default>(address: SocketAddr, path: &str, request: &Q) -> A {
     let data = hex::encode(request.encode_to_vec());

@@ -1,12 +1,9 @@
 //! Every decoder against random and mutated bytes: an error or a value, never a panic, and a value encodes to its bytes.
 //!
 //! `cargo test -p nym-packets` feeds a few thousand inputs to each. The long run is
-//! `NYM_FUZZ_INPUTS=10000000 cargo test --release -p nym-packets --test decoders -- --nocapture`.
+//! `NYM_FUZZ_INPUTS=10000000 cargo test --release -p nym-packets --test packets decoders:: -- --nocapture`.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
-mod common;
-
-use common::{Route, bytes, text, vectors};
 use nym_curve::testing::survive_mutations;
 use nym_packets::decoders::{DECODERS, NODE};
 use nym_packets::{
@@ -15,6 +12,8 @@ use nym_packets::{
 };
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
+
+use crate::common::{Route, bytes, text, vectors};
 
 /// A valid input per decoder.
 fn seed(name: &str) -> Vec<u8> {

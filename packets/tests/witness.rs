@@ -1,6 +1,6 @@
 //! The published crate as an independent witness: both build and process the same packets, damaged ones too.
 //!
-//! The long run is `cargo test --release -p nym-packets --test witness -- --ignored`.
+//! The long run is `cargo test --release -p nym-packets --test packets -- --ignored witness::`.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};

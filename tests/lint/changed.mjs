@@ -17,6 +17,7 @@ const STAGES = [
   ["features", /Cargo\.(toml|lock)$/],
   ["documents", /./],
   ["licences", /Cargo\.(toml|lock)$|deny\.toml$/],
+  ["clippy", /\.rs$|(Cargo|clippy)\.toml$/],
   ["interfaces", /^(tests\/compat|schema)\/|^scripts\/compat$/],
   ["witnesses", /^(client\/typescript|explorer|schema)\/|^scripts\/(mixnet-client|wg-quick|typescript|explorer)$/],
   ["vpn-daemon", /^vpn\/|^scripts\/vpn-daemon$/],
@@ -42,7 +43,7 @@ export function select(files, packages, includers = []) {
     // These tests run the program without depending on its crate.
     if (owner.name === "nym-client") return ["package(=nym-client)", "package(=e2e)"];
     // They share a package with its tests, and do not use it.
-    if (file.startsWith("nym-cli/src/")) return ["(rdeps(=nym-cli) - binary(=contract_scenarios))"];
+    if (file.startsWith("nym-cli/src/")) return ["(rdeps(=nym-cli) - test(/^contract_scenarios::/))"];
     return [`${file.startsWith(`${owner.folder}/tests/`) ? "package" : "rdeps"}(=${owner.name})`];
   };
   const filter = [...new Set([...files, ...includers].flatMap(testsOf))].join(" | ");

@@ -11,7 +11,7 @@ const packages = [
 
 test("a change selects the tests of its crate and of those that depend on it", () => {
   deepEqual(select(["node/exits/src/lib.rs", "node/tests/network/main.rs"], packages), {
-    stages: ["formatting", "lints", "documents", "tests"],
+    stages: ["formatting", "lints", "documents", "clippy", "tests"],
     filter: "rdeps(=nym-exits) | package(=nym-node)",
   });
   deepEqual(select(["deploy/nginx/node.conf"], packages), { stages: ["documents", "deployment"], filter: "" });

@@ -13,12 +13,12 @@ fn main() -> Result<(), Box<dyn Error>> {
     let sources = sources()?;
 
     let group = fs::read_to_string(source(&sources, "cw4-group")?.join("src/tests.rs"))?;
-    fs::write(out.join("cw4_group.rs"), self_contained(&group))?;
+    fs::write(out.join("cw4_group.rs"), self_contained(&group, "group"))?;
 
     let multisig = fs::read_to_string(source(&sources, "cw3-flex-multisig")?.join("src/contract.rs"))?;
     let (_, suite) = multisig.split_once("mod tests {").ok_or("cw3-flex-multisig has no tests")?;
     let (suite, _) = suite.rsplit_once('}').ok_or("cw3-flex-multisig's tests do not end")?;
-    fs::write(out.join("cw3_flex_multisig.rs"), self_contained(suite))?;
+    fs::write(out.join("cw3_flex_multisig.rs"), self_contained(suite, "multisig"))?;
 
     println!("cargo:rerun-if-changed=build.rs");
     println!("cargo:rerun-if-changed=../../Cargo.lock");
@@ -45,8 +45,9 @@ fn source(metadata: &serde_json::Value, name: &str) -> Result<PathBuf, Box<dyn E
 }
 
 /// The suites write addresses with a macro that was never published; it makes the address that
-/// cosmwasm-std's mock makes of a name.
-fn self_contained(suite: &str) -> String {
+/// cosmwasm-std's mock makes of a name. Their paths lead into `module`.
+fn self_contained(suite: &str, module: &str) -> String {
+    let suite = suite.replace("crate::", &format!("crate::{module}::"));
     let mut pieces = suite.split("addr!(\"");
     let mut text = pieces.next().unwrap_or_default().replace("use easy_addr::addr;", "");
     for piece in pieces {

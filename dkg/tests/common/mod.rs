@@ -1,5 +1,4 @@
 //! Parties of ceremonies, shared by the integration tests.
-#![allow(dead_code, reason = "every test file uses its own part")]
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 use std::sync::OnceLock;

@@ -1,7 +1,7 @@
 //! A mixnet and a vesting contract on any chain, whose epochs the test ends itself. `scripts/bench history` uses this file too.
 
 #[path = "../upstream/mixnet.rs"]
-#[allow(clippy::duplicate_mod, reason = "the benchmarks include both files that use it")]
+#[allow(clippy::duplicate_mod, reason = "the tests and the benchmarks include both files that use it")]
 mod mixnet;
 
 use std::path::Path;

@@ -7,7 +7,7 @@ use nym_history::{Contracts, Period, Store};
 use nym_network::Network;
 use serde_json::{Value, json};
 
-use crate::servers::whole_statement;
+use crate::history::servers::whole_statement;
 
 const USER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
 

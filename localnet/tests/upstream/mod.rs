@@ -3,7 +3,7 @@
 mod contracts;
 mod nodes;
 mod programs;
-mod proxy;
+pub mod proxy;
 mod signers;
 
 use std::time::Duration;

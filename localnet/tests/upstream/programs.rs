@@ -2,7 +2,7 @@
 //! `scripts/bench upstream` uses this file too.
 
 #[path = "mixnet.rs"]
-#[allow(clippy::duplicate_mod, reason = "the benchmarks include both files that use it")]
+#[allow(clippy::duplicate_mod, reason = "the tests and the benchmarks include both files that use it")]
 mod mixnet;
 
 use std::fs::{self, File};

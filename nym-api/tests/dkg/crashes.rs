@@ -7,8 +7,8 @@ use nym_dkg_contract::types::EpochState;
 use proptest::prelude::{ProptestConfig, any};
 use proptest::proptest;
 
-use crate::byzantine::{Byzantine, Malice};
-use crate::network::Participants;
+use crate::dkg::byzantine::{Byzantine, Malice};
+use crate::dkg::network::Participants;
 
 /// One signer dies right before or right after its n-th transaction, for every n.
 async fn killed_around_each_transaction(after: bool) {
@@ -110,7 +110,10 @@ async fn a_disk_that_takes_no_key_costs_one_share() {
     let signer = &network.signers[3];
     assert!(signer.keys.secret(0).is_none());
     assert!(
-        crate::byzantine::dealers(&network.world, 0).await.iter().all(|(_, account, _)| *account != signer.account)
+        crate::dkg::byzantine::dealers(&network.world, 0)
+            .await
+            .iter()
+            .all(|(_, account, _)| *account != signer.account)
     );
     assert!(signer.complaints.iter().any(|complaint| complaint.contains("decryption.pem")), "{:?}", signer.complaints);
 }

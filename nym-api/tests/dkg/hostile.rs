@@ -7,9 +7,9 @@ use nym_dkg_contract::types::EpochState;
 use rand::Rng;
 use rand::seq::SliceRandom;
 
-use crate::byzantine::{Byzantine, Malice, dealers};
-use crate::network::Participants;
-use crate::signer::identity_key;
+use crate::dkg::byzantine::{Byzantine, Malice, dealers};
+use crate::dkg::network::Participants;
+use crate::dkg::signer::identity_key;
 
 /// How many more key generations are tried with members that a random number chooses: for long runs.
 const MORE: &str = "NYM_DKG_HOSTILE_CASES";

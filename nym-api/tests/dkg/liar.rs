@@ -8,8 +8,8 @@ use nym_api::dkg::{CeremonyError, Reader};
 use nym_contract_scenarios::{Answer, Faulty};
 use nyxd_client::{ClientError, Confirmed};
 
-use crate::network::Participants;
-use crate::world::id;
+use crate::dkg::network::Participants;
+use crate::dkg::world::id;
 
 /// The truth, except that a resharing has come to the exchange of dealings.
 fn lie(_: &str, truth: Answer) -> Answer {

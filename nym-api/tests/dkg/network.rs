@@ -9,9 +9,9 @@ use rand::seq::SliceRandom;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 
-use crate::byzantine::Byzantine;
-use crate::signer::Participant;
-use crate::world::World;
+use crate::dkg::byzantine::Byzantine;
+use crate::dkg::signer::Participant;
+use crate::dkg::world::World;
 
 /// Rounds after which a ceremony that has not ended is stuck.
 const MOST_ROUNDS: usize = 6000;
@@ -43,7 +43,7 @@ impl Participants {
 
     /// The signers with these ranks, by node index, change sides with their shares of a key.
     pub async fn turn(&mut self, ranks: &[usize], epoch: u64) {
-        let mut dealers = crate::byzantine::dealers(&self.world, epoch).await;
+        let mut dealers = crate::dkg::byzantine::dealers(&self.world, epoch).await;
         dealers.sort_unstable();
         for rank in ranks {
             let place = self.signers.iter().position(|signer| signer.account == dealers[*rank].1).unwrap();

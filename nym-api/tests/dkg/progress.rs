@@ -7,10 +7,10 @@ use nym_api::dkg::{CheckResult, Checkup, Reader, Status, Store};
 use nym_dkg_contract::msg::ExecuteMsg;
 use nym_dkg_contract::types::EpochState;
 
-use crate::byzantine::{Byzantine, Malice};
-use crate::network::Participants;
-use crate::signer::Participant;
-use crate::world::{World, id};
+use crate::dkg::byzantine::{Byzantine, Malice};
+use crate::dkg::network::Participants;
+use crate::dkg::signer::Participant;
+use crate::dkg::world::{World, id};
 
 async fn status(network: &Participants, records: Option<&Store>) -> Status {
     let observer = Participant::new(&network.world, &World::address("observer"));

@@ -5,10 +5,10 @@ use nym_api::dkg::step::StepKind;
 use nym_dkg_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_dkg_contract::types::EpochState;
 
-use crate::byzantine::{Byzantine, Malice};
-use crate::network::Participants;
-use crate::signer::Participant;
-use crate::world::{World, id};
+use crate::dkg::byzantine::{Byzantine, Malice};
+use crate::dkg::network::Participants;
+use crate::dkg::signer::Participant;
+use crate::dkg::world::{World, id};
 
 /// The original's tests ran against a hand-written chain and hid six defects. These run on the real contracts: should
 /// the contract refuse what the controller sends, no key comes of it.
@@ -164,7 +164,7 @@ async fn nym_1938_bad_dealers_are_named_and_left_out() {
     let culprit = network.byzantine[0].account.clone();
     let epoch = network.first_key().await;
     network.check(epoch, 4).await;
-    let dealers = crate::byzantine::dealers(&network.world, epoch).await;
+    let dealers = crate::dkg::byzantine::dealers(&network.world, epoch).await;
     let (node, _, _) = dealers.into_iter().find(|(_, account, _)| *account == culprit).unwrap();
     let outcome = nym_api::dkg::Store::at(&network.signers[0].folder()).record(epoch).unwrap().outcome.unwrap();
     assert!(outcome.rejected[&node].contains("dealing 0"), "{:?}", outcome.rejected);

@@ -7,10 +7,10 @@ use nym_dkg_contract::types::EpochState;
 use nym_ecash::DealtKeys;
 use rand::rngs::OsRng;
 
-use crate::byzantine::{Byzantine, Malice};
-use crate::network::Participants;
-use crate::signer::Participant;
-use crate::world::{RETRY, World};
+use crate::dkg::byzantine::{Byzantine, Malice};
+use crate::dkg::network::Participants;
+use crate::dkg::signer::Participant;
+use crate::dkg::world::{RETRY, World};
 
 #[tokio::test]
 async fn resharing_keeps_the_common_key_and_changes_every_share() {

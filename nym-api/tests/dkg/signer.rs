@@ -10,7 +10,7 @@ use nym_contract_scenarios::{Faults, Faulty};
 use nyxd_client::Ledger;
 use tempfile::TempDir;
 
-use crate::world::{CHAIN_ID, World, id};
+use crate::dkg::world::{CHAIN_ID, World, id};
 
 /// How long each signer waits for the one before it.
 pub const STAGGER: Duration = Duration::from_secs(5);

@@ -14,8 +14,8 @@ use rand::rngs::OsRng;
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 
-use crate::network::{Book, DealtQuorum, GATEWAY, NOON, Purchase, eventually, ticket};
-use crate::payment::{asked, payout, serials};
+use crate::quorum::network::{Book, DealtQuorum, GATEWAY, NOON, Purchase, eventually, ticket};
+use crate::quorum::payment::{asked, payout, serials};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 

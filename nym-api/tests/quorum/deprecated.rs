@@ -8,7 +8,7 @@ use nym_api::dkg::{PublicKeys, facts, machine, record, work};
 use nym_api::keys::{PublicGeneration, SignerShare};
 use rand::rngs::OsRng;
 
-use crate::network::DealtQuorum;
+use crate::quorum::network::DealtQuorum;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn released_names_reach_the_keys_of_a_running_signer() {

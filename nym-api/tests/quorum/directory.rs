@@ -2,7 +2,7 @@
 
 use nym_api_requests::ErrorCode;
 
-use crate::network::DealtQuorum;
+use crate::quorum::network::DealtQuorum;
 
 #[tokio::test]
 async fn a_network_without_nodes_says_so() {

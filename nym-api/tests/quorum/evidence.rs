@@ -4,7 +4,7 @@ use cw3::Vote;
 use futures::TryStreamExt;
 use nym_api::storage::{DoubleSpendRecord, ForfeitRecord, PAGE, Storage};
 
-use crate::network::{DealtQuorum, NOON, eventually};
+use crate::quorum::network::{DealtQuorum, NOON, eventually};
 
 const DAY: i64 = 86_400;
 

@@ -10,7 +10,7 @@ use nym_api_requests::ecash::{CoinIndicesSignaturesResponse, ExpirationDateSigna
 use nym_ecash::{DealtKeys, EcashDay, PreparedKey, sign_coin_indices, sign_expiration_dates, verify_coin_indices};
 use rand::rngs::OsRng;
 
-use crate::network::{DealtQuorum, settled};
+use crate::quorum::network::{DealtQuorum, settled};
 
 /// A peer that answers well-formed parts made with a key of its own.
 async fn liar(expiration: EcashDay) -> url::Url {
@@ -80,7 +80,7 @@ async fn while_the_chain_is_down_tickets_are_verified_and_deposits_stay_good() {
     let mut book = network.buy(&user, ticket_type).await;
     let purchase = network.request(&user, ticket_type).await;
     network.chain.set_reachable(false);
-    let spent = crate::network::ticket(&book.spend(network.today()));
+    let spent = crate::quorum::network::ticket(&book.spend(network.today()));
     assert_eq!(network.api(1).verify_ecash_ticket(&spent).await.unwrap().verified, Ok(()));
     let error = network.api(1).blind_sign(&purchase.body).await.unwrap_err();
     assert_eq!(error.server().unwrap().code, Some(ErrorCode::ChainUnavailable));

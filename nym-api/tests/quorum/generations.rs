@@ -19,8 +19,8 @@ use rand::rngs::OsRng;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 
-use crate::network::{Book, DealtQuorum, GATEWAY, NOON, eventually, ticket};
-use crate::payment::{asked, payout, present, redemption, serials};
+use crate::quorum::network::{Book, DealtQuorum, GATEWAY, NOON, eventually, ticket};
+use crate::quorum::payment::{asked, payout, present, redemption, serials};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const DAY: i64 = 86_400;

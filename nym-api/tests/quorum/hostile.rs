@@ -7,7 +7,7 @@ use rand::rngs::OsRng;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpSocket;
 
-use crate::network::{DealtQuorum, eventually, ticket};
+use crate::quorum::network::{DealtQuorum, eventually, ticket};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn malformed_and_oversized_bodies_are_refused_and_the_service_goes_on() {

@@ -12,7 +12,7 @@ use nyxd_client::ecash::contract::constants::EXCHANGE_SECS;
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
 
-use crate::network::{DealtQuorum, NOON, eventually, ticket};
+use crate::quorum::network::{DealtQuorum, NOON, eventually, ticket};
 
 fn refusal(result: Result<BlindedSignature, ClientError>) -> (Option<ErrorCode>, Option<Consumed>) {
     let error = result.unwrap_err();

@@ -16,7 +16,7 @@ use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 use serde::Deserialize;
 
-use crate::network::{DealtQuorum, config, ticket};
+use crate::quorum::network::{DealtQuorum, config, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 /// Entries of each of the slow signer's lists.

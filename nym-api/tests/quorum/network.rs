@@ -20,7 +20,7 @@ use sqlx::{Connection, SqliteConnection};
 use tempfile::TempDir;
 pub use test_support::eventually;
 
-use crate::chain::{CHAIN, Chain, Dealer, MEMBER};
+use crate::quorum::chain::{CHAIN, Chain, Dealer, MEMBER};
 
 /// Noon of a day.
 pub const NOON: i64 = 1_795_521_600;

@@ -14,7 +14,7 @@ use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 use tempfile::TempDir;
 
-use crate::network::{DealtQuorum, config, eventually, ticket};
+use crate::quorum::network::{DealtQuorum, config, eventually, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 

@@ -12,9 +12,9 @@ use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
 
-use crate::chain::CHAIN;
-use crate::network::{DealtQuorum, GATEWAY, NOON, eventually, payee, published_ticket, ticket};
-use crate::turnover::{Former, change};
+use crate::quorum::chain::CHAIN;
+use crate::quorum::network::{DealtQuorum, GATEWAY, NOON, eventually, payee, published_ticket, ticket};
+use crate::quorum::turnover::{Former, change};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const HOUR: i64 = 3600;

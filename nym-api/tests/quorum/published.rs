@@ -9,7 +9,7 @@ use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 use sqlx::Connection;
 
-use crate::network::DealtQuorum;
+use crate::quorum::network::DealtQuorum;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn issued_ticketbooks_are_committed_to_and_proven() {

@@ -23,8 +23,8 @@ use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection, SqliteConnection};
 use tempfile::TempDir;
 
-use crate::chain::{Chain, Dealer};
-use crate::network::{NOON, config};
+use crate::quorum::chain::{Chain, Dealer};
+use crate::quorum::network::{NOON, config};
 
 struct Release {
     commit: &'static str,

@@ -8,7 +8,7 @@ use nym_dkg_contract::msg::ExecuteMsg as DkgMsg;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
-use crate::network::{DealtQuorum, NOON, eventually, settled, ticket};
+use crate::quorum::network::{DealtQuorum, NOON, eventually, settled, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 

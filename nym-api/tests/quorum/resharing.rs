@@ -7,8 +7,8 @@ use nym_api_requests::ecash::TicketRejection;
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
-use crate::network::{DealtQuorum, GATEWAY, eventually, ticket};
-use crate::payment::{asked, payout, present, redemption, serials, spent};
+use crate::quorum::network::{DealtQuorum, GATEWAY, eventually, ticket};
+use crate::quorum::payment::{asked, payout, present, redemption, serials, spent};
 
 /// Puts the same key in service with some of the signers.
 pub async fn reshare(network: &mut DealtQuorum, signers: RangeInclusive<usize>) {

@@ -7,8 +7,8 @@ use nym_api_requests::{Consumed, ErrorCode};
 use nym_ecash::{EcashDay, SecretKeyUser, TicketType, WithdrawalRequest};
 use rand::rngs::OsRng;
 
-use crate::network::{DealtQuorum, GATEWAY, NOON, Purchase, config, eventually, ticket};
-use crate::payment::{asked, payout, present, serials, spent};
+use crate::quorum::network::{DealtQuorum, GATEWAY, NOON, Purchase, config, eventually, ticket};
+use crate::quorum::payment::{asked, payout, present, serials, spent};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 

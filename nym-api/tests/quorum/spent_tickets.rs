@@ -6,7 +6,7 @@ use nym_api_requests::filter::SpentTicketsFollower;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
-use crate::network::{DealtQuorum, ticket};
+use crate::quorum::network::{DealtQuorum, ticket};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_ticket_is_suspect_once_t_signers_report_it() {

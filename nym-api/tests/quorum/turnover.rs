@@ -14,9 +14,9 @@ use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType, Wallet, Withd
 use rand::rngs::OsRng;
 use tempfile::TempDir;
 
-use crate::chain::Dealer;
-use crate::generations::tarpit;
-use crate::network::{DealtQuorum, NOON, Purchase, config, eventually, serve, ticket};
+use crate::quorum::chain::Dealer;
+use crate::quorum::generations::tarpit;
+use crate::quorum::network::{DealtQuorum, NOON, Purchase, config, eventually, serve, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 

@@ -11,9 +11,9 @@ use rand::rngs::OsRng;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 
-use crate::network::{DealtQuorum, GATEWAY, config, ticket};
-use crate::payment::{asked, payout, redemption, serials};
-use crate::restored::{another, refusal};
+use crate::quorum::network::{DealtQuorum, GATEWAY, config, ticket};
+use crate::quorum::payment::{asked, payout, redemption, serials};
+use crate::quorum::restored::{another, refusal};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 

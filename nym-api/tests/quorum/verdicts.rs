@@ -16,12 +16,12 @@ use nym_ecash::{CredentialSpendingData, SecretKeyUser, SerialNumber, TicketType,
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
 
-use crate::chain::CHAIN;
-use crate::network::{DealtQuorum, GATEWAY, NOON, eventually, payee, provider, ticket};
-use crate::payment::{asked, payout, present, serials, spent};
-use crate::resharing::reshare;
-use crate::restored::{replace, with_database};
-use crate::turnover::{Former, change};
+use crate::quorum::chain::CHAIN;
+use crate::quorum::network::{DealtQuorum, GATEWAY, NOON, eventually, payee, provider, ticket};
+use crate::quorum::payment::{asked, payout, present, serials, spent};
+use crate::quorum::resharing::reshare;
+use crate::quorum::restored::{replace, with_database};
+use crate::quorum::turnover::{Former, change};
 
 const DAY: i64 = 86_400;
 

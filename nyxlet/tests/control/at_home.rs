@@ -9,9 +9,9 @@ use nyxlet::{Config, Nyxlet};
 use serde_json::{Value, json};
 use tempfile::tempdir;
 
+use crate::control::{number, wait_for};
 use crate::support::process::{Process, typed};
 use crate::support::{account, balance, broadcast, call, post, puppet, succeed, transfer};
-use crate::{number, wait_for};
 
 #[test]
 fn a_contract_of_another_chain_goes_on_here() {

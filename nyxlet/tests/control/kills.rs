@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use nym_network::LOCAL_CHAIN_ID;
 use serde_json::{Value, json};
 
-use crate::number;
+use crate::control::number;
 use crate::support::process::{Process, typed};
 use crate::support::{account, balance, call, split, transfer};
 

@@ -22,7 +22,7 @@ use nyxlet::{Config, Nyxlet, NyxletError, index};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::config;
+use crate::restart::config;
 use crate::support::process::{Process, typed};
 use crate::support::{account, balance, get, succeed, transfer};
 

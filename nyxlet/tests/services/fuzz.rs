@@ -13,7 +13,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
 
-use crate::grpc::{Connection, field};
+use crate::services::grpc::{Connection, field};
 use crate::support::{account, puppet};
 
 /// Well-formed protobuf with small field numbers.

@@ -10,7 +10,7 @@ use nyxlet_faces::rest::Call;
 use nyxlet_faces::{Answer, Status};
 use serde_json::{Value, json};
 
-use crate::grpc::field;
+use crate::services::grpc::field;
 use crate::support::{account, exchange, get, post, puppet, succeed, transfer};
 
 #[test]

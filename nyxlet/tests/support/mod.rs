@@ -1,5 +1,4 @@
 //! What the tests of the chain's face share: plain HTTP, JSON-RPC calls, signed transfers.
-#![allow(dead_code, reason = "each test file uses its own part")]
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 pub mod process;

@@ -1,5 +1,4 @@
 //! Vectors, and randomness that a vector prescribes.
-#![allow(dead_code, reason = "each test program uses a part")]
 
 use std::time::Duration;
 

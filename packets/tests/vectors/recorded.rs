@@ -5,7 +5,7 @@ use std::time::Duration;
 use nym_packets::{NodeAddress, Opened, PacketSecrets, Processed, Reassembler, SecretKey, SessionKey, open, split_ack};
 
 use crate::common::{array, bytes, list, sha256, vectors};
-use crate::sphinx::process;
+use crate::vectors::sphinx::process;
 
 #[test]
 fn recorded_packets_are_followed_to_their_ends() {

@@ -13,7 +13,7 @@ use nyxd_client::mixnet::contract::types::{EpochState, EpochStatus, NodeConfigUp
 use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
 use nyxd_client::vesting::contract::types::VestingSpecification;
 
-use crate::on_nyxlet;
+use crate::contract_scenarios::on_nyxlet;
 
 /// Far below what any chain allows a transaction.
 const MODEST: u64 = 1_000_000;

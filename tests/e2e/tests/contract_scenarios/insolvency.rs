@@ -5,7 +5,7 @@ use engines::engine::OnChain;
 use engines::local::Local;
 use nym_contract_scenarios::mixnet::{self, Mixnet};
 
-use crate::{on_nyxlet, planting};
+use crate::contract_scenarios::{on_nyxlet, planting};
 
 #[test]
 fn an_insolvent_mixnet_contract_keeps_failed_payments() {

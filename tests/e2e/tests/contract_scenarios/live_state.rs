@@ -15,10 +15,10 @@ use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
 use serde_json::json;
 
 use self::layout::{DELEGATED, EARNED, Layout, Node, PLEDGE, POOL, costs, key, node};
-use crate::gas::gas_of;
-use crate::insolvency::assert_recovers;
-use crate::on_nyxlet;
-use crate::planting::{blank, plant, stored};
+use crate::contract_scenarios::gas::gas_of;
+use crate::contract_scenarios::insolvency::assert_recovers;
+use crate::contract_scenarios::on_nyxlet;
+use crate::contract_scenarios::planting::{blank, plant, stored};
 
 const OPERATOR: u128 = PLEDGE + EARNED;
 const DELEGATOR: u128 = DELEGATED + DELEGATED / 10;

@@ -17,8 +17,8 @@ use nyxd_client::mixnet::contract::msg::{DelegatorOnBehalf, ExecuteMsg};
 use nyxd_client::mixnet::contract::types::{NodeId, Role};
 use serde_json::json;
 
-use crate::gas::gas_of;
-use crate::on_nyxlet;
+use crate::contract_scenarios::gas::gas_of;
+use crate::contract_scenarios::on_nyxlet;
 
 const PLEDGE: u128 = 100_000_000;
 

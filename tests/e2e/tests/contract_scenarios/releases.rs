@@ -17,9 +17,9 @@ use nyxd_client::mixnet::contract::msg::ExecuteMsg;
 use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
 use serde_json::{Map, Value, json};
 
-use crate::insolvency::assert_recovers;
-use crate::on_nyxlet;
-use crate::planting::{blank, plant, stored};
+use crate::contract_scenarios::insolvency::assert_recovers;
+use crate::contract_scenarios::on_nyxlet;
+use crate::contract_scenarios::planting::{blank, plant, stored};
 
 /// Folders of schemas and artefacts, in the order of deployment, which decides the addresses. The first release ends
 /// with the mixnet contract.

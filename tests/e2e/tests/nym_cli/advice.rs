@@ -8,7 +8,7 @@ use std::time::Duration;
 use nym_network::NymContracts;
 use nyxlet::chain::Moment;
 
-use crate::World;
+use crate::nym_cli::World;
 
 #[tokio::test]
 async fn a_delegator_is_told_what_happens_and_when() {

@@ -6,8 +6,8 @@ use std::process::Stdio;
 
 use serde_json::json;
 
-use crate::World;
-use crate::interrupted::kill;
+use crate::nym_cli::World;
+use crate::nym_cli::interrupted::kill;
 
 const PAY: &str = "account send-multiple --yes --input pay.csv --output-file paid.csv";
 const STAKE: &str = "mixnet delegators delegate-multi --input stake.csv --output-file staked.csv";
@@ -126,8 +126,12 @@ fn a_terminal_is_asked() {
         world.save("answer", answer);
         let mut script = std::process::Command::new("script");
         script.args(["-qec", line, "/dev/null"]).current_dir(&world.folder).env_clear();
-        script.env("HOME", world.folder.path()).env("CLI", crate::nym_cli(&[]).get_program());
-        crate::typing::answers(script.stdin(fs::File::open(world.path("answer")).unwrap()), code, "Send this? [y/N]");
+        script.env("HOME", world.folder.path()).env("CLI", crate::nym_cli::nym_cli(&[]).get_program());
+        crate::nym_cli::typing::answers(
+            script.stdin(fs::File::open(world.path("answer")).unwrap()),
+            code,
+            "Send this? [y/N]",
+        );
         assert_eq!(world.balance(1), before + paid);
     }
 }
@@ -145,8 +149,8 @@ fn a_table_of_delegations_is_confirmed_only_if_a_person_typed_the_command() {
         let line = format!("{shell} \"$CLI\" -c network.env --mnemonic-file words {STAKE}; exit $?");
         let mut script = std::process::Command::new("script");
         script.args(["-qec", &line, "/dev/null"]).current_dir(&world.folder).env_clear();
-        script.env("HOME", world.folder.path()).env("CLI", crate::nym_cli(&[]).get_program());
-        crate::typing::answers(script.stdin(fs::File::open(world.path("answer")).unwrap()), code, words);
+        script.env("HOME", world.folder.path()).env("CLI", crate::nym_cli::nym_cli(&[]).get_program());
+        crate::nym_cli::typing::answers(script.stdin(fs::File::open(world.path("answer")).unwrap()), code, words);
     }
 }
 

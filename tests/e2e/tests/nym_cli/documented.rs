@@ -5,8 +5,8 @@ use std::fs;
 use nym_network::{NetworkChoice, NymContracts};
 use serde_json::json;
 
-use crate::World;
-use crate::typing::answers;
+use crate::nym_cli::World;
+use crate::nym_cli::typing::answers;
 
 #[test]
 fn output_is_a_file_unless_it_is_a_format() {

@@ -10,7 +10,7 @@ use nyxlet::mnemonic::PUBLIC_MNEMONIC;
 use nyxlet::{Config, Handle, Nyxlet};
 use serde_json::{Value, json};
 
-use crate::{nym_cli, only_for_owner, text};
+use crate::nym_cli::{nym_cli, only_for_owner, text};
 
 const DEPLOYER: u32 = 0;
 const SIGNERS: [u32; 3] = [2, 3, 4];

@@ -6,8 +6,8 @@ use std::process::{Child, Command, Stdio};
 use nyxlet::chain::Mining;
 use serde_json::{Value, json};
 
-use crate::World;
-use crate::typing::answers;
+use crate::nym_cli::World;
+use crate::nym_cli::typing::answers;
 
 impl World {
     /// Stops the chain and starts a command, until its transaction waits for a block.

@@ -7,8 +7,8 @@ use std::process::Command;
 use nym_network::NymContracts;
 use serde_json::{Value, json};
 
-use crate::typing::answers;
-use crate::{World, nym_cli};
+use crate::nym_cli::typing::answers;
+use crate::nym_cli::{World, nym_cli};
 
 const PASSPHRASE: &str = "NYM_KEY_PASSPHRASE";
 

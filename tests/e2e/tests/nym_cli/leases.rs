@@ -6,7 +6,7 @@ use nym_network::NymContracts;
 use nyxlet::chain::Moment;
 use serde_json::{Value, json};
 
-use crate::World;
+use crate::nym_cli::World;
 
 #[tokio::test]
 async fn names_and_services_are_entered_moved_renewed_and_removed() {

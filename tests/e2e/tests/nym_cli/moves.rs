@@ -6,8 +6,8 @@ use std::time::Duration;
 use nyxlet::chain::Moment;
 use serde_json::json;
 
-use crate::World;
-use crate::typing::answers;
+use crate::nym_cli::World;
+use crate::nym_cli::typing::answers;
 
 /// Three nodes, and 1000 nym of account 4 on the first. Returns the contract too.
 async fn staked() -> (World, String) {
@@ -30,7 +30,7 @@ fn stakes(world: &World) -> Vec<(u64, u64)> {
     let list = world.ok_as(4, &["mixnet", "delegators", "list"]);
     let stakes = list["delegations"].as_array().unwrap().iter().map(|delegation| {
         let amount: u64 = delegation["amount"]["amount"].as_str().unwrap().parse().unwrap();
-        (delegation["node_id"].as_u64().unwrap(), amount / crate::TOKEN)
+        (delegation["node_id"].as_u64().unwrap(), amount / crate::nym_cli::TOKEN)
     });
     stakes.collect()
 }

@@ -4,9 +4,9 @@ use std::fs;
 
 use serde_json::json;
 
-use crate::keys::printed;
-use crate::typing::answers;
-use crate::{World, text};
+use crate::nym_cli::keys::printed;
+use crate::nym_cli::typing::answers;
+use crate::nym_cli::{World, text};
 
 impl World {
     /// Saves the standard output of a line that has no secret but the passphrase.

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::{World, nym_cli, text};
+use crate::nym_cli::{World, nym_cli, text};
 
 impl World {
     /// A line of an account, in the world's folder. Every space ends a word.

@@ -15,9 +15,9 @@ use nyxd_client::dkg::contract::types::{
 use rand::RngCore;
 use rand::rngs::OsRng;
 
-use crate::network::{Processes, eventually};
-use crate::operators::{Watch, doctor};
-use crate::user::{TYPE, ticket_of};
+use crate::processes::network::{Processes, eventually};
+use crate::processes::operators::{Watch, doctor};
+use crate::processes::user::{TYPE, ticket_of};
 
 /// Places of a ceremony, in order.
 fn phase(state: EpochState) -> usize {

@@ -8,7 +8,7 @@ use nyxd_client::{Config, QueryClient};
 use serde_json::{Value, json};
 use url::Url;
 
-use crate::network::eventually;
+use crate::processes::network::eventually;
 
 pub struct Chain {
     pub process: Option<Process>,

@@ -8,7 +8,7 @@ use nyxd_client::ecash::Ecash;
 use rand::rngs::OsRng;
 use serde_json::json;
 
-use crate::network::Processes;
+use crate::processes::network::Processes;
 
 async fn deposit(payer: Ecash<SigningClient>) -> (u32, String) {
     let key = bs58::encode(SigningKey::generate(&mut OsRng).verifying_key()).into_string();

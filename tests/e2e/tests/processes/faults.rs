@@ -22,8 +22,8 @@ use rand::rngs::OsRng;
 use tokio::net::TcpListener;
 use url::Url;
 
-use crate::network::{Processes, eventually};
-use crate::user::{Request, TYPE, ticket_of};
+use crate::processes::network::{Processes, eventually};
+use crate::processes::user::{Request, TYPE, ticket_of};
 
 /// What stands where a signer is announced.
 #[derive(Clone)]

@@ -10,8 +10,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::network::Processes;
-use crate::user::{TYPE, ticket_of};
+use crate::processes::network::Processes;
+use crate::processes::user::{TYPE, ticket_of};
 
 /// The most memory of a signer, in KiB.
 const MEMORY: u64 = 200 << 10;

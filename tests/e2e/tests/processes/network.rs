@@ -12,7 +12,7 @@ use nym_ecash::CredentialSpendingData;
 use nyxd_client::dkg::contract::types::{ContractVKShare, EpochState, KeyGeneration};
 use tempfile::TempDir;
 
-use crate::chain::Chain;
+use crate::processes::chain::Chain;
 
 /// How long signers may take for anything, on a machine that has other things to do.
 pub const PATIENCE: Duration = Duration::from_secs(120);

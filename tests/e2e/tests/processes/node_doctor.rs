@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use localnet::{Process, Setup, beside, command, free_port};
 use tokio::net::TcpSocket;
 
-use crate::network::eventually;
+use crate::processes::network::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_doctor_names_a_closed_port_an_old_version_and_little_stake() {

@@ -14,8 +14,8 @@ use nym_api::{Config, Secret};
 use serde_json::Value;
 use test_support::process::KilledOnDrop;
 
-use crate::network::{Processes, eventually};
-use crate::user::{TYPE, ticket_of};
+use crate::processes::network::{Processes, eventually};
+use crate::processes::user::{TYPE, ticket_of};
 
 fn nym_api(arguments: &[&str]) -> Output {
     command("nym-api").unwrap().args(arguments).output().unwrap()

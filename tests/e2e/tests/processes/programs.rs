@@ -78,11 +78,8 @@ fn global_options_stand_under_their_heading() {
 
 #[test]
 fn versions_name_the_commit() {
-    let commit = std::env::var("NYM_COMMIT").ok().filter(|commit| !commit.is_empty()).unwrap_or_else(|| {
-        let head = Command::new("git").args(["rev-parse", "--short=12", "HEAD"]).output();
-        let head = head.ok().filter(|head| head.status.success());
-        head.map_or_else(|| "unknown".to_owned(), |head| String::from_utf8(head.stdout).unwrap().trim().to_owned())
-    });
+    // `scripts/lint` checks how the build finds it.
+    let commit = nym_program::COMMIT;
     for (program, ..) in MISTAKES {
         let expected = format!("{program} {} ({commit})\n", env!("CARGO_PKG_VERSION"));
         assert_eq!(types("", program, "--version", 0)[0], expected);

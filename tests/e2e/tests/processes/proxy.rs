@@ -15,8 +15,8 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 
-use crate::network::{Processes, eventually};
-use crate::user::ticket_of;
+use crate::processes::network::{Processes, eventually};
+use crate::processes::user::ticket_of;
 
 pub const TOKEN: &str = "a-token-of-the-backend";
 

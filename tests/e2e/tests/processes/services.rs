@@ -11,7 +11,7 @@ use serde_json::Value;
 use test_support::{Interference, Relay};
 use tokio::net::TcpSocket;
 
-use crate::network::eventually;
+use crate::processes::network::eventually;
 
 fn program(name: &str, folder: &Path, line: &str) -> Command {
     let mut program = command(name).unwrap();

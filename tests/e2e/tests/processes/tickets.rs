@@ -15,8 +15,8 @@ use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_ecash::{CredentialSpendingData, SecretKeyUser};
 use serde_json::Value;
 
-use crate::network::{Processes, eventually};
-use crate::user::provider;
+use crate::processes::network::{Processes, eventually};
+use crate::processes::user::provider;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ticketbooks_of_the_command_line_survive_kills_and_rotations_and_no_ticket_is_spent_twice() {

@@ -7,7 +7,7 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType, Wit
 use nyxd_client::chain_time;
 use rand::rngs::OsRng;
 
-use crate::network::Processes;
+use crate::processes::network::Processes;
 
 pub const TYPE: TicketType = TicketType::V1MixnetEntry;
 

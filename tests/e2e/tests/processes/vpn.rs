@@ -15,7 +15,7 @@ use nym_vpnc::{Account, Home, Kind, TICKETS, ticket_type};
 use person::{Person, download, server, soon, tickets};
 use test_support::process::{Signal, signal};
 
-use crate::proxy::{Proxy, TOKEN};
+use crate::processes::proxy::{Proxy, TOKEN};
 
 /// The nodes in CH and in JP.
 const HOPS: [usize; 2] = [0, 3];

@@ -12,6 +12,7 @@ mod machine;
 mod migration;
 mod owed;
 mod payments;
+mod schemas;
 mod together;
 mod upstream;
 mod vesting_tokens;

@@ -4,8 +4,8 @@ use std::process::Stdio;
 
 use tokio::process::Child;
 
-use crate::internet::{FAR, Internet, OUTER, PRIVATE, REPOSITORY, here};
-use crate::machine::{Machine, soon};
+use crate::daemon::internet::{FAR, Internet, OUTER, PRIVATE, REPOSITORY, here};
+use crate::daemon::machine::{Machine, soon};
 
 fn client(host: &str, line: &str) -> String {
     format!("exec node {REPOSITORY}/tests/vpn/client.mjs {host} {line}")
@@ -195,7 +195,7 @@ async fn a_server_cannot_link_two_tunnels_by_the_clocks_of_tcp() {
 #[tokio::test]
 #[ignore = "needs root"]
 async fn an_exit_never_becomes_a_router_for_its_neighbours() {
-    crate::internet::check_isolation().await;
+    crate::daemon::internet::check_isolation().await;
     here(
         "sysctl -qw net.ipv4.ip_forward=0
         for n in 1 2; do
@@ -217,7 +217,7 @@ async fn an_exit_never_becomes_a_router_for_its_neighbours() {
 #[tokio::test]
 #[ignore = "needs root"]
 async fn a_client_gets_its_first_flows_although_another_has_used_up_those_of_their_group() {
-    crate::internet::check_isolation().await;
+    crate::daemon::internet::check_isolation().await;
     let [busy, newcomer] = ["198.18.1.2", "198.18.1.34"];
     here(&format!(
         "MAX_FLOWS=64 {REPOSITORY}/deploy/systemd/nym-node-forwarding start root

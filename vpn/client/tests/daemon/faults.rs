@@ -2,8 +2,8 @@
 
 use tokio::process::Child;
 
-use crate::internet::{Internet, WEB, WEB6, block, unblock};
-use crate::machine::Machine;
+use crate::daemon::internet::{Internet, WEB, WEB6, block, unblock};
+use crate::daemon::machine::Machine;
 
 /// What holds the client in each state, and what its status then says.
 const STATES: [(&str, &str); 4] = [

@@ -13,7 +13,7 @@ use nym_node::{Config, VpnOptions};
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::process::{Child, Command};
 
-use crate::machine::{Machine, soon};
+use crate::daemon::machine::{Machine, soon};
 
 pub const ENTRY: &str = "198.51.100.1";
 const EXIT: &str = "203.0.113.1";

@@ -13,7 +13,7 @@ pub use test_support::in_time as soon;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::internet::{API, ENTRY, FRONT, here};
+use crate::daemon::internet::{API, ENTRY, FRONT, here};
 
 pub const ORIGINAL_DNS: &str = "nameserver 192.168.1.1";
 const TYPES: [TicketType; 3] = [TicketType::V1WireguardEntry, TicketType::V1WireguardExit, TicketType::V1MixnetEntry];

@@ -3,8 +3,8 @@
 use nym_netstack::dns::Query;
 use tokio::net::UdpSocket;
 
-use crate::internet::{Internet, WEB, WEB6, here};
-use crate::machine::{Machine, soon};
+use crate::daemon::internet::{Internet, WEB, WEB6, here};
+use crate::daemon::machine::{Machine, soon};
 
 async fn connected() -> (Internet, Machine) {
     let (internet, mut machine) = Internet::start(None, [5, 5, 0]).await;

@@ -9,8 +9,8 @@ use nym_wireguard::{Health, Kind, Path};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::person::{download, server, soon};
-use crate::{ENTRY, world_with};
+use crate::vpnc::person::{download, server, soon};
+use crate::vpnc::{ENTRY, world_with};
 
 /// With the line that it prints.
 async fn upstream(role: &str, argument: &str) -> (Child, String) {

@@ -1,8 +1,8 @@
 //! Client, entry or exit is killed in every state: the tunnel comes back, and no ticket is paid twice.
 
-use crate::person::{server, tickets};
-use crate::tap::{Cut, Tap};
-use crate::{ENTRY, EXIT, give, paid, world};
+use crate::vpnc::person::{server, tickets};
+use crate::vpnc::tap::{Cut, Tap};
+use crate::vpnc::{ENTRY, EXIT, give, paid, world};
 
 /// At the entry: its handshake, the exit's, the exit's payment and receipt, its own two, WireGuard's handshake, and a tunnel that
 /// stands.

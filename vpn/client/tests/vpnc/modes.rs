@@ -7,8 +7,8 @@ use nym_node::VpnOptions;
 use nym_ticketbooks::Store;
 use nym_vpnc::TICKETS;
 
-use crate::person::{curl, download, server, soon};
-use crate::{MINT, paid, world, world_with};
+use crate::vpnc::person::{curl, download, server, soon};
+use crate::vpnc::{MINT, paid, world, world_with};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn mixnet_mode_pays_its_entry_once_and_says_when_it_cannot() {

@@ -7,10 +7,10 @@ use nym_network::Network;
 use nym_vpnc::{Account, State, Status, Vpn};
 use tokio::net::UdpSocket;
 
-use crate::person::{Person, download, server, soon, tickets};
-use crate::proxies::socks;
-use crate::tap::{Cut, Tap};
-use crate::{ENTRY, EXIT, MINT, give, give_from, identity, paid, world};
+use crate::vpnc::person::{Person, download, server, soon, tickets};
+use crate::vpnc::proxies::socks;
+use crate::vpnc::tap::{Cut, Tap};
+use crate::vpnc::{ENTRY, EXIT, MINT, give, give_from, identity, paid, world};
 
 const TICKET: u64 = 1_000_000;
 

@@ -7,8 +7,8 @@ use mixnet_rig::vpn::gateway;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 
-use crate::person::{curl, server, soon};
-use crate::{ENTRY, identity, world};
+use crate::vpnc::person::{curl, server, soon};
+use crate::vpnc::{ENTRY, identity, world};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn applications_speak_socks_or_http() {

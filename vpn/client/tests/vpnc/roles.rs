@@ -3,9 +3,9 @@
 use mixnet_rig::vpn::gateway;
 use nym_vpnc::State;
 
-use crate::person::Person;
-use crate::tap::{Cut, Tap};
-use crate::{ENTRY, EXIT, identity, world};
+use crate::vpnc::person::Person;
+use crate::vpnc::tap::{Cut, Tap};
+use crate::vpnc::{ENTRY, EXIT, identity, world};
 
 const OTHER: usize = 2;
 

@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::sync::watch;
 
-use crate::person::soon;
+use crate::vpnc::person::soon;
 
 /// Datagrams with a payment, an MTU probe or its echo are longer; questions and handshakes are not.
 const LONG: usize = 1000;

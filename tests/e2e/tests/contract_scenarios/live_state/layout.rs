@@ -4,7 +4,7 @@ use cosmwasm_std::{Addr, Binary};
 use nym_contract_scenarios::mixnet::{NodeIdentity, nym};
 use serde_json::{Value, json};
 
-use crate::planting::Storage;
+use crate::contract_scenarios::planting::Storage;
 
 /// Of every node.
 pub(super) const PLEDGE: u128 = 200_000_000;

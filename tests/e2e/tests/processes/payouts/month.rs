@@ -14,8 +14,8 @@ use nym_api_requests::payouts::UnpaidQuery;
 use nym_ecash::{CredentialSpendingData, EcashDay, TICKETBOOK_SIZE};
 use nyxd_client::{AccountId, chain_time};
 
-use crate::network::{PATIENCE, Processes};
-use crate::user::TYPE;
+use crate::processes::network::{PATIENCE, Processes};
+use crate::processes::user::TYPE;
 
 pub const HOUR: i64 = 3600;
 const DAY: i64 = 24 * HOUR;

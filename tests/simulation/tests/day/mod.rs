@@ -26,7 +26,7 @@ use test_support::{Network, in_time, simulate};
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-const DAY: &str = "every_message_of_a_day_with_faults_arrives_once";
+const DAY: &str = "day::every_message_of_a_day_with_faults_arrives_once";
 /// Messages are sent in bursts, and most bursts meet a fault while their packets are under way.
 const STEP: Duration = Duration::from_secs(600);
 const STEPS_PER_EPOCH: u32 = 6;

@@ -1,0 +1,15 @@
+//! Tests on whole networks.
+#![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+mod directory;
+mod gateways;
+mod history;
+mod installed;
+mod library;
+mod names;
+mod options;
+mod released;
+mod scores;
+mod topology;
+mod upstream;
+mod walk;

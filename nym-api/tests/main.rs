@@ -1,0 +1,4 @@
+//! Signers in this process, on the real contracts.
+
+mod dkg;
+mod quorum;

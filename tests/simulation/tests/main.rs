@@ -1,0 +1,4 @@
+//! Networks in virtual time.
+
+mod day;
+mod model;

@@ -1,0 +1,4 @@
+//! The published suites, against our contracts.
+
+mod group;
+mod multisig;

@@ -1,0 +1,4 @@
+//! The integration tests of the VPN client and its daemon.
+
+mod daemon;
+mod vpnc;
