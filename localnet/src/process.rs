@@ -18,7 +18,7 @@ const STOP_PATIENCE: Duration = Duration::from_secs(15);
 /// Lines of a log that an error quotes.
 const QUOTED_LINES: usize = 3;
 /// Variables that are handed on. Those of our programs stay here: a program goes by what it is told, and nothing else.
-const ENVIRONMENT: [&str; 5] = ["HOME", "PATH", "RUST_BACKTRACE", "RUST_LOG", "TMPDIR"];
+const ENVIRONMENT: [&str; 6] = ["HOME", "NYM_WASM_CACHE", "PATH", "RUST_BACKTRACE", "RUST_LOG", "TMPDIR"];
 
 /// A program that runs. It is killed when this is dropped; [`Process::stop`] lets it end by itself.
 #[derive(Debug)]

@@ -6,4 +6,5 @@ mod dispatch;
 pub mod engine;
 pub mod gas_register;
 pub mod querier;
+mod shared_cache;
 pub mod storage;

@@ -20,6 +20,7 @@ use serde::de::DeserializeOwned;
 use super::api::ChainApi;
 use super::gas_register::{self, DESERIALIZE_COST_PER_BYTE};
 use super::querier::ChainQuerier;
+use super::shared_cache::Entry;
 use super::storage::ContractStorage;
 use crate::wasm::contract::wire::{ContractResult, QueryResult, SubMsg};
 use crate::wasm::keeper::MAX_WASM;
@@ -61,6 +62,7 @@ struct Codes {
     /// What this process has checked, compiled and stored.
     compiled: Mutex<HashSet<Checksum>>,
     cache: Cache<ChainApi, ContractStorage, ChainQuerier>,
+    folder: PathBuf,
     /// What is known of each code; the machine itself would read and parse the file again.
     analyses: Mutex<HashMap<Checksum, Arc<Analysis>>>,
     /// Removed with the engine when the chain lives in memory.
@@ -130,10 +132,11 @@ impl Engine {
         let options = CacheOptions::new(folder, capabilities(), MODULE_MEMORY, INSTANCE_MEMORY);
         #[allow(
             unsafe_code,
-            reason = "cosmwasm-vm trusts the modules in its folder; the folder is this process's own and holds only what it compiled"
+            reason = "cosmwasm-vm trusts the modules in its folder; it holds only what this process compiled, or one that shares NYM_WASM_CACHE"
         )]
         let cache = unsafe { Cache::new(options) }?;
-        let codes = Arc::new(Codes { compiled: Mutex::default(), cache, analyses: Mutex::default(), scratch });
+        let folder = folder.to_owned();
+        let codes = Arc::new(Codes { compiled: Mutex::default(), cache, folder, analyses: Mutex::default(), scratch });
         Ok(Self { codes, max_wasm: MAX_WASM })
     }
 
@@ -144,12 +147,20 @@ impl Engine {
             return Outcome { result: Err(OUT_OF_GAS.to_owned()), gas_used };
         }
         let checksum = Checksum::generate(wasm);
-        if self.codes.compiled.lock().contains(&checksum) {
+        let (shared, mut compiled) = (Entry::of(&checksum, wasm.len()), self.codes.compiled.lock());
+        let is_shared = |entry: &Entry| entry.exists() && (!persist || entry.copy_to(&self.codes.folder).is_ok());
+        if compiled.contains(&checksum) || shared.as_ref().is_some_and(is_shared) {
+            compiled.extend(persist.then_some(checksum));
             return Outcome { result: Ok(checksum), gas_used };
         }
+        drop(compiled);
         let result = guarded(|| self.codes.cache.store_code(wasm, true, persist));
         if persist && result.is_ok() {
-            self.codes.compiled.lock().insert(checksum);
+            let mut compiled = self.codes.compiled.lock();
+            compiled.insert(checksum);
+            if let Some(Err(error)) = shared.map(|entry| entry.fill_from(&self.codes.folder)) {
+                tracing::debug!(%error, "a compiled contract is not shared");
+            }
         }
         #[allow(unsafe_code, reason = "a plain C call without pointers, which any thread may make at any time")]
         // SAFETY: see the allow. Compiling takes tens of megabytes, and the allocator of our programs gives freed memory back
