@@ -25,6 +25,8 @@ use crate::process::{Process, beside};
 const SHORTEST_LOOK: u64 = 500;
 /// More nodes in one process send no loops: these link each to dozens of others, and both ends take a file descriptor.
 const MOST_WITH_LOOPS: u32 = 100;
+/// Loop packets of each node. The default of 60 would be most of an idle localnet's work.
+const LOOPS_PER_MINUTE: u32 = 10;
 /// How long a program may take until it says where it listens.
 const START_PATIENCE: Duration = Duration::from_secs(120);
 /// For an answer of its HTTP API.
@@ -238,9 +240,7 @@ async fn start_here(
     let exits = vec![Exit::network_requester(policy.clone()), Exit::ip_packet_router(policy)];
     let mut config =
         Config { clients_file, exits, vpn, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
-    if setup.node_count() > MOST_WITH_LOOPS {
-        config.loops_per_minute = 0;
-    }
+    config.loops_per_minute = if setup.node_count() > MOST_WITH_LOOPS { 0 } else { LOOPS_PER_MINUTE };
     let mut options = GatewayOptions::default();
     (options.vpn.bridge_address, options.vpn.is_residential) =
         (Some(([127, 0, 0, 1], 0).into()), country(network, operator) == RESIDENTIAL.0);
@@ -304,6 +304,7 @@ fn write_config(
          host.public_ips = ['127.0.0.1']\n\
          host.location = '{country}'\n\
          mixnet.bind_address = '127.0.0.1:{mixnet}'\n\
+         mixnet.loops_per_minute = {LOOPS_PER_MINUTE}\n\
          mixnet.nym_api_urls = {nym_apis}\n\
          http.bind_address = '127.0.0.1:{http}'\n\
          http.access_token = '{ACCESS_TOKEN}'\n\

@@ -13,3 +13,4 @@ mod scores;
 mod topology;
 mod upstream;
 mod walk;
+mod watcher;

@@ -8,8 +8,10 @@ use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
 use nym_io::clock;
-use nym_topology::{Agents, Cache, Follower, Settings, Sources, Topology};
-use nyxd_client::machine_time;
+use nym_topology::internals::woken_by;
+use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources, Topology};
+use nyxd_client::internals::{Changes, Watcher};
+use nyxd_client::{QueryClient, machine_time};
 use rand::rngs::OsRng;
 use tokio::sync::watch;
 
@@ -26,6 +28,20 @@ const AGENTS_EVERY: u32 = 4;
 const DESCRIPTIONS_EVERY: u32 = 20;
 /// Looks at the chain that must agree before the previous packet key is erased.
 const LOOKS_BEFORE_ERASING: u32 = 10;
+
+/// A node watches the chain only through an RPC node on its own machine or private network. A public one has places for 100
+/// subscribers, and a cacheable poll costs it less than every block does.
+pub(crate) fn watcher(chain: &QueryClient, poll_interval: Duration) -> Watcher {
+    let is_own = Sources { nym_apis: vec![chain.config().rpc_url.clone()], chain: None }.are_local();
+    if is_own { Watcher::of(chain, poll_interval) } else { Watcher::default() }
+}
+
+/// The changes of the mixnet contract, and those of the monitors' contract.
+fn changes(source: &ChainSource, poll_interval: Duration) -> Option<(Changes, Changes)> {
+    let config = nyxd_client::Config::new(source.endpoints.first()?.clone());
+    let watcher = watcher(&QueryClient::connect_with_fallbacks(config, source.endpoints.clone()).ok()?, poll_interval);
+    Some((watcher.changes([&source.contract]), watcher.changes(&source.monitors)))
+}
 
 /// What a node does with what it hears of the network.
 pub(crate) struct NetworkListener {
@@ -49,7 +65,8 @@ impl NetworkListener {
         let (refresh, with_vpn) = (Settings::default().refresh.min(DESCRIPTIONS_EVERY * look), config.vpn.is_some());
         let settings = Settings { look, refresh, file, local, with_vpn, asks_nodes: true, ..Settings::default() };
         let agents = config.chain.as_ref().map_or(Ok(None), |chain| Agents::new(chain, &settings))?;
-        let mut follower = Follower::new(sources, settings)?;
+        let (nodes, monitors) = config.chain.as_ref().and_then(|chain| changes(chain, look)).unwrap_or_default();
+        let mut follower = woken_by(Follower::new(sources, settings)?, nodes);
         if config.mode.has_clients() {
             follower = follower.serving(self.cache.clone());
         }
@@ -79,19 +96,20 @@ impl NetworkListener {
                     }
                 }
             };
-            tokio::join!(follow, apply, self.follow_agents(agents, AGENTS_EVERY * look));
+            tokio::join!(follow, apply, self.follow_agents(agents, monitors, AGENTS_EVERY * look));
         })
     }
 
-    async fn follow_agents(&self, agents: Option<Agents>, pause: Duration) {
+    async fn follow_agents(&self, agents: Option<Agents>, mut changes: Changes, pause: Duration) {
         while let Some(agents) = &agents {
             match agents.read().await {
                 Ok(agents) => self.next_hops.replace_agents(&agents),
                 Err(error) => {
-                    tracing::debug!(%error, "cannot refresh the network monitor agents; keeping the previous list")
+                    tracing::debug!(%error, "cannot refresh the network monitor agents; keeping the previous list");
+                    changes.retry();
                 }
             }
-            tokio::time::sleep(pause).await;
+            changes.wait(pause).await;
         }
     }
 

@@ -14,6 +14,7 @@ use tokio::time::timeout;
 
 use crate::context::{Context, PEER_TIMEOUT};
 use crate::metrics::register;
+use crate::peer_polls::PeerPolls;
 use crate::shutdown::Shutdown;
 
 /// Every signer asks every other, so test networks that poll the chain often must not do this as often.
@@ -42,8 +43,11 @@ pub(crate) async fn watch(
     every: Duration,
     shutdown: Shutdown,
 ) {
-    let mut logged = Vec::new();
+    let (mut logged, mut polls) = (Vec::new(), PeerPolls::new(every.max(SHORTEST_PAUSE)));
     while shutdown.sleep(every.max(SHORTEST_PAUSE)).await {
+        if !polls.take(logged.is_empty().then(|| context.generations.version())) {
+            continue;
+        }
         let look = futures::future::join(gauges.look_at_signers(&context), gauges.look_at_chain(&nodes));
         let missing = tokio::select! {
             (signers, nodes) = look => [signers, nodes].concat(),

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use futures::{StreamExt, TryStreamExt};
 use nym_api_requests::quorum::{KeyGeneration, KeyGenerationError, announced_api, if_usable, key_of_base58};
 use nyxd_client::dkg::contract::types::{DealerDetails, KeyGeneration as Listed};
+use nyxd_client::internals::Watcher;
 use nyxd_client::{ClientError, Ledger, QuorumContracts};
 use parking_lot::Mutex;
 pub(crate) use proposals::PayoutTerms;
@@ -53,7 +54,8 @@ pub(crate) struct Retired {
 #[derive(Clone, Debug)]
 struct Read {
     verified_keys: u32,
-    at: Instant,
+    /// When the addresses were read; `None` if they may have changed since.
+    at: Option<Instant>,
     generation: KeyGeneration,
 }
 
@@ -65,12 +67,22 @@ pub struct QuorumChain {
     /// Generations read lately, by epoch.
     read: Arc<Mutex<BTreeMap<u64, Read>>>,
     read_again: Duration,
+    pub(crate) watcher: Watcher,
 }
 
 impl QuorumChain {
     /// Asks again after a time where signers are: so long may it take until a new address is noticed.
     pub fn new(contracts: QuorumContracts<Arc<dyn Ledger>>, read_again: Duration) -> Self {
-        Self { contracts, read: Arc::default(), read_again }
+        Self { contracts, read: Arc::default(), read_again, watcher: Watcher::default() }
+    }
+
+    pub(crate) fn watched_by(self, watcher: Watcher) -> Self {
+        Self { watcher, ..self }
+    }
+
+    /// Makes the next read ask where the signers are, however recent the last one is.
+    pub(crate) fn expire_addresses(&self) {
+        self.read.lock().values_mut().for_each(|read| read.at = None);
     }
 
     /// The chain that the contracts are on.
@@ -178,7 +190,7 @@ impl QuorumChain {
         let (epoch_id, verified_keys) = (listed.epoch_id, listed.verified_keys);
         let known = self.read.lock().get(&epoch_id).cloned();
         let mut generation = match known.filter(|known| known.verified_keys == verified_keys) {
-            Some(known) if known.at.elapsed() < self.read_again => known.generation,
+            Some(known) if known.at.is_some_and(|at| at.elapsed() < self.read_again) => known.generation,
             known => {
                 let moved = match known {
                     Some(known) => self.announced_lately(known.generation).await?,
@@ -189,7 +201,7 @@ impl QuorumChain {
                     None => KeyGeneration::read(&self.contracts.dkg, listed).await?,
                 };
                 let mut all = self.read.lock();
-                all.insert(epoch_id, Read { verified_keys, at: Instant::now(), generation: generation.clone() });
+                all.insert(epoch_id, Read { verified_keys, at: Some(Instant::now()), generation: generation.clone() });
                 while all.len() > REMEMBERED {
                     all.pop_first();
                 }

@@ -33,6 +33,7 @@ use nym_api_requests::scores::Scores;
 use nym_network::{Network, variable};
 use nym_node_requests::{Announcement, USUAL_MIX_PORT};
 use nym_topology::Cache;
+use nyxd_client::internals::{Changes, Watcher};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, NymNodeBond};
 use nyxd_client::{ClientError, Ledger, parse_address};
@@ -43,6 +44,7 @@ pub(crate) use registry::Registry;
 use saved::Saved;
 use snapshot::Facts;
 pub(crate) use snapshot::Snapshot;
+use tokio::sync::Notify;
 
 use crate::Clock;
 use crate::context::Context;
@@ -54,8 +56,8 @@ use crate::shutdown::Shutdown;
 const AT_ONCE: usize = 50;
 /// Between two looks whose turn it is.
 const TURN: Duration = Duration::from_millis(500);
-/// Between two complete readings of the contract, unless an epoch begins or a node is bonded: stake changes meanwhile, and
-/// so may a node's host.
+/// The shortest time between two complete readings of the contract, unless an epoch begins or a bond changes. The digest does
+/// not cover stake.
 const REREAD: Duration = Duration::from_secs(150);
 /// A node's own request counts for so many seconds.
 const REQUEST_VALIDITY: i64 = 30;
@@ -73,8 +75,10 @@ pub(crate) struct Directory {
     asker: Asker,
     port_checks: PortChecks,
     file: PathBuf,
-    /// What the contract says, and when it is read again at the latest.
+    /// What the contract says, and from when a look reads everything again.
     registry: Mutex<Option<(Arc<Registry>, Instant)>>,
+    /// The operator wants the contract read.
+    requested: Notify,
     /// When the chain last confirmed it, in Unix seconds.
     confirmed_at: AtomicI64,
     /// The block after which it was read.
@@ -122,6 +126,7 @@ impl Directory {
             asker: Asker::new(allow_illegal_ips, network.and_then(|network| network.exit_policy.clone())),
             port_checks: PortChecks::default(),
             registry: Mutex::default(),
+            requested: Notify::new(),
             records: Mutex::default(),
             scores: RwLock::default(),
             snapshot: RwLock::default(),
@@ -166,11 +171,11 @@ impl Directory {
         self.details.as_ref().ok_or_else(|| self.no_mixnet())
     }
 
-    /// Follows contract and nodes until the end, and looks at the chain every `look`.
-    pub(crate) async fn run(self: Arc<Self>, look: Duration, shutdown: Shutdown) {
+    /// Follows contract and nodes until the end, and looks at the chain at most every `look`.
+    pub(crate) async fn run(self: Arc<Self>, watcher: Watcher, look: Duration, shutdown: Shutdown) {
         let Some(mixnet) = &self.mixnet else { return };
         tokio::select! {
-            () = self.follow_contract(mixnet, look) => {}
+            () = self.follow_contract(mixnet, watcher.changes([mixnet.address()]), look) => {}
             () = self.follow_approved(look) => {}
             () = self.ask_nodes() => {}
             () = self.keep_saved(mixnet.address().as_ref(), look, &shutdown) => {}
@@ -202,6 +207,7 @@ impl Directory {
     /// Has the whole contract read at the next look.
     pub(crate) fn read_soon(&self) {
         self.registry.lock().iter_mut().for_each(|(_, due)| *due = Instant::now());
+        self.requested.notify_one();
     }
 
     /// When the chain last confirmed the bonds and roles, in Unix seconds.
@@ -232,7 +238,7 @@ impl Directory {
         Ok(self.port_checks.check(node_id, announced, Instant::now()).await)
     }
 
-    async fn follow_contract(&self, mixnet: &Mixnet<Arc<dyn Ledger>>, look: Duration) {
+    async fn follow_contract(&self, mixnet: &Mixnet<Arc<dyn Ledger>>, mut changes: Changes, look: Duration) {
         let (mut was_silent, mut answered) = (false, Instant::now());
         loop {
             let read = self.read_contract(mixnet).await;
@@ -243,10 +249,16 @@ impl Directory {
             was_silent = read.is_err();
             if read.is_ok() {
                 answered = Instant::now();
+            } else {
+                changes.retry();
             }
             self.metrics.topology_age.set(i64::try_from(answered.elapsed().as_secs()).unwrap_or(i64::MAX));
             self.publish();
             tokio::time::sleep(look).await;
+            tokio::select! {
+                () = changes.wait(Duration::ZERO) => {}
+                () = self.requested.notified() => {}
+            }
         }
     }
 
@@ -286,7 +298,7 @@ impl Directory {
     }
 
     async fn ask(&self, node_id: NodeId, node: NymNode) {
-        let answer = self.asker.describe(&node).await;
+        let answer = self.asker.poll(&node).await;
         if let Err(error) = &answer {
             tracing::debug!(node_id, %error, "cannot fetch a node's self-description");
         }
@@ -294,12 +306,13 @@ impl Directory {
         self.records.lock().note(node_id, &node, answer, Instant::now(), registry.describe_every());
     }
 
-    /// Saves each new snapshot, one every `look` at most, and the last one at the end.
+    /// Publishes new scores and descriptions every `look`, and saves each new snapshot, also the last one at the end.
     async fn keep_saved(&self, contract: &str, look: Duration, shutdown: &Shutdown) {
         let mut saved = self.snapshot().ok();
         let mut goes_on = true;
         while goes_on {
             goes_on = shutdown.sleep(look).await;
+            self.publish();
             let Ok(served) = self.snapshot() else { continue };
             if saved.replace(served.clone()).is_none_or(|before| !Arc::ptr_eq(&before, &served)) {
                 let content = Saved::new(contract, &served, &self.records.lock());

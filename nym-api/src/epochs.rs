@@ -17,6 +17,7 @@ pub(crate) use history::ConfirmedHistory;
 use nym_api_requests::scores::Scores;
 use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_sheet, monitors_of};
 use nyxd_client::dkg::Dkg;
+use nyxd_client::internals::Changes;
 use nyxd_client::mixnet::contract::types::{EpochId, Holder};
 use prometheus::IntGauge;
 
@@ -40,21 +41,21 @@ pub(crate) struct Rewarder {
     pub(crate) roles: Roles,
     pub(crate) metrics: EpochMetrics,
     pub(crate) unpaid_epochs: IntGauge,
-    /// Between two looks at the chain.
+    /// The shortest time between two looks at the chain.
     pub(crate) look: Duration,
 }
 
 impl Rewarder {
     /// Until the end. No audit, however slow its sources are, keeps the driver waiting.
-    pub(crate) async fn run(self: Arc<Self>, shutdown: Shutdown) {
+    pub(crate) async fn run(self: Arc<Self>, [driving, auditing]: [Changes; 2], shutdown: Shutdown) {
         tokio::select! {
-            () = self.drive() => {}
-            () = self.watch() => {}
+            () = self.drive(driving) => {}
+            () = self.watch(auditing) => {}
             () = shutdown.triggered() => {}
         }
     }
 
-    async fn drive(self: &Arc<Self>) {
+    async fn drive(self: &Arc<Self>, mut changes: Changes) {
         // Before the contract is deployed there is no epoch that this member could fail to advance.
         while self.mixnet.current_interval().await.is_err() {
             tokio::time::sleep(self.look).await;
@@ -76,12 +77,18 @@ impl Rewarder {
         loop {
             // First, so that the descriptions are approved before the roles are.
             voter.step(self).await;
-            let step = if voter.is_early { Ok(Step::Waiting) } else { driver.step().await };
+            let step = if voter.early_until.is_some() { Ok(Step::Waiting) } else { driver.step().await };
             failures = if step.is_ok() { 0 } else { failures.saturating_add(1) };
             match step {
                 Ok(Step::Sent(sent)) => self.metrics.gas.inc_by(sent.gas_used),
                 Ok(Step::Again) => {}
-                Ok(Step::Waiting) => tokio::time::sleep(self.look).await,
+                Ok(Step::Waiting) => {
+                    match voter.early_until {
+                        Some(time) => changes.wake_at(time),
+                        None => changes.wake_at_next_block(),
+                    }
+                    changes.wait(self.look).await;
+                }
                 Err(error) => {
                     self.metrics.failures.inc();
                     if failures.is_power_of_two() {

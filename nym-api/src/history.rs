@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use nym_history::{Contracts, Follower, HistoryError, Store};
 use nym_network::Network;
+use nyxd_client::internals::Changes;
 use prometheus::{IntGauge, Registry};
 
 use crate::config::{Config, ConfigError, HistorySettings, Secret};
@@ -36,10 +37,17 @@ pub(crate) fn store(
     Store::new(url, &file, contracts).map(Some).map_err(|error| ConfigError::Invalid(error.to_string()))
 }
 
-pub(crate) async fn follow(mut follower: Follower, gauges: Gauges, interval: Duration, shutdown: Shutdown) {
+pub(crate) async fn follow(
+    mut follower: Follower,
+    mut changes: Changes,
+    gauges: Gauges,
+    interval: Duration,
+    shutdown: Shutdown,
+) {
     let (mut failures, mut steps_behind, mut was_current) = (0_u32, 0_u32, false);
     loop {
         let step = tokio::select! {
+            biased;
             () = shutdown.triggered() => return,
             step = follower.step() => step,
         };
@@ -61,8 +69,11 @@ pub(crate) async fn follow(mut follower: Follower, gauges: Gauges, interval: Dur
         gauges.behind.set(health.behind);
         gauges.failures.set(failures.into());
         gauges.last_difference.set(health.last_difference);
-        if (failures > 0 || health.behind == 0) && !shutdown.sleep(interval * failures.clamp(1, MAX_BACKOFF)).await {
-            return;
+        if failures > 0 {
+            shutdown.sleep(interval * failures.min(MAX_BACKOFF)).await;
+        } else if health.behind == 0 {
+            changes.wake_at_next_block();
+            shutdown.wait(&mut changes, interval).await;
         }
     }
 }

@@ -66,6 +66,7 @@ pub mod memory;
 pub mod metrics;
 mod monitor;
 pub mod node;
+mod peer_polls;
 mod proposals;
 mod quorum_kind;
 mod scores;

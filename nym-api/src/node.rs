@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use nym_network::{Network, TrustAnchor};
 use nym_topology::is_private;
-use nyxd_client::internals::{single_clients, with_witnesses};
+use nyxd_client::internals::{Watcher, single_clients, with_witnesses};
 use nyxd_client::{
     AccountId, AccountKey, ClientError, Confirmed, Ledger, LightClient, Proven, QueryClient, SigningClient,
     parse_address, redacted,
@@ -71,7 +71,32 @@ pub(crate) fn connect_each(config: &Config, network: &Network) -> Vec<QueryClien
 /// # Errors
 /// [`ClientError`] if no node is named anywhere, an address is none, or the mnemonic cannot be used.
 pub fn ledger(config: &Config, network: &Network, metrics: &Metrics) -> Result<Arc<dyn Ledger>, ClientError> {
-    let queries = connect(config, network)?;
+    ledger_at(connect(config, network)?, &Watcher::default(), config, network, metrics)
+}
+
+/// The same for a running service, with the watcher that wakes its tasks.
+pub(crate) fn watched_ledger(
+    config: &Config,
+    network: &Network,
+    metrics: &Metrics,
+) -> Result<(Arc<dyn Ledger>, Watcher), ClientError> {
+    let (queries, signer) = (connect(config, network)?, &config.ecash_signer.debug);
+    let mut interval = signer.quorum_polling_rate.min(signer.dkg_contract_polling_rate);
+    if config.rewarding.enabled {
+        interval = interval.min(config.rewarding.debug.epoch_polling_rate);
+    }
+    let watcher = Watcher::of(&queries, interval);
+    Ok((ledger_at(queries, &watcher, config, network, metrics)?, watcher))
+}
+
+fn ledger_at(
+    queries: QueryClient,
+    watcher: &Watcher,
+    config: &Config,
+    network: &Network,
+    metrics: &Metrics,
+) -> Result<Arc<dyn Ledger>, ClientError> {
+    let queries = watcher.attach(queries);
     let mut first: Arc<dyn Ledger> = match &config.base.mnemonic {
         Some(mnemonic) => {
             let signer = AccountKey::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?;
@@ -84,7 +109,7 @@ pub fn ledger(config: &Config, network: &Network, metrics: &Metrics) -> Result<A
     }
     let Some(second) = connect_second(config, network)? else { return Ok(first) };
     let disagreements = metrics.node_disagreements.clone();
-    Ok(Arc::new(Confirmed::new(first, Arc::new(second), move |about| {
+    Ok(Arc::new(Confirmed::new(first, Arc::new(watcher.attach(second)), move |about| {
         disagreements.inc();
         tracing::error!(about, "the two RPC nodes disagree: one of them is faulty or dishonest");
     })))

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 
 use cw3::Vote;
 use nym_ecash::CoinIndexProof;
+use nyxd_client::QuorumContracts;
 
 use crate::chain::{Proposal, QuorumChain};
 use crate::context::Context;
@@ -23,7 +24,7 @@ use crate::memory::Memory;
 use crate::metrics::Metrics;
 use crate::shutdown::Shutdown;
 use crate::spending::Payees;
-use crate::storage::Storage;
+use crate::storage::{Promise, Storage};
 use crate::workers::Workers;
 
 /// Votes that are cast in one transaction.
@@ -49,49 +50,69 @@ impl Proposals {
     /// Votes, executes and proposes until the end. Votes that providers wait for come first: their proposals live for an hour,
     /// and those against double spenders can be many.
     pub(crate) async fn run(self: Arc<Self>, every: Duration, shutdown: Shutdown) {
-        let mut agenda = Agenda::default();
+        let (mut agenda, mut is_member) = (Agenda::default(), false);
+        let QuorumContracts { ecash, group, multisig, .. } = &self.chain.contracts;
+        let mut changes = self.chain.watcher.changes([ecash.address(), group.address(), multisig.address()]);
         while shutdown.sleep(every).await {
-            match self.chain.is_member().await {
-                Ok(true) => {}
-                Ok(false) => {
-                    if let Err(error) = self.memory.note_absence().await {
-                        tracing::warn!(%error, "cannot record that this signer is not a voting member");
+            if changes.take() || self.has_business().await {
+                match self.chain.is_member().await {
+                    Ok(answer) => is_member = answer,
+                    Err(error) => {
+                        tracing::debug!(%error, "cannot check this account's group membership");
+                        changes.retry();
+                        continue;
                     }
-                    if let Err(error) = self.record_outcomes(&mut agenda).await {
-                        tracing::warn!(%error, "cannot follow earlier payouts; retrying");
-                    }
-                    continue;
                 }
-                Err(error) => {
-                    tracing::debug!(%error, "cannot check this account's group membership");
-                    continue;
+                if !self.round(is_member, &mut agenda).await {
+                    changes.retry();
                 }
             }
-            if let Err(error) = self.keep_promises(&mut agenda).await {
-                tracing::warn!(%error, "cannot cast promised votes; retrying");
-            }
-            if !self.memory.kind.blacklists() {
-                continue;
-            }
-            let open = match self.chain.undecided_proposals().await {
-                Ok(open) => open,
-                Err(error) => {
-                    tracing::warn!(%error, "cannot read the open proposals");
-                    continue;
-                }
-            };
-            agenda.tidy(&open);
-            self.vote(&open, &mut agenda).await;
-            self.drop_rejected(&open, &mut agenda).await;
-            for (what, outcome) in [
-                ("proposing to blacklist double spenders", self.propose_blacklistings(&open, &mut agenda).await),
-                ("proposing to withhold deposits", self.propose_forfeits(&open, &mut agenda).await),
-            ] {
-                if let Err(error) = outcome {
-                    tracing::warn!(%error, "{what} failed; retrying");
-                }
+            if !is_member && let Err(error) = self.memory.note_absence().await {
+                tracing::warn!(%error, "cannot record that this signer is not a voting member");
             }
         }
+    }
+
+    /// Whether the database holds promises or accusations that are not settled. The chain does not announce those.
+    async fn has_business(&self) -> bool {
+        let (backlog, kept) = (self.storage.backlog().await, self.storage.promises(Promise::Kept, 0).await);
+        !(backlog.is_ok_and(|backlog| backlog.votes + backlog.accusations == 0)
+            && kept.is_ok_and(|kept| kept.is_empty()))
+    }
+
+    /// Returns true if the chain has nothing left for this signer to decide.
+    async fn round(&self, is_member: bool, agenda: &mut Agenda) -> bool {
+        if !is_member {
+            if let Err(error) = self.record_outcomes(agenda).await {
+                tracing::warn!(%error, "cannot follow earlier payouts; retrying");
+            }
+            return true;
+        }
+        if let Err(error) = self.keep_promises(agenda).await {
+            tracing::warn!(%error, "cannot cast promised votes; retrying");
+        }
+        if !self.memory.kind.blacklists() {
+            return true;
+        }
+        let open = match self.chain.undecided_proposals().await {
+            Ok(open) => open,
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the open proposals");
+                return false;
+            }
+        };
+        agenda.tidy(&open);
+        self.vote(&open, agenda).await;
+        self.drop_rejected(&open, agenda).await;
+        for (what, outcome) in [
+            ("proposing to blacklist double spenders", self.propose_blacklistings(&open, agenda).await),
+            ("proposing to withhold deposits", self.propose_forfeits(&open, agenda).await),
+        ] {
+            if let Err(error) = outcome {
+                tracing::warn!(%error, "{what} failed; retrying");
+            }
+        }
+        open.is_empty() && agenda.voted_down.is_empty()
     }
 
     /// Casts votes, and returns those that the chain took. One that it refuses spoils no other, and rests.

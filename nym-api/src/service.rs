@@ -131,7 +131,8 @@ impl Service {
             config.check()?;
             let metrics = Metrics::new();
             QuorumKind::of(&config).adjust(&mut config);
-            let ledger = QuorumKind::ledger(&config, network, node::ledger(&config, network, &metrics)?)?;
+            let (ledger, watcher) = node::watched_ledger(&config, network, &metrics)?;
+            let ledger = QuorumKind::ledger(&config, network, ledger)?;
             let contracts = QuorumContracts::of(network, ledger.clone())?;
             let clock = if config.base.chain_time { Clock::of_chain(ledger.clone()) } else { Clock::system() };
             let answer = if config.ecash_signer.enabled {
@@ -141,7 +142,9 @@ impl Service {
             };
             let chain_id = answer.as_ref().ok().cloned().flatten();
             require_own_contracts(&config, network, &contracts).await?;
-            let mut handle = Self::open(config.clone(), contracts, clock, metrics, history, Some(network)).await?;
+            let ceremony_changes = watcher.changes([contracts.dkg.address(), contracts.group.address()]);
+            let chain = quorum_chain(&config, contracts).watched_by(watcher.clone());
+            let mut handle = Self::open(config.clone(), chain, clock, metrics, history, Some(network)).await?;
             if let Err(error) = answer {
                 let has_keys = handle.generations().in_service().is_some();
                 if !has_keys && matches!(error, ClientError::OtherChain { .. }) {
@@ -153,12 +156,13 @@ impl Service {
             if let Some(address) = &network.details.contracts.network_monitors_contract_address {
                 let contract = NetworkMonitors::new(ledger.clone(), parse_address(address, ledger.prefix())?);
                 let (stress, pause) = (handle.roles.stress.clone(), config.network_monitor.debug.exchange_rate);
-                handle.tasks.push(tasks::spawn(stress.run(contract, pause, handle.shutdown.clone())));
+                let changes = watcher.changes([contract.address()]);
+                handle.tasks.push(tasks::spawn(stress.run(contract, changes, pause, handle.shutdown.clone())));
             }
             if let Ok(mixnet) = mixnet_of(network, ledger.clone()) {
                 let every = VITALS_EVERY * config.ecash_signer.debug.quorum_polling_rate;
-                let gauges = handle.metrics.solvency.clone();
-                handle.tasks.push(tasks::spawn(gauges.watch(mixnet, every, handle.shutdown.clone())));
+                let (gauges, changes) = (handle.metrics.solvency.clone(), watcher.changes([mixnet.address()]));
+                handle.tasks.push(tasks::spawn(gauges.watch(mixnet, changes, every, handle.shutdown.clone())));
             }
             if config.validator_rewarder.enabled {
                 let rewarder =
@@ -167,19 +171,22 @@ impl Service {
             }
             if config.rewarding.enabled {
                 let (first, second) = (node::connect(&config, network)?, node::connect_second(&config, network)?);
+                let QuorumContracts { dkg, group, .. } = QuorumContracts::of(network, first.clone())?;
+                let mixnet = mixnet_of(network, ledger.clone())?;
+                let changes = [(); 2].map(|()| watcher.changes([mixnet.address(), group.address()]));
                 let rewarder = Arc::new(Rewarder {
-                    mixnet: mixnet_of(network, ledger.clone())?,
-                    dkg: QuorumContracts::of(network, first.clone())?.dkg,
+                    mixnet,
+                    dkg,
                     history: ConfirmedHistory { first, second },
                     roles: handle.roles.clone(),
                     metrics: handle.metrics.epochs.clone(),
                     unpaid_epochs: handle.metrics.unpaid_epochs.clone(),
                     look: config.rewarding.debug.epoch_polling_rate,
                 });
-                handle.tasks.push(tasks::spawn(rewarder.run(handle.shutdown.clone())));
+                handle.tasks.push(tasks::spawn(rewarder.run(changes, handle.shutdown.clone())));
             }
             if config.ecash_signer.enabled && ledger.sender().is_some() {
-                let ceremonies = ceremonies::start(&config, network, ledger, &handle, chain_id)?;
+                let ceremonies = ceremonies::start(&config, network, ledger, ceremony_changes, &handle, chain_id)?;
                 handle.tasks.push(ceremonies);
             }
             Ok(handle)
@@ -198,12 +205,13 @@ impl Service {
         clock: Clock,
     ) -> Result<Handle, ServiceError> {
         config.check()?;
-        Self::open(config, contracts, clock, Metrics::new(), HistorySettings::default(), None).await
+        let chain = quorum_chain(&config, contracts);
+        Self::open(config, chain, clock, Metrics::new(), HistorySettings::default(), None).await
     }
 
     fn open(
         config: Config,
-        contracts: QuorumContracts<Arc<dyn Ledger>>,
+        chain: QuorumChain,
         clock: Clock,
         metrics: Metrics,
         history: HistorySettings,
@@ -213,8 +221,7 @@ impl Service {
             format::check_formats(&config).await?;
             let purchases = MonitorPurchases::load(&config)?;
             let history_store = history::store(&config, &history, network)?;
-            let (ledger, ecash) = (contracts.dkg.ledger().clone(), contracts.ecash.clone());
-            let chain = QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate);
+            let (ledger, ecash) = (chain.ledger().clone(), chain.contracts.ecash.clone());
             let generations =
                 Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &config.generations_file())?;
             let configured = &config.node_status_api.storage_paths.database_path;
@@ -263,7 +270,7 @@ impl Service {
                 servers.push(tasks::spawn(http::serve(listener, http::metrics_router(metrics.clone()), access)));
                 metrics_address = address;
             }
-            let mut tasks = roles.spawn(&storage, settings, &shutdown);
+            let mut tasks = roles.spawn(&chain.watcher, &storage, settings, &shutdown);
             if let Some(network) = network {
                 let (look, monitor) = (settings.quorum_polling_rate, &config.network_monitor);
                 tasks.push(tasks::spawn(roles.scores.clone().run(look, monitor.debug.exchange_rate, shutdown.clone())));
@@ -272,6 +279,7 @@ impl Service {
                         nym_history::Follower::new(node::connect(&config, network)?, store, history.start_height);
                     tasks.push(tasks::spawn(history::follow(
                         follower,
+                        chain.watcher.changes([]),
                         metrics.history.clone(),
                         look,
                         shutdown.clone(),
@@ -375,6 +383,10 @@ impl Drop for Handle {
         self.shutdown.trigger();
         self.tasks.iter().for_each(JoinHandle::abort);
     }
+}
+
+fn quorum_chain(config: &Config, contracts: QuorumContracts<Arc<dyn Ledger>>) -> QuorumChain {
+    QuorumChain::new(contracts, ADDRESSES_EVERY * config.ecash_signer.debug.quorum_polling_rate)
 }
 
 /// Refuses the roles that upstream's contracts cannot carry. If the chain is silent, their first query says the same later.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use nyxd_client::internals::Changes;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -36,6 +37,11 @@ impl Shutdown {
             () = self.triggered() => false,
             () = tokio::time::sleep(duration) => true,
         }
+    }
+
+    /// Waits as [`Changes::wait`] does; false if the end came first.
+    pub(crate) async fn wait(&self, changes: &mut Changes, pause: Duration) -> bool {
+        self.0.run_until_cancelled(changes.wait(pause)).await.is_some()
     }
 
     /// Sleeps until something changes, at most for a time; false if the end came first.

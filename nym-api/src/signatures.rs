@@ -27,6 +27,7 @@ use crate::context::Context;
 use crate::error::{ApiError, ApiResult};
 use crate::keys::Generation;
 use crate::metrics::Metrics;
+use crate::peer_polls::MAX_PAUSE;
 use crate::shutdown::Shutdown;
 use crate::storage::Storage;
 use crate::workers::Workers;
@@ -50,10 +51,14 @@ impl Signatures {
         let mut changes = self.context.generations.changes();
         loop {
             changes.mark_unchanged();
-            if let Err(error) = self.prefetch().await {
-                tracing::debug!(%error, "aggregated signatures are not complete yet");
-            }
-            if !shutdown.sleep_until_change(&mut changes, every).await {
+            let pause = match self.prefetch().await {
+                Ok(()) => every.max(MAX_PAUSE),
+                Err(error) => {
+                    tracing::debug!(%error, "aggregated signatures are not complete yet");
+                    every
+                }
+            };
+            if !shutdown.sleep_until_change(&mut changes, pause).await {
                 return;
             }
         }

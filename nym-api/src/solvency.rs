@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use nym_epochs::{Mixnet, mixnet_of};
 use nym_network::Network;
+use nyxd_client::internals::Changes;
 use nyxd_client::{ClientError, QueryClient};
 use prometheus::{IntGauge, Registry};
 
@@ -45,16 +46,19 @@ impl Gauges {
     }
 
     /// Updates the gauges until shutdown. They keep their values while the chain does not answer.
-    pub(crate) async fn watch(self, mixnet: Mixnet, every: Duration, shutdown: Shutdown) {
+    pub(crate) async fn watch(self, mixnet: Mixnet, mut changes: Changes, every: Duration, shutdown: Shutdown) {
         loop {
             tokio::select! {
                 () = shutdown.triggered() => return,
                 funding = Funding::read(&mixnet) => match funding {
                     Ok(funding) => self.set(&funding),
-                    Err(error) => tracing::debug!(%error, "cannot read the mixnet contract's solvency"),
+                    Err(error) => {
+                        tracing::debug!(%error, "cannot read the mixnet contract's solvency");
+                        changes.retry();
+                    }
                 },
             }
-            if !shutdown.sleep(every).await {
+            if !shutdown.wait(&mut changes, every).await {
                 return;
             }
         }

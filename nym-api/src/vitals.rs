@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use nyxd_client::internals::Changes;
 use tokio::time::Instant;
 
 use crate::chain::QuorumChain;
@@ -31,13 +32,15 @@ impl Vitals {
     /// Looks until the end.
     pub(crate) async fn watch(self, every: Duration, shutdown: Shutdown) {
         let mut seen = Seen { block_time: i64::MIN, at: Instant::now(), is_poor: false };
+        let addresses = self.chain.ledger().sender().into_iter().chain([self.chain.contracts.dkg.address()]);
+        let mut changes = self.chain.watcher.changes(addresses);
         loop {
             self.look_at_files().await;
             // Threads come and go, and each arena would keep the most that it has ever held.
             let _cancelled = crate::tasks::blocking(nym_program::heap::trim).await;
             tokio::select! {
                 () = shutdown.triggered() => return,
-                () = self.look_at_chain(&mut seen) => {}
+                () = self.look_at_chain(&mut seen, &mut changes) => {}
             }
             if !shutdown.sleep(every).await {
                 return;
@@ -64,23 +67,29 @@ impl Vitals {
         }
     }
 
-    async fn look_at_chain(&self, seen: &mut Seen) {
+    async fn look_at_chain(&self, seen: &mut Seen, changes: &mut Changes) {
         let ledger = self.chain.ledger();
         let time = ledger.latest_block().await.map_or(seen.block_time, |block| block.time.cast_signed());
         if time != seen.block_time {
             (seen.block_time, seen.at) = (time, Instant::now());
         }
         self.gauges().silence.set(gauge(seen.at.elapsed().as_secs()));
+        if !changes.take() {
+            return;
+        }
         if let Ok(generations) = self.chain.contracts.dkg.key_generations().await {
             let deadline = generations.ceremony.and_then(|ceremony| ceremony.deadline);
+            deadline.inspect(|deadline| changes.wake_at(deadline.seconds()));
             let overdue = deadline.map_or(0, |deadline| time.saturating_sub(deadline.seconds().cast_signed()).max(0));
             self.gauges().overdue_ceremony.set(overdue);
             self.gauges().failed_ceremony.set(generations.retry.is_some().into());
+        } else {
+            changes.retry();
         }
         let Some(minimum) = self.minimum_balance else { return };
         self.gauges().minimum_balance.set(gauge(minimum));
         let Some(account) = ledger.sender() else { return };
-        let Ok(balance) = ledger.balance(account, ledger.mix_denom()).await else { return };
+        let Ok(balance) = ledger.balance(account, ledger.mix_denom()).await else { return changes.retry() };
         let balance = u128::from(balance.amount);
         self.gauges().balance.set(gauge(balance));
         let is_poor = balance < minimum.into();

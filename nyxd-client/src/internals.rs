@@ -3,6 +3,7 @@
 mod chain_proposals;
 pub(crate) mod direct_requests;
 mod upstream_ledger;
+mod watcher;
 
 pub use chain_proposals::ChainProposal;
 use cosmrs::proto::traits::Message;
@@ -11,6 +12,7 @@ pub use direct_requests::{record_requests_in, timing_warning};
 use nym_network::TrustAnchor;
 use tendermint::validator::{Info, Set};
 pub use upstream_ledger::UpstreamLedger;
+pub use watcher::{Changes, Watcher};
 
 use crate::proofs::light;
 pub use crate::proofs::light::relayed::RelayedProof;

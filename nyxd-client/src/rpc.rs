@@ -1,6 +1,7 @@
 //! A node of a Nyx chain over CometBFT's JSON-RPC.
 
 mod accounts;
+mod answers;
 mod bank;
 mod blocks;
 mod broadcast;
@@ -21,6 +22,7 @@ mod signed;
 mod signing;
 mod simulation;
 mod submission;
+mod subscription;
 mod tracker;
 mod transactions;
 mod validators;
@@ -43,3 +45,5 @@ pub use simulation::{Estimate, MAX_TRANSACTION_BYTES};
 pub use transactions::{Transaction, TransactionEvent};
 pub use validators::{ConsensusAddress, Precommits};
 pub use wasm::{Code, ContractHistoryEntry, ContractInfo, RawEntry};
+#[cfg(feature = "internals")]
+pub(crate) use {answers::Answers, inclusion::Inclusions, subscription::Subscription};

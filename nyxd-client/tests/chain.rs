@@ -12,6 +12,9 @@ mod proxy;
 mod sending;
 #[path = "chain/upstream.rs"]
 mod upstream;
+#[cfg(feature = "internals")]
+#[path = "chain/watcher.rs"]
+mod watcher;
 
 use std::path::PathBuf;
 use std::time::Duration;

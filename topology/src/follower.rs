@@ -11,6 +11,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
 use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
 use nym_contracts_common::Percent;
+use nyxd_client::internals::Changes;
 use nyxd_client::machine_time;
 use nyxd_client::mixnet::contract::directory::Hash;
 use tokio::time::Instant;
@@ -92,6 +93,8 @@ pub struct Follower {
     read: Option<Instant>,
     /// Until the next look.
     pause: Duration,
+    /// When the contract may have changed. Only nodes have a watcher: a client's requests must not depend on the chain's events.
+    pub(crate) changes: Changes,
 }
 
 impl Default for Settings {
@@ -153,6 +156,7 @@ impl Follower {
             gateway: None,
             listed: None,
             read: None,
+            changes: Changes::default(),
         };
         follower.remember();
         Ok(follower)
@@ -223,7 +227,9 @@ impl Follower {
         let has_news = if self.chain.is_none() {
             lists::rotation(&self.apis).await.is_ok_and(|now| self.listed != Some(now.current_absolute_epoch_id))
         } else {
-            self.is_chain_due().await && self.read_chain(is_due && self.has_digest).await?
+            self.is_chain_due().await
+                && (self.changes.take() || is_due || !self.is_fresh)
+                && self.read_chain(is_due && self.has_digest).await?
         };
         if is_due || has_news { self.describe().await.map(Some) } else { Ok(None) }
     }

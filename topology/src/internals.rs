@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures::TryStreamExt as _;
+use nyxd_client::internals::Changes;
 use nyxd_client::mixnet::Mixnet;
 
 pub use crate::approved::{DescriptionList, Review};
@@ -25,6 +26,12 @@ pub async fn version_history(source: ChainSource) -> Result<Vec<String>, Topolog
 /// Whether the network is local and has no trust anchor. It hides nobody, and its clock may have been moved.
 pub fn is_development(network: &nym_network::NymNetworkDetails) -> bool {
     Sources::of(network).is_ok_and(|sources| sources.is_development())
+}
+
+/// Makes a follower ask the chain only when `changes` has a read due, or descriptions are.
+pub fn woken_by(mut follower: Follower, changes: Changes) -> Follower {
+    follower.changes = changes;
+    follower
 }
 
 /// Makes a cache serve these lists, instead of those that it was given before.

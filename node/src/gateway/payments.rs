@@ -20,6 +20,7 @@ use nym_ecash::{CoinIndexProof, CredentialSpendingData, PreparedKey, SerialNumbe
 use nym_node_requests::{GatewayMessage, TypedError};
 use nym_packets::Identity;
 use nyxd_client::AccountId;
+use nyxd_client::internals::Watcher;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use tokio::sync::{Semaphore, watch};
@@ -99,6 +100,7 @@ pub(crate) struct Payments {
     verifier: PaymentVerifier,
     clock: Clock,
     pace: Pace,
+    watcher: Watcher,
     keys: Keys,
     spent: SpentTickets,
     encoded: encoded::Encoded,
@@ -114,7 +116,7 @@ pub(crate) struct Payments {
     news: watch::Sender<()>,
 }
 
-/// How long the tasks pause.
+/// How long the tasks pause at least. With a watcher, they then wait for a change or a deadline.
 #[derive(Clone, Copy)]
 struct Pace {
     /// Between two checks of the chain's list of keys.
@@ -171,6 +173,7 @@ impl Payments {
             true => (Clock::of_chain(Arc::new(chain.clone())), Pace::CHAIN_TIME),
             false => (Clock::system(), Pace::USUAL),
         };
+        let watcher = crate::network::watcher(chain.queries(), pace.keys);
         let provider = {
             let account = &mut ledger.lock().account;
             account.address = chain.address().to_string();
@@ -189,6 +192,7 @@ impl Payments {
             verifier: PaymentVerifier::new(rules),
             clock,
             pace,
+            watcher,
             spent: SpentTickets::default(),
             encoded: encoded::Encoded::default(),
             lookups: screening::Lookups::new(),
@@ -203,7 +207,7 @@ impl Payments {
     /// Starts the tasks, none of which ends.
     pub(crate) fn spawn(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
         let payments = self.clone();
-        tasks.spawn(async move { payments.keys.follow(payments.pace.keys).await });
+        tasks.spawn(async move { payments.keys.follow(&payments.watcher, payments.pace.keys).await });
         tasks.spawn(self.clone().follow_spent_tickets());
         tasks.spawn(self.clone().send_lookups());
         tasks.spawn(presenting::run(self.clone()));

@@ -1,6 +1,6 @@
 //! Everything that a node says of itself (`docs/protocol/nym-api.md` §4.2).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -10,7 +10,9 @@ use nym_api_requests::directory::{
 use nym_node_requests::{GatewayFeatures, HostInformation, LewesProtocol, NodeDescription, Roles, SignedDescription};
 use nym_topology::{Asker as Nodes, AskingError};
 use nyxd_client::mixnet::contract::types::NymNode;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 use url::Url;
 
 /// Longest exit policy. It has hundreds of rules, and none of them is kept.
@@ -21,6 +23,8 @@ const LONGEST_NAME: usize = 64;
 const MAX_PROFILE_TEXT: usize = 512;
 /// A node that is slow to tell its name is listed without one.
 const NAME_PATIENCE: Duration = Duration::from_secs(2);
+/// How long a poll repeats what a node does not sign, if what it signs is unchanged. Only short epochs poll more often than this.
+const UNSIGNED_VALIDITY: Duration = Duration::from_secs(180);
 
 /// What a node says of itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -70,6 +74,8 @@ impl Description {
 pub(crate) struct Asker {
     pub(super) nodes: Nodes,
     exit_policy: Option<String>,
+    /// Recent complete descriptions, by identity key.
+    recent: Mutex<HashMap<String, (Instant, Description)>>,
 }
 
 #[derive(Deserialize)]
@@ -81,19 +87,43 @@ struct ExitPolicy {
 impl Asker {
     pub(crate) fn new(is_local: bool, exit_policy: Option<Url>) -> Self {
         let nodes = Nodes::new(concat!("nym-api/", env!("CARGO_PKG_VERSION")), is_local);
-        Self { nodes, exit_policy: exit_policy.map(String::from) }
+        Self { nodes, exit_policy: exit_policy.map(String::from), recent: Mutex::default() }
     }
 
     /// Everything that a node says of itself.
     pub(crate) async fn describe(&self, node: &NymNode) -> Result<Description, AskingError> {
-        Nodes::patiently(self.ask_everything(node)).await
+        self.recent.lock().remove(&node.identity_key);
+        self.poll(node).await
+    }
+
+    /// The same in two requests instead of a dozen, if the node signs what it did a moment ago.
+    pub(super) async fn poll(&self, node: &NymNode) -> Result<Description, AskingError> {
+        let described = Nodes::patiently(self.ask_everything(node)).await;
+        if described.is_err() {
+            self.recent.lock().remove(&node.identity_key);
+        }
+        described
+    }
+
+    fn recent(&self, identity: &str) -> Option<Description> {
+        let mut recent = self.recent.lock();
+        recent.retain(|_, (at, _)| at.elapsed() < UNSIGNED_VALIDITY);
+        recent.get(identity).map(|(_, description)| description.clone())
     }
 
     async fn ask_everything(&self, node: &NymNode) -> Result<Description, AskingError> {
         let found = self.nodes.find(node).await?;
         let (said, announcement) = self.nodes.signed(&found, &node.identity_key).await?;
+        // Upstream's nodes sign neither their roles nor their ports.
+        let is_same = |recent: &Description| {
+            matches!(said, SignedDescription::Whole(_))
+                && (&recent.said, recent.answered_from) == (&said, found.answered_from)
+        };
+        if let Some(recent) = self.recent(&node.identity_key).filter(is_same) {
+            return Ok(recent);
+        }
         let (base, identity) = (found.base, &announcement.host.keys.ed25519_identity);
-        let profile = async { Ok(self.profile(&base).await.unwrap_or_default()) };
+        let profile = async { Ok(self.profile(&base).await) };
         let (unsigned, build, profile) = tokio::try_join!(
             self.nodes.unsigned(&base, identity),
             self.nodes.get(&base, "build-information"),
@@ -104,7 +134,9 @@ impl Asker {
             None => None,
         };
         let features = if unsigned.wireguard.is_some() { self.features(&base, *identity).await } else { None };
-        Ok(Description {
+        let is_complete = profile.is_some() && features.is_some() == unsigned.wireguard.is_some();
+        let profile = profile.unwrap_or_default();
+        let description = Description {
             features,
             name: Some(profile.moniker.clone()).filter(|name| !name.is_empty()),
             profile,
@@ -120,7 +152,11 @@ impl Asker {
             authenticator: unsigned.authenticator.map(|address| ServiceAddress { address }),
             wireguard: unsigned.wireguard,
             lewes_protocol: unsigned.lewes_protocol,
-        })
+        };
+        if is_complete {
+            self.recent.lock().insert(node.identity_key.clone(), (Instant::now(), description.clone()));
+        }
+        Ok(description)
     }
 
     async fn profile(&self, base: &Url) -> Option<NodeDescription> {

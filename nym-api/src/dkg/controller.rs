@@ -126,6 +126,12 @@ impl Controller {
         self.memory.phase()
     }
 
+    /// The block time from which the facts of the last pass change without a transaction.
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        let facts = self.reader.last.as_ref()?;
+        facts.deadline.into_iter().chain(facts.retry.as_ref().map(|retry| retry.not_before)).min()
+    }
+
     /// The account.
     pub fn account(&self) -> &str {
         &self.account

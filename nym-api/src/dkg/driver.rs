@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use nym_io::backoff::doubled;
+use nyxd_client::internals::Changes;
 
 use super::CeremonyError;
 use super::controller::{Controller, Pass};
@@ -12,7 +13,7 @@ use crate::shutdown::Shutdown;
 /// The longest pause while the chain does not answer.
 const LONGEST_SILENCE: Duration = Duration::from_secs(60);
 
-/// How often the chain is looked at.
+/// The shortest pauses between two looks at the chain.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
     /// While a key generation runs.
@@ -23,7 +24,12 @@ pub struct Pace {
 
 /// Takes part in key generations until the end of the service. A step that is under way then is dropped; the next start
 /// finds out from the chain how far it came.
-pub async fn run(mut controller: Controller, pace: Pace, shutdown: Shutdown) {
+pub async fn run(controller: Controller, pace: Pace, shutdown: Shutdown) {
+    run_on(controller, Changes::default(), pace, shutdown).await;
+}
+
+/// The same, woken by changes of the DKG contract and the group.
+pub(crate) async fn run_on(mut controller: Controller, mut changes: Changes, pace: Pace, shutdown: Shutdown) {
     let mut complaints = Complaints::default();
     let mut failures = 0;
     let mut was_running = false;
@@ -57,7 +63,18 @@ pub async fn run(mut controller: Controller, pace: Pace, shutdown: Shutdown) {
             }
             Ok(Pass::Idle(turn)) => {
                 failures = 0;
-                turn.map_or(interval, |turn| turn.min(interval))
+                if let Some(turn) = turn {
+                    turn.min(interval)
+                } else {
+                    match controller.deadline() {
+                        // Proposals expire, and votes are cast in the multisig.
+                        _ if running => changes.wake_at_next_block(),
+                        Some(deadline) => changes.wake_at(deadline),
+                        None => {}
+                    }
+                    shutdown.wait(&mut changes, interval).await;
+                    Duration::ZERO
+                }
             }
             Err(CeremonyError::Moved) => Duration::ZERO,
             Err(error) => {

@@ -34,7 +34,7 @@ pub struct Reader {
     /// Shares of a generation in service, which hardly ever change.
     in_service: Option<InService>,
     /// The last facts: as long as there is no new block, they stand.
-    last: Option<Facts>,
+    pub(super) last: Option<Facts>,
 }
 
 impl Reader {

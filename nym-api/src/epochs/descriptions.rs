@@ -25,8 +25,8 @@ const MAX_VOTES_AT_ONCE: u32 = 4;
 pub(super) struct Voter {
     epoch: EpochId,
     failures: u32,
-    /// The last step found the epoch in progress and far from its end.
-    pub(super) is_early: bool,
+    /// If the last step found the epoch in progress and far from its end: the block time until which there is nothing to do.
+    pub(super) early_until: Option<u64>,
     downloads: BTreeMap<Hash, (u32, Option<DescriptionList>)>,
     /// A snapshot, and how the others' lists compare with its own.
     view: Option<(Arc<Snapshot>, BTreeMap<Hash, Review>)>,
@@ -56,18 +56,22 @@ impl Voter {
     /// Returns whether it has sent one.
     async fn vote(&mut self, rewarder: &Rewarder) -> Result<bool, EpochError> {
         let (mixnet, directory) = (&rewarder.mixnet, &rewarder.roles.directory);
-        self.is_early = false;
+        self.early_until = None;
         let Ok(snapshot) = directory.snapshot() else { return Ok(false) };
         let facts = mixnet.epoch_transition().await?;
         if self.epoch != facts.epoch {
             *self = Self { epoch: facts.epoch, ..Self::default() };
         }
         let account = mixnet.ledger().sender().map(ToString::to_string).unwrap_or_default();
-        let Some(turn) = facts.turns.iter().find(|turn| turn.rewarder.as_str() == account) else { return Ok(false) };
+        let early_until = |time: u64| (facts.now < time && facts.state == EpochState::InProgress).then_some(time);
+        let Some(turn) = facts.turns.iter().find(|turn| turn.rewarder.as_str() == account) else {
+            self.early_until = early_until(facts.epoch_end);
+            return Ok(false);
+        };
         // Early enough for a third of the members to miss their turns.
         let span = facts.turns[(facts.turns.len() / 3 + 2).min(facts.turns.len() - 1)].from - facts.turns[0].from;
         let lead = span.min(snapshot.registry().interval.epoch_length().as_secs() / 4);
-        self.is_early = facts.now + lead < facts.epoch_end && facts.state == EpochState::InProgress;
+        self.early_until = early_until(facts.epoch_end.saturating_sub(lead));
         if facts.now + lead < facts.epoch_end
             || self.failures >= MAX_ATTEMPTS
             || snapshot.offers().is_empty()

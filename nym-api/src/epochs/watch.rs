@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use nym_epochs::{EpochError, Finding, Transition, Verdict, audit};
 use nym_io::backoff::doubled;
+use nyxd_client::internals::Changes;
 use nyxd_client::mixnet::contract::types::EpochId;
 
 use super::Rewarder;
@@ -32,12 +33,19 @@ impl Progress {
 
 impl Rewarder {
     /// One audit at each look, the latest epoch first.
-    pub(super) async fn watch(&self) {
+    pub(super) async fn watch(&self, mut changes: Changes) {
         let mut watched = BTreeMap::<EpochId, Progress>::new();
         loop {
             tokio::time::sleep(self.look).await;
+            if !changes.take() && !watched.values().any(Progress::is_due) {
+                continue;
+            }
             // The driver tells of a chain that is silent.
-            let Ok(facts) = self.mixnet.epoch_transition().await else { continue };
+            let Ok(facts) = self.mixnet.epoch_transition().await else {
+                changes.retry();
+                continue;
+            };
+            changes.wake_at(facts.epoch_end);
             self.metrics.current.set(facts.epoch.into());
             self.metrics.overdue.set(i64::try_from(facts.now.saturating_sub(facts.epoch_end)).unwrap_or(i64::MAX));
 

@@ -54,8 +54,10 @@ impl KeyFollower {
     /// Follows until the end; the driver of key generations wakes it as well.
     pub(crate) async fn run(self: Arc<Self>, every: Duration, shutdown: Shutdown) {
         let generations = &self.context.generations;
-        let mut changes = generations.changes();
+        let mut own_changes = generations.changes();
+        let mut changes = self.chain.watcher.changes([self.chain.contracts.dkg.address()]);
         loop {
+            self.chain.expire_addresses();
             let refreshed = self.refresh().await;
             let in_service = generations.in_service();
             let epoch_id = in_service.as_ref().map(|generation| generation.epoch_id());
@@ -67,12 +69,20 @@ impl KeyFollower {
                     "keys in service"
                 ),
                 Ok(false) => {}
-                Err(error) => tracing::warn!(%error, "cannot tell which keys are in service"),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot tell which keys are in service");
+                    changes.retry();
+                }
             }
             self.metrics.epoch.set(epoch_id.map_or(-1, |epoch_id| i64::try_from(epoch_id).unwrap_or(i64::MAX)));
-            changes.mark_unchanged();
-            if !shutdown.sleep_until_change(&mut changes, every).await {
-                return;
+            for end in generations.all().iter().filter_map(|generation| generation.public.usable_until) {
+                changes.wake_at(end.unsigned_abs());
+            }
+            own_changes.mark_unchanged();
+            tokio::select! {
+                () = shutdown.triggered() => return,
+                () = changes.wait(every) => {}
+                _ = own_changes.changed() => {}
             }
         }
     }

@@ -17,6 +17,7 @@ use nym_io::backoff::doubled;
 use super::inheritance::{Witnesses, judge};
 use super::{Attempt, FORGETTABLE, Memory, incomplete};
 use crate::error::ApiResult;
+use crate::peer_polls::PeerPolls;
 use crate::shutdown::Shutdown;
 use crate::storage::{GenerationMemory, Inheritance};
 
@@ -43,17 +44,22 @@ impl Source {
 impl Memory {
     /// Takes over all there is, and goes on listening what others remember of this signer.
     pub(crate) async fn run(self: Arc<Self>, every: Duration, shutdown: Shutdown) {
-        let mut changes = self.context.generations.changes();
+        let (mut changes, mut polls) = (self.context.generations.changes(), PeerPolls::new(every));
+        let mut is_complete = false;
         loop {
-            changes.mark_unchanged();
-            let gathered = tokio::select! {
-                () = shutdown.triggered() => return,
-                gathered = self.gather() => gathered,
-            };
-            match gathered {
-                Ok(0) => {}
-                Ok(missing) => tracing::info!(missing, "earlier deposits are not fully synchronised yet"),
-                Err(error) => tracing::debug!(%error, "cannot synchronise records from other signers"),
+            let version = *changes.borrow_and_update();
+            let records = self.storage.records().await.ok().filter(|_| is_complete);
+            if polls.take(records.map(|records| (records, version))) {
+                let gathered = tokio::select! {
+                    () = shutdown.triggered() => return,
+                    gathered = self.gather() => gathered,
+                };
+                is_complete = matches!(gathered, Ok(0)) && self.state.unconfirmed.lock().is_none();
+                match gathered {
+                    Ok(0) => {}
+                    Ok(missing) => tracing::info!(missing, "earlier deposits are not fully synchronised yet"),
+                    Err(error) => tracing::debug!(%error, "cannot synchronise records from other signers"),
+                }
             }
             if !shutdown.sleep_until_change(&mut changes, every).await {
                 return;

@@ -7,8 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ed25519_dalek::VerifyingKey;
+use futures::future::OptionFuture;
 use nym_api_requests::scores::{Hundredths, MonitorId, StressBatch};
 use nym_api_requests::{ErrorCode, SignedMessage};
+use nyxd_client::internals::Changes;
 use nyxd_client::network_monitors::NetworkMonitors;
 use nyxd_client::{Ledger, machine_time};
 use parking_lot::RwLock;
@@ -44,21 +46,26 @@ impl StressTests {
         Self { orchestrators: RwLock::default(), submitted: Kept::open(folder.join("stress.json")) }
     }
 
-    /// Reads the orchestrators and forgets old tests, every `pause` until the end.
+    /// Follows the orchestrators, and forgets old tests every `pause`, until the end.
     pub(crate) async fn run(
         self: Arc<Self>,
         contract: NetworkMonitors<Arc<dyn Ledger>>,
+        mut changes: Changes,
         pause: Duration,
         shutdown: Shutdown,
     ) {
         loop {
-            match contract.orchestrators().await {
-                Ok(listed) => {
+            match OptionFuture::from(changes.take().then(|| contract.orchestrators())).await {
+                None => {}
+                Some(Ok(listed)) => {
                     *self.orchestrators.write() =
                         listed.into_iter().filter_map(|one| one.identity_key?.parse().ok()).collect();
                     self.submitted.change(|all| all.retain(|signer, _| self.knows(*signer))).await;
                 }
-                Err(error) => tracing::debug!(%error, "cannot refresh the list of orchestrators"),
+                Some(Err(error)) => {
+                    tracing::debug!(%error, "cannot refresh the list of orchestrators");
+                    changes.retry();
+                }
             }
             self.submitted.change(|all| all.values_mut().for_each(|one| one.expire(machine_time()))).await;
             if !shutdown.sleep(pause).await {

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use nym_network::Network;
 use nyxd_client::Ledger;
+use nyxd_client::internals::Changes;
 use tokio::task::JoinHandle;
 
 use super::{Handle, ServiceError};
@@ -18,6 +19,7 @@ pub(super) fn start(
     config: &Config,
     network: &Network,
     ledger: Arc<dyn Ledger>,
+    changes: Changes,
     handle: &Handle,
     chain_id: Option<String>,
 ) -> Result<JoinHandle<()>, ServiceError> {
@@ -32,12 +34,12 @@ pub(super) fn start(
             .map(|controller| controller.in_quorum(kind))
     };
     if let Some(chain_id) = chain_id {
-        return Ok(tasks::spawn(driver::run(begin(chain_id)?, pace, shutdown)));
+        return Ok(tasks::spawn(driver::run_on(begin(chain_id)?, changes, pace, shutdown)));
     }
     Ok(tasks::spawn(async move {
         let Some(chain_id) = first_answer(chain.as_ref(), rate, &shutdown).await else { return };
         match begin(chain_id) {
-            Ok(controller) => driver::run(controller, pace, shutdown).await,
+            Ok(controller) => driver::run_on(controller, changes, pace, shutdown).await,
             Err(error) => tracing::error!(%error, "this signer cannot take part in key generations"),
         }
     }))

@@ -7,6 +7,7 @@ use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_ecash::CoinIndexProof;
 use nym_ecash::verifier::{PaymentVerifier, Rules};
 use nym_epochs::Archive;
+use nyxd_client::internals::Watcher;
 use tokio::task::JoinHandle;
 
 use crate::chain::QuorumChain;
@@ -168,7 +169,13 @@ impl Roles {
     }
 
     /// Starts what they do by themselves: following the chain, the other signers and the calendar.
-    pub(crate) fn spawn(&self, storage: &Storage, settings: &EcashDebug, shutdown: &Shutdown) -> Vec<JoinHandle<()>> {
+    pub(crate) fn spawn(
+        &self,
+        watcher: &Watcher,
+        storage: &Storage,
+        settings: &EcashDebug,
+        shutdown: &Shutdown,
+    ) -> Vec<JoinHandle<()>> {
         let (chain_rate, signers_rate) = (settings.quorum_polling_rate, settings.spent_tickets_polling_rate);
         let cleaner = Cleaner {
             context: self.context.clone(),
@@ -183,7 +190,7 @@ impl Roles {
             tasks::spawn(self.memory.clone().run(signers_rate, shutdown.clone())),
             tasks::spawn(self.memory.clone().keep_comparing(signers_rate, shutdown.clone())),
             tasks::spawn(self.spent_tickets.clone().run(shutdown.clone())),
-            tasks::spawn(self.directory.clone().run(chain_rate, shutdown.clone())),
+            tasks::spawn(self.directory.clone().run(watcher.clone(), chain_rate, shutdown.clone())),
             tasks::spawn(cleaner.run(shutdown.clone())),
         ];
         if self.context.is_enabled {

@@ -18,6 +18,7 @@ use crate::context::{Context, PEER_TIMEOUT};
 use crate::error::ApiResult;
 use crate::keys::Generation;
 use crate::metrics::Metrics;
+use crate::peer_polls::PeerPolls;
 use crate::shutdown::Shutdown;
 use crate::storage::{Result, Storage};
 use crate::workers::Workers;
@@ -54,7 +55,11 @@ impl SpentTickets {
 
     /// Reads all signers' shards, round after round.
     pub(crate) async fn run(self: Arc<Self>, shutdown: Shutdown) {
+        let mut polls = PeerPolls::new(self.every);
         while shutdown.sleep(self.every).await {
+            if !polls.take(Some((self.shards.days(), self.aggregates.lengths(), self.context.generations.version()))) {
+                continue;
+            }
             match self.aggregate().await {
                 Ok(0) => {}
                 Ok(news) => tracing::debug!(news, "aggregated spent tickets"),

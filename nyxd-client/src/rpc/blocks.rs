@@ -125,9 +125,13 @@ impl QueryClient {
     /// # Errors
     /// When the node does not answer.
     pub async fn latest_block(&self) -> Result<Block, ClientError> {
-        let known = self.within("status", self.rpc().status()).await?.sync_info;
-        let time = u64::try_from(known.latest_block_time.unix_timestamp()).unwrap_or(0);
-        Ok(Block { height: known.latest_block_height.value(), time })
+        let ask = Box::pin(async {
+            let known = self.within("status", self.rpc().status()).await?.sync_info;
+            let time = u64::try_from(known.latest_block_time.unix_timestamp()).unwrap_or(0);
+            Ok((time.to_be_bytes().to_vec(), known.latest_block_height.value()))
+        });
+        let (time, height) = self.ask_once("status", &[], ask).await?;
+        Ok(Block { height, time: time.try_into().map_or(0, u64::from_be_bytes) })
     }
 }
 

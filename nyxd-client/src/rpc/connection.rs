@@ -15,11 +15,15 @@ use tendermint_rpc::error::ErrorDetail;
 use tokio::sync::OnceCell;
 use url::Url;
 
+use super::answers::Answers;
 use super::blocks::read_height;
 use super::gas::configured_max_price;
 use super::http::HttpClient;
 use super::inclusion::Inclusions;
 use crate::{ChainFailure, ClientError, Config, Stage, parse_address, redacted};
+
+/// The queries whose answers can be shared. Those about accounts decide what is signed, so they are always sent.
+const WASM_QUERIES: &str = "/cosmwasm.wasm.v1.Query/";
 
 /// Reads a chain. Clones share the connection.
 #[derive(Clone)]
@@ -30,12 +34,14 @@ pub struct QueryClient {
     rpc: HttpClient,
     /// The operator's limit on the gas price.
     pub(crate) max_gas_price: Option<Decimal>,
+    inclusions: Arc<Inclusions>,
+    /// Only a client that is attached to a watcher shares answers.
+    answers: Option<Arc<Answers>>,
 }
 
 struct Shared {
     config: Config,
     chain_id: OnceCell<tendermint::chain::Id>,
-    inclusions: Arc<Inclusions>,
 }
 
 impl fmt::Debug for QueryClient {
@@ -80,8 +86,8 @@ impl QueryClient {
             .map_err(|reason| ClientError::Endpoint { url: redacted(&config.rpc_url), reason: first_words(&reason) })?;
         let inclusions = Arc::new(Inclusions::new(config.websocket_url.clone(), config.request_timeout));
         let max_gas_price = configured_max_price(&config.chain.mix_denom.base)?;
-        let shared = Arc::new(Shared { chain_id: OnceCell::new(), inclusions, config });
-        Ok(Self { shared, height: None, rpc, max_gas_price })
+        let shared = Arc::new(Shared { chain_id: OnceCell::new(), config });
+        Ok(Self { shared, height: None, rpc, max_gas_price, inclusions, answers: None })
     }
 
     /// The same, asking for the state after the block of this height: so many answers belong together, and those of two
@@ -90,18 +96,24 @@ impl QueryClient {
     /// # Errors
     /// [`ClientError::Message`] for a height that no block has.
     pub fn at(&self, height: u64) -> Result<Self, ClientError> {
-        Ok(Self { height: Some(read_height(height)?), ..self.clone() })
+        Ok(Self { height: Some(read_height(height)?), answers: None, ..self.clone() })
     }
 
     /// The same with GET requests, which an HTTP cache may answer. Answers can then be some seconds old, and older than earlier ones.
     #[must_use]
     pub fn cacheable(&self) -> Self {
-        Self { rpc: self.rpc.cacheable(), ..self.clone() }
+        Self { rpc: self.rpc.cacheable(), answers: None, ..self.clone() }
     }
 
     /// The same for a caller that verifies the answers: one endpoint is enough.
     pub(crate) fn unconfirmed(&self) -> Self {
-        Self { rpc: self.rpc.unconfirmed(), ..self.clone() }
+        Self { rpc: self.rpc.unconfirmed(), answers: None, ..self.clone() }
+    }
+
+    /// The same for a watcher, which tells these two of each block.
+    #[cfg(feature = "internals")]
+    pub(crate) fn with_notifications(self, answers: Arc<Answers>, inclusions: Arc<Inclusions>) -> Self {
+        Self { answers: Some(answers), inclusions, ..self }
     }
 
     /// A client of each endpoint, without failover.
@@ -167,7 +179,25 @@ impl QueryClient {
     }
 
     pub(super) fn inclusions(&self) -> &Arc<Inclusions> {
-        &self.shared.inclusions
+        &self.inclusions
+    }
+
+    /// The result of `ask`, unless a clone of this client has just sent the same request.
+    pub(super) async fn ask_once(
+        &self,
+        path: &'static str,
+        request: &[u8],
+        ask: BoxFuture<'_, Result<(Vec<u8>, u64), ClientError>>,
+    ) -> Result<(Vec<u8>, u64), ClientError> {
+        match &self.answers {
+            Some(answers) => answers.get(path, request, ask).await,
+            None => ask.await,
+        }
+    }
+
+    /// Makes later reads see a transaction that the watcher may not have reported yet.
+    pub(super) fn forget_answers(&self) {
+        self.answers.iter().for_each(|answers| answers.clear());
     }
 
     /// One request with its deadline.
@@ -204,7 +234,10 @@ impl QueryClient {
         path: &'static str,
         request: &impl Message,
     ) -> Result<(Answer, u64), ClientError> {
-        let (response, height) = self.abci_query(path, request.encode_to_vec()).await?;
+        let request = request.encode_to_vec();
+        let ask = self.abci_query(path, request.clone());
+        let (response, height) =
+            if path.starts_with(WASM_QUERIES) { self.ask_once(path, &request, ask).await? } else { ask.await? };
         Ok((Answer::decode(response.as_slice()).map_err(|reason| ClientError::answer(path, reason))?, height))
     }
 

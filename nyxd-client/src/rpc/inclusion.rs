@@ -7,18 +7,15 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use futures::{SinkExt, StreamExt};
 use nym_io::backoff::Backoff;
-use nym_io::http::tls;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
-use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::{Connector, client_async_tls_with_config};
 use url::Url;
 
-use crate::transport::{dial, redacted};
+use super::subscription::Subscription;
+use crate::transport::redacted;
 
 /// The subscription is dropped when nobody has waited for this long.
 const IDLE: Duration = Duration::from_secs(10);
@@ -27,7 +24,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
 type Key = [u8; 32];
 
-pub(super) struct Inclusions {
+pub(crate) struct Inclusions {
+    /// Where it subscribes by itself. A watcher has its own subscription, and reports the transactions of each block.
     url: Option<Url>,
     connect_timeout: Duration,
     state: Mutex<State>,
@@ -50,7 +48,7 @@ pub(super) struct Waiter {
 }
 
 impl Inclusions {
-    pub(super) fn new(url: Option<Url>, connect_timeout: Duration) -> Self {
+    pub(crate) fn new(url: Option<Url>, connect_timeout: Duration) -> Self {
         Self { url, connect_timeout, state: Mutex::default() }
     }
 
@@ -64,6 +62,21 @@ impl Inclusions {
             tokio::spawn(listen(self.clone(), url));
         }
         Waiter { inclusions: self.clone(), key, notification }
+    }
+
+    /// Wakes those who wait for one of these transactions, which are in base64.
+    pub(crate) fn report(&self, transactions: &[String]) {
+        if self.state().waiting.is_empty() {
+            return;
+        }
+        for bytes in transactions.iter().filter_map(|transaction| BASE64.decode(transaction).ok()) {
+            let key: Key = Sha256::digest(bytes).into();
+            self.state().waiting.get(&key).inspect(|waiting| waiting.notify_one());
+        }
+    }
+
+    pub(crate) fn set_connected(&self, connected: bool) {
+        self.state().connected = connected;
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -109,7 +122,7 @@ async fn listen(inclusions: Arc<Inclusions>, url: Url) {
                 tracing::debug!(url = redacted(&url), reason, "no subscription to transactions, blocks are polled")
             }
         }
-        inclusions.state().connected = false;
+        inclusions.set_connected(false);
         tokio::time::sleep(backoff.fail()).await;
         if inclusions.stop_if_idle() {
             return;
@@ -117,28 +130,9 @@ async fn listen(inclusions: Arc<Inclusions>, url: Url) {
     }
 }
 
-/// Asks for every transaction that gets into a block.
-const SUBSCRIPTION: &str = r#"{"jsonrpc":"2.0","id":1,"method":"subscribe","params":{"query":"tm.event='Tx'"}}"#;
-
-/// What the node says: first whether it subscribes, then a transaction each time.
+/// The part of the event `Tx` that is read.
 #[derive(Deserialize)]
-struct Notification {
-    error: Option<tendermint_rpc::response_error::ResponseError>,
-    result: Option<Event>,
-}
-
-#[derive(Deserialize)]
-struct Event {
-    data: Option<EventData>,
-}
-
-#[derive(Deserialize)]
-struct EventData {
-    value: EventValue,
-}
-
-#[derive(Deserialize)]
-struct EventValue {
+struct TxEvent {
     #[serde(rename = "TxResult")]
     tx_result: IncludedTx,
 }
@@ -148,51 +142,22 @@ struct IncludedTx {
     tx: String,
 }
 
-impl Notification {
-    /// The hash of the transaction that it tells of.
-    fn transaction(self) -> Option<Key> {
-        let tx = BASE64.decode(self.result?.data?.value.tx_result.tx).ok()?;
-        Some(Sha256::digest(tx).into())
-    }
-}
-
 /// Listens until nobody waits any more; an error says why nothing can be heard.
 async fn subscribed(inclusions: &Inclusions, url: &Url) -> Result<(), String> {
-    let limit = inclusions.connect_timeout;
-    let connect = async {
-        let connector = Connector::Rustls(Arc::new(tls()));
-        client_async_tls_with_config(url.as_str(), dial(url).await?, None, Some(connector)).await
-    };
-    let connected = timeout(limit, connect).await.map_err(|_| "the node does not respond")?;
-    let (mut node, _) = connected.map_err(|error| error.to_string())?;
-    node.send(Message::text(SUBSCRIPTION)).await.map_err(|error| error.to_string())?;
+    let mut subscription = Subscription::open(url, "Tx", inclusions.connect_timeout).await?;
+    inclusions.set_connected(true);
     let mut needed_at = Instant::now();
     loop {
-        let is_subscribed = inclusions.state().connected;
-        let message = timeout(if is_subscribed { IDLE } else { limit }, node.next()).await;
+        let event = timeout(IDLE, subscription.next::<TxEvent>()).await;
         // Other people's transactions must not keep the subscription alive: a node has places for only 100.
         if !inclusions.state().waiting.is_empty() {
             needed_at = Instant::now();
         } else if needed_at.elapsed() >= IDLE && inclusions.stop_if_idle() {
-            // Closing tells the node; if that fails, the connection is gone already.
-            let _closed = node.close(None).await;
+            subscription.close().await;
             return Ok(());
         }
-        let message = match message {
-            Ok(message) => message,
-            Err(_) if is_subscribed => continue,
-            Err(_) => return Err("the node did not confirm the subscription".into()),
-        };
-        let message = message.ok_or("the subscription ended")?.map_err(|error| error.to_string())?;
-        let Message::Text(text) = message else { continue };
-        let notification: Notification = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-        if let Some(error) = notification.error {
-            return Err(error.to_string());
-        }
-        let mut state = inclusions.state();
-        state.connected = true;
-        if let Some(waiting) = notification.transaction().and_then(|key| state.waiting.get(&key)) {
-            waiting.notify_one();
+        if let Ok(event) = event {
+            inclusions.report(&[event?.tx_result.tx]);
         }
     }
 }

@@ -100,6 +100,7 @@ impl Tracker {
                 }
                 let end = self.look(thorough).await;
                 if end.is_some() || left.is_zero() {
+                    self.search.queries.forget_answers();
                     return end;
                 }
                 tokio::select! {

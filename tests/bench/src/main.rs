@@ -6,6 +6,7 @@ mod epochs;
 mod filter;
 mod gas;
 mod history;
+mod idle;
 #[cfg(target_os = "linux")]
 mod lines;
 mod listing;
@@ -81,6 +82,8 @@ enum Group {
     Filter,
     /// A year of the history role, and its backfill.
     History,
+    /// Idle localnets and signers, and a localnet on a quarter of a core.
+    Idle,
     /// Turning an epoch.
     Epochs,
     /// Packets, nodes, and lists of nodes.
@@ -127,6 +130,7 @@ async fn main() -> Result<ExitCode> {
         Group::Filter => filter::measure().await?,
         Group::History => history::measure(&options).await?,
         Group::Upstream => upstream::measure().await?,
+        Group::Idle => idle::measure(&options).await?,
         Group::Epochs => epochs::measure(&options).await?,
         Group::Mixnet => {
             let mut rows = mixnet::measure(&options.programs).await?;

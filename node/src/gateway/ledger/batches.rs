@@ -60,6 +60,11 @@ impl Ledger {
         self.waiting.len() >= MAX_BATCH || self.waiting.range(..self.totals.due_below).next().is_some()
     }
 
+    /// When the tickets that wait become due, in Unix seconds.
+    pub(crate) fn next_payout(&self) -> Option<i64> {
+        Some(self.totals.last_payout.filter(|_| !self.is_idle())?.saturating_add(PAYOUT_INTERVAL))
+    }
+
     /// The candidates among the next [`MAX_BATCH`] waiting tickets. `None` if those are fewer and none is due.
     pub(crate) fn candidates(&self, from: u64) -> Option<Candidates> {
         let (committee, due_below) = (self.signers.in_service()?, self.totals.due_below);

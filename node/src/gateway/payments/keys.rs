@@ -8,8 +8,9 @@ use nym_api_requests::{KeyGeneration, KeyGenerationError};
 use nym_io::clock;
 use nyxd_client::SigningClient;
 use nyxd_client::dkg::Dkg;
+use nyxd_client::internals::Watcher;
 use tokio::sync::{Mutex, Notify, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::gateway::store::Store;
 
@@ -63,17 +64,27 @@ impl Keys {
         self.accepted.borrow().is_empty() && self.followed.borrow().1
     }
 
-    pub(super) async fn follow(&self, interval: Duration) {
+    pub(super) async fn follow(&self, watcher: &Watcher, interval: Duration) {
+        let mut changes = watcher.changes([self.dkg.address()]);
         loop {
             let began = clock::now();
             let refreshed = self.refresh().await;
             let (_, had_failed) = self.followed.send_replace((began, refreshed.is_err()));
+            if refreshed.is_err() {
+                changes.retry();
+            }
+            for end in self.accepted().iter().filter_map(|generation| generation.usable_until) {
+                changes.wake_at(end.unsigned_abs());
+            }
             if let (Err(error), false) = (refreshed, had_failed) {
                 tracing::warn!(%error, "cannot fetch the quorum's verification keys");
             }
             sleep(REQUEST_INTERVAL).await;
             if !self.are_unavailable() {
-                let _not_requested = timeout(interval, self.requested.notified()).await;
+                tokio::select! {
+                    () = changes.wait(interval) => {}
+                    () = self.requested.notified() => {}
+                }
             }
         }
     }

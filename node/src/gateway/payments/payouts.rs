@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use cosmwasm_std::Timestamp;
 use futures::stream::FuturesUnordered;
@@ -10,8 +11,9 @@ use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, TicketVerdict, VoteAns
 use nym_api_requests::{KeyGeneration, KeyGenerationError};
 use nym_ecash::{EcashDay, SerialNumber};
 use nyxd_client::ecash::contract::types::PastPrice;
-use nyxd_client::{ClientError, Ledger as Chain};
-use tokio::time::{sleep, timeout};
+use nyxd_client::internals::Changes;
+use nyxd_client::{ClientError, Ledger as Chain, QuorumContracts};
+use tokio::time::sleep;
 
 use super::Payments;
 use super::falls::offer;
@@ -72,6 +74,7 @@ enum Step {
 
 struct Task {
     payments: Arc<Payments>,
+    changes: Changes,
     /// Steps since the last progress.
     stalled: u32,
     /// Of [`HELD_STEPS`].
@@ -90,8 +93,11 @@ pub(super) async fn run(payments: Arc<Payments>) {
     let (pace, mut news) = (payments.pace, payments.news.subscribe());
     let reported_losses = payments.ledger.lock().earnings().lost;
     let promised = BTreeSet::new();
+    let QuorumContracts { ecash, dkg, .. } = payments.provider.quorum();
+    let changes = payments.watcher.changes([ecash.address(), dkg.address(), ecash.ledger().address()]);
     let mut task = Task {
         payments,
+        changes,
         stalled: 0,
         held: 0,
         is_payee_checked: false,
@@ -109,8 +115,16 @@ pub(super) async fn run(payments: Arc<Payments>) {
         let is_idle = task.payments.ledger.lock().is_idle();
         match step {
             Ok(Step::Progress) => {}
-            Ok(Step::NothingDue) if is_idle => _ = timeout(pace.idle, news.changed()).await,
-            Ok(Step::NothingDue) => sleep(pace.schedule).await,
+            Ok(Step::NothingDue) => {
+                // A first ticket may be due at once. Further ones wait, so that they share a step.
+                if !is_idle {
+                    sleep(pace.schedule).await;
+                }
+                tokio::select! {
+                    () = task.changes.wait(if is_idle { pace.idle } else { Duration::ZERO }) => {}
+                    _ = news.changed() => {}
+                }
+            }
             Err(_) => sleep(pace.backoff(task.stalled - 1)).await,
         }
     }
@@ -126,6 +140,7 @@ impl Task {
         let now = clock.now().await.min(i64::try_from(block.time).unwrap_or(i64::MAX));
         if let Ok(today) = EcashDay::containing(now) {
             ledger.lock().advance_to(today);
+            self.changes.wake_at(u64::from(today.timestamp()) + 86_400);
         }
         let balance = Chain::balance(chain, chain.address(), Chain::mix_denom(chain)).await?;
         let previous = ledger.lock().account.balance.replace(balance.clone());
@@ -134,6 +149,10 @@ impl Task {
         }
         if payments.is_on_upstream().await? {
             payments.redeem(now, !balance.amount.is_zero()).await;
+            // Tickets become due there when signers confirm them, which the chain does not show.
+            if !ledger.lock().is_idle() {
+                self.changes.retry();
+            }
             return Ok(Step::NothingDue);
         }
         if !self.is_payee_checked {
@@ -147,6 +166,7 @@ impl Task {
             return self.follow_batch(&batch.serials, now).await;
         }
         if !ledger.lock().schedule(now) {
+            ledger.lock().next_payout().inspect(|time| self.changes.wake_at(time.unsigned_abs()));
             return Ok(Step::NothingDue);
         }
         self.form_batch(now).await

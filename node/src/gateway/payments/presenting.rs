@@ -150,7 +150,8 @@ impl Payments {
                     }
                 }
             }
-            sleep(self.pace.backoff(failures).max(self.pace.schedule)).await;
+            sleep(if failures == 0 { self.pace.idle } else { self.pace.backoff(failures).max(self.pace.schedule) })
+                .await;
         }
     }
 

@@ -1,0 +1,79 @@
+//! A subscription to a node's events, over its WebSocket.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::{SinkExt as _, StreamExt as _};
+use nym_io::http::tls;
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use tendermint_rpc::response_error::ResponseError;
+use tokio::net::TcpStream;
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
+use url::Url;
+
+use crate::transport::dial;
+
+pub(crate) struct Subscription(WebSocketStream<MaybeTlsStream<TcpStream>>);
+
+/// What the node sends: first its confirmation, which has no data, and then one event each time.
+#[derive(Deserialize)]
+struct Notification<T> {
+    error: Option<ResponseError>,
+    result: Option<Event<T>>,
+}
+
+#[derive(Deserialize)]
+struct Event<T> {
+    data: Option<EventData<T>>,
+}
+
+#[derive(Deserialize)]
+struct EventData<T> {
+    value: T,
+}
+
+impl Subscription {
+    /// Returns when the node has confirmed the subscription to `tm.event='<kind>'`.
+    pub(crate) async fn open(url: &Url, kind: &str, timeout: Duration) -> Result<Self, String> {
+        let request = serde_json::json!({
+            "jsonrpc": "2.0", "id": 1, "method": "subscribe", "params": { "query": format!("tm.event='{kind}'") },
+        });
+        let open = async {
+            let stream = dial(url).await.map_err(|error| error.to_string())?;
+            let connector = Some(Connector::Rustls(Arc::new(tls())));
+            let connected = client_async_tls_with_config(url.as_str(), stream, None, connector).await;
+            let mut subscription = Self(connected.map_err(|error| error.to_string())?.0);
+            subscription.0.send(Message::text(request.to_string())).await.map_err(|error| error.to_string())?;
+            subscription.receive::<IgnoredAny>().await.map(|_| subscription)
+        };
+        tokio::time::timeout(timeout, open).await.map_err(|_| "the node did not confirm the subscription")?
+    }
+
+    /// The next event. No event is lost if the future is dropped.
+    pub(crate) async fn next<T: DeserializeOwned>(&mut self) -> Result<T, String> {
+        loop {
+            if let Some(event) = self.receive().await? {
+                return Ok(event);
+            }
+        }
+    }
+
+    /// Frees the place at the node.
+    pub(crate) async fn close(mut self) {
+        let _already_closed = self.0.close(None).await;
+    }
+
+    async fn receive<T: DeserializeOwned>(&mut self) -> Result<Option<T>, String> {
+        loop {
+            let message = self.0.next().await.ok_or("the subscription ended")?.map_err(|error| error.to_string())?;
+            let Message::Text(text) = message else { continue };
+            let Notification { error, result } = serde_json::from_str(&text).map_err(|error| error.to_string())?;
+            return match error {
+                Some(error) => Err(error.to_string()),
+                None => Ok(result.and_then(|event| event.data).map(|data| data.value)),
+            };
+        }
+    }
+}
