@@ -1,6 +1,7 @@
 //! Orders in the database. One takes a unit of credit when it is placed, and gives it back if it fails. It holds one deposit at a time.
 
 use nym_ecash::EcashDay;
+use nyxd_client::internals::TimeBounds;
 use nyxd_client::machine_time;
 use serde::de::DeserializeOwned;
 use sqlx::sqlite::SqliteRow;
@@ -190,16 +191,20 @@ impl Database {
         Ok(orders.bind(MOST_LISTED).fetch_all(&self.0).await?)
     }
 
-    /// Fails the pending orders whose date has passed, and removes old records.
+    /// Fails the pending orders whose date has passed.
     pub(crate) async fn expire(&self, today: EcashDay) -> Result<()> {
         let expired =
             query_scalar("SELECT id FROM book_order WHERE shares IS NULL AND failure IS NULL AND expiration < ?");
         for order in expired.bind(today.timestamp()).fetch_all(&self.0).await? {
             self.fail(order, Failure::Expired).await?;
         }
-        let old = i64::from(today.timestamp()) - KEPT_DAYS * DAY;
+        Ok(())
+    }
+
+    pub(crate) async fn erase_old_records(&self, now: TimeBounds) -> Result<()> {
+        let old = now.earliest() - KEPT_DAYS * DAY;
         query("DELETE FROM book_order WHERE expiration < ?").bind(old).execute(&self.0).await?;
-        query("DELETE FROM expense WHERE at < ?").bind(machine_time() - KEPT_DAYS * DAY).execute(&self.0).await?;
+        query("DELETE FROM expense WHERE at < ?").bind(old).execute(&self.0).await?;
         Ok(())
     }
 }

@@ -37,7 +37,42 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $value }} of the signers answer {{ $labels.instance }} but do not sign with its key"
-          what_to_do: "its log names them; nym-api dkg status on each says what it lacks"
+          what_to_do: "its log names them, each with the reason; their operators get the cause as an alert"
+      - alert: SignerImpaired
+        expr: nym_api_impaired == 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "signer {{ $labels.instance }} cannot work: {{ $labels.cause }}"
+          what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; second_copy: stop one of the two processes"
+      - alert: ClocksDiffer
+        expr: nym_api_quorum_signers_other_time > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} of the signers have another time than {{ $labels.instance }}"
+          what_to_do: "its log names them; if it names all others, set this machine's clock"
+      - alert: MembersWithoutShare
+        expr: nym_api_quorum_members_without_share > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} of the members hold no share of the key, which therefore tolerates fewer losses"
+          what_to_do: "nym-api dkg status names them: bring them back, and they begin a resharing by themselves"
+      - alert: ShareNotBackedUp
+        expr: nym_api_share_backed_up == 0
+        for: 5m
+        labels: { severity: notice }
+        annotations:
+          summary: "a key share of {{ $labels.instance }} has no copy"
+          what_to_do: "start it with --share-backup DIR, or read in its log why it cannot write there"
+      - alert: DepositRecordsIncomplete
+        expr: nym_api_memory_pages_missing > 0
+        for: 1h
+        labels: { severity: notice }
+        annotations:
+          summary: "{{ $labels.instance }} cannot tell of some earlier deposits whether they are used, and refuses them"
+          what_to_do: "start the signers of the previous key; if they are gone for good, see believe_fewer_former_signers in the manual"
       - alert: NoKeysInService
         expr: nym_api_keys_in_service_epoch < 0
         for: 30m

@@ -5,6 +5,41 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - series: 'nym_api_impaired{instance="one", cause="disk"}'
+        values: "0x4 1x10"
+      - series: 'nym_api_impaired{instance="one", cause="clock"}'
+        values: "0x14"
+      - series: 'nym_api_quorum_signers_other_time{instance="one"}'
+        values: "0x4 2x10"
+      - series: 'nym_api_quorum_members_without_share{instance="one"}'
+        values: "0x4 1x10"
+    alert_rule_test:
+      - { eval_time: 6m, alertname: SignerImpaired, exp_alerts: [] }
+      - { eval_time: 6m, alertname: ClocksDiffer, exp_alerts: [] }
+      - { eval_time: 9m, alertname: MembersWithoutShare, exp_alerts: [] }
+      - eval_time: 8m
+        alertname: SignerImpaired
+        exp_alerts:
+          - exp_labels: { severity: page, instance: one, cause: disk }
+            exp_annotations:
+              summary: "signer one cannot work: disk"
+              what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; second_copy: stop one of the two processes"
+      - eval_time: 8m
+        alertname: ClocksDiffer
+        exp_alerts:
+          - exp_labels: { severity: page, instance: one }
+            exp_annotations:
+              summary: "2 of the signers have another time than one"
+              what_to_do: "its log names them; if it names all others, set this machine's clock"
+      - eval_time: 11m
+        alertname: MembersWithoutShare
+        exp_alerts:
+          - exp_labels: { severity: page, instance: one }
+            exp_annotations:
+              summary: "1 of the members hold no share of the key, which therefore tolerates fewer losses"
+              what_to_do: "nym-api dkg status names them: bring them back, and they begin a resharing by themselves"
+  - interval: 1m
+    input_series:
       - series: 'nym_api_conflicting_deposits_total{instance="one"}'
         values: "0x5 1x14 4x10"
       - series: 'nym_api_chain_proposals_open{instance="one"}'
@@ -177,7 +212,7 @@ tests:
           - exp_labels: { severity: page, instance: one }
             exp_annotations:
               summary: "1 of the signers answer one but do not sign with its key"
-              what_to_do: "its log names them; nym-api dkg status on each says what it lacks"
+              what_to_do: "its log names them, each with the reason; their operators get the cause as an alert"
       - eval_time: 55m
         alertname: MonitorCannotBuyTickets
         exp_alerts:

@@ -70,7 +70,7 @@ pub fn record(folder: &Path) -> Result<(), LocalnetError> {
 /// Removes only what a localnet made: a wrong `--home` must not cost anybody a folder.
 pub fn reset(folder: &Path, signers: u32) -> Result<(), LocalnetError> {
     let signers = (1..=signers).map(|number| format!("signer-{number}"));
-    let folders = ["chain", "credential-proxy", "epochs", "keys", "nodes", "ticketbooks"]
+    let folders = ["chain", "credential-proxy", "epochs", "keys", "nodes", "share-backups", "ticketbooks"]
         .map(String::from)
         .into_iter()
         .chain(signers);

@@ -68,6 +68,8 @@ pub fn prepare(
         let mut config = config(account, address, &url, &home, setup);
         config.base.network_env_file = std::path::absolute(env_file).map_err(|error| failed(account, &error))?;
         config.store(&home.join(CONFIG)).map_err(|error| failed(account, &error))?;
+        let share_backup = folder.join("share-backups").join(&account.role);
+        nym_api::config::ShareBackup::store(&config, &share_backup).map_err(|error| failed(account, &error))?;
         // Without nodes there is no mixnet contract.
         if setup.node_count() > 0 && accounts.first().is_some_and(|first| first.role == account.role) {
             let mut history = HistorySettings::load(&config).map_err(|error| failed(account, &error))?;

@@ -7,12 +7,15 @@ use std::time::Duration;
 use ed25519_dalek::VerifyingKey;
 use futures::future::join_all;
 use nym_api_requests::quorum::Signer;
-use nyxd_client::internals::ChainProposal;
-use nyxd_client::{QueryClient, redacted};
+use nyxd_client::internals::{ChainProposal, MAX_CLOCK_SKEW};
+use nyxd_client::{Ledger, QueryClient, redacted};
 use prometheus::{IntGauge, Registry};
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
 use tokio::time::timeout;
 
 use crate::context::{Context, PEER_TIMEOUT};
+use crate::impairments::Impairment;
 use crate::metrics::register;
 use crate::peer_polls::PeerPolls;
 use crate::shutdown::Shutdown;
@@ -27,6 +30,7 @@ pub(crate) struct Gauges {
     signers: IntGauge,
     answering: IntGauge,
     serving: IntGauge,
+    wrong_clock: IntGauge,
     threshold: IntGauge,
     rpc_nodes: IntGauge,
     rpc_nodes_answering: IntGauge,
@@ -35,9 +39,21 @@ pub(crate) struct Gauges {
     chain_proposals: IntGauge,
 }
 
+/// What a signer's status shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Condition {
+    Serving,
+    /// No answer, or one from somebody else.
+    Silent,
+    OtherTime,
+    OtherKeys,
+    Impaired,
+}
+
 /// Looks until the end, and logs who is missing whenever that changes.
 pub(crate) async fn watch(
     context: Arc<Context>,
+    ledger: Arc<dyn Ledger>,
     nodes: Vec<QueryClient>,
     gauges: Gauges,
     every: Duration,
@@ -48,7 +64,8 @@ pub(crate) async fn watch(
         if !polls.take(logged.is_empty().then(|| context.generations.version())) {
             continue;
         }
-        let look = futures::future::join(gauges.look_at_signers(&context), gauges.look_at_chain(&nodes));
+        let look =
+            futures::future::join(gauges.look_at_signers(&context), gauges.look_at_chain(&context, &*ledger, &nodes));
         let missing = tokio::select! {
             (signers, nodes) = look => [signers, nodes].concat(),
             () = shutdown.triggered() => return,
@@ -70,6 +87,10 @@ impl Gauges {
             signers: gauge("quorum_signers", "signers of the key in service, including this one"),
             answering: gauge("quorum_signers_answering", "signers that answer at their announced address"),
             serving: gauge("quorum_signers_serving", "signers that answer and sign with the same key as this one"),
+            wrong_clock: gauge(
+                "quorum_signers_other_time",
+                "signers whose clock differs from this one's by more than ten minutes",
+            ),
             threshold: gauge("quorum_threshold", "signers needed for a ticketbook"),
             rpc_nodes: gauge("rpc_nodes", "RPC nodes in the network file and this signer's settings"),
             rpc_nodes_answering: gauge("rpc_nodes_answering", "RPC nodes that answer and keep up with the others"),
@@ -83,19 +104,38 @@ impl Gauges {
     async fn look_at_signers(&self, context: &Context) -> Vec<String> {
         let Some(generation) = context.generations.in_service() else { return Vec::new() };
         let signers = &generation.public.signers;
-        let answers = join_all(signers.iter().map(|signer| serves(context, signer, generation.epoch_id()))).await;
+        let answers = join_all(signers.iter().map(|signer| condition(context, signer, generation.epoch_id()))).await;
         set(&self.signers, signers.len());
-        set(&self.answering, answers.iter().flatten().count());
-        set(&self.serving, answers.iter().flatten().filter(|serves| **serves).count());
+        let count = |condition| answers.iter().filter(|answer| **answer == condition).count();
+        set(&self.answering, signers.len() - count(Condition::Silent));
+        set(&self.serving, count(Condition::Serving));
+        set(&self.wrong_clock, count(Condition::OtherTime));
         set(&self.threshold, generation.public.threshold);
-        let missing = signers.iter().zip(answers).filter(|(_, serves)| *serves != Some(true));
-        missing.map(|(signer, _)| format!("signer {}", signer.api)).collect()
+        let describe = |(signer, condition): (&Signer, Condition)| {
+            let reason = match condition {
+                Condition::Serving => return None,
+                Condition::Silent => "does not answer",
+                Condition::OtherTime => "has another time than this one",
+                Condition::OtherKeys => "has no share of the key in service",
+                Condition::Impaired => "reports that it cannot sign",
+            };
+            Some(format!("signer {} {reason}", signer.api))
+        };
+        signers.iter().zip(answers).filter_map(describe).collect()
     }
 
     /// Returns the nodes that are down or behind.
-    async fn look_at_chain(&self, nodes: &[QueryClient]) -> Vec<String> {
+    async fn look_at_chain(&self, context: &Context, ledger: &dyn Ledger, nodes: &[QueryClient]) -> Vec<String> {
         let times = join_all(nodes.iter().map(block_time)).await;
         let latest = times.iter().flatten().max().copied().unwrap_or_default();
+        if context.is_enabled
+            && nodes.len() > 1
+            && let Ok(Ok(own)) = timeout(PEER_TIMEOUT, ledger.latest_block()).await
+        {
+            // A block from the future counts as one of now, so that no other node can take this signer out of service.
+            let newest = latest.min(context.now().await.unsigned_abs());
+            context.impairments.set(Impairment::NodeBehind, newest > own.time.saturating_add(MAX_CLOCK_SKEW));
+        }
         let (mut working, mut missing) = (Vec::new(), Vec::new());
         for (node, time) in nodes.iter().zip(times) {
             match time.filter(|time| latest - time <= MOST_LAG) {
@@ -121,11 +161,24 @@ impl Gauges {
     }
 }
 
-/// Whether it signs with the key of this DKG epoch; `None` if there is no answer, or one from somebody else.
-async fn serves(context: &Context, signer: &Signer, epoch_id: u64) -> Option<bool> {
-    let key = VerifyingKey::from_bytes(&signer.identity?).ok()?;
-    let status = context.peer(&signer.api).signer_status().await.ok().filter(|status| status.is_signed_by(&key))?.body;
-    Some(!status.signer_disabled && status.has_signing_keys && status.dkg_ecash_epoch_id == epoch_id)
+async fn condition(context: &Context, signer: &Signer, epoch_id: u64) -> Condition {
+    let key = signer.identity.and_then(|identity| VerifyingKey::from_bytes(&identity).ok());
+    let answer = context.peer(&signer.api).signer_status().await.ok();
+    let Some(status) =
+        answer.filter(|status| key.is_some_and(|key| status.is_signed_by(&key))).map(|status| status.body)
+    else {
+        return Condition::Silent;
+    };
+    let (time, now) = (OffsetDateTime::parse(&status.current_time, &Rfc3339), context.now().await);
+    if time.is_ok_and(|time| time.unix_timestamp().abs_diff(now) > MAX_CLOCK_SKEW) {
+        Condition::OtherTime
+    } else if !status.has_signing_keys || status.dkg_ecash_epoch_id != epoch_id {
+        Condition::OtherKeys
+    } else if status.signer_disabled {
+        Condition::Impaired
+    } else {
+        Condition::Serving
+    }
 }
 
 async fn block_time(node: &QueryClient) -> Option<u64> {

@@ -17,7 +17,7 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 use failure::Missing;
 pub(crate) use failure::exit_of;
-use nym_api::config::{Config, ConfigError, HistorySettings, MonitorPurchases, Secret, default_folder};
+use nym_api::config::{Config, ConfigError, HistorySettings, MonitorPurchases, Secret, ShareBackup, default_folder};
 use nym_api::dkg::doctor::{CheckResult, Checkup, check_contract_versions, check_up};
 use nym_api::dkg::{Reader, Store, status};
 use nym_api::{QuorumKind, Service, identity, instance, node, openapi_json};
@@ -255,6 +255,7 @@ impl Init {
         // With relative paths it would be another signer in every working directory.
         let mut config = Config::in_folder(&self.instance.id, &std::path::absolute(self.instance.folder())?);
         config.base.metrics_address = Some(METRICS_ADDRESS);
+        let share_backup = self.settings.share_backup.clone();
         let history = self.settings.history(&config)?;
         self.settings.apply(&mut config);
         config.ecash_signer.enabled = self.enable_zk_nym;
@@ -275,6 +276,9 @@ impl Init {
         if history != HistorySettings::default() {
             history.store(&config)?;
         }
+        if let Some(folder) = share_backup {
+            ShareBackup::store(&config, &folder)?;
+        }
         config.store(&path)?;
         nym_program::internals::give_to_folder_owner(&self.instance.folder(), started)?;
         let (path, identity) = (path.to_string_lossy(), upkeep::words(&identity));
@@ -286,6 +290,9 @@ impl Init {
 impl Run {
     async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
         let mut config = self.instance.load().await?;
+        if let Some(folder) = &self.settings.share_backup {
+            ShareBackup::store(&config, folder)?;
+        }
         let history = self.settings.history(&config)?;
         self.settings.apply(&mut config);
         if let Some(enabled) = self.enable_zk_nym {
@@ -321,6 +328,7 @@ async fn check(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> 
     config.check()?;
     check_words(&config)?;
     MonitorPurchases::load(&config)?;
+    ShareBackup::load(&config)?;
     HistorySettings::load(&config)?;
     output.print("the configuration is complete", &json!({ "ok": true }));
     Ok(ExitCode::SUCCESS)

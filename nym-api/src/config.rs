@@ -9,6 +9,7 @@ mod history;
 mod monitor;
 mod purchases;
 mod rewarding;
+mod share_backup;
 mod validator_rewarder;
 mod validators;
 
@@ -29,6 +30,8 @@ use nym_keyfiles::{FileError, empty_is_none, folder_of, write_private};
 pub use purchases::MonitorPurchases;
 pub use rewarding::{Rewarding, RewardingDebug};
 use serde::{Deserialize, Serialize};
+#[doc(hidden)]
+pub use share_backup::ShareBackup;
 use url::Url;
 pub use validator_rewarder::ValidatorRewarding;
 use zeroize::Zeroizing;

@@ -14,6 +14,8 @@ use url::Url;
 
 use crate::Clock;
 use crate::error::{ApiError, ApiResult};
+use crate::fence::Fence;
+use crate::impairments::{Impairment, Impairments};
 use crate::keys::{Generation, Generations, OwnShare};
 
 /// How long another signer may take for one answer.
@@ -28,6 +30,8 @@ pub(crate) struct Context {
     pub(crate) generations: Generations,
     /// Whether this process signs when it has a share.
     pub(crate) is_enabled: bool,
+    pub(crate) fence: Fence,
+    pub(crate) impairments: Impairments,
     clock: Clock,
     http: reqwest::Client,
 }
@@ -40,8 +44,10 @@ impl Context {
         generations: Generations,
         clock: Clock,
         is_enabled: bool,
+        fence: Fence,
+        impairments: Impairments,
     ) -> Result<Self, ClientError> {
-        Ok(Self { identity, generations, is_enabled, clock, http: http_client(PEER_TIMEOUT)? })
+        Ok(Self { identity, generations, is_enabled, fence, impairments, clock, http: http_client(PEER_TIMEOUT)? })
     }
 
     /// Unix seconds.
@@ -79,13 +85,20 @@ impl Context {
 
     /// This signer's share of a generation.
     pub(crate) fn own_share<'a>(&self, generation: &'a Generation) -> ApiResult<&'a OwnShare> {
+        if self.impairments.contains(Impairment::SecondCopy) {
+            return Err(ApiError::refused(
+                ErrorCode::NotASigner,
+                "this process is a second copy of a signer: use the other signers",
+            ));
+        }
         generation.own.as_ref().filter(|_| self.is_enabled).ok_or_else(|| {
+            let others = generation.public.signers.iter().filter(|signer| !self.is_this(signer));
             ApiError::refused(
                 ErrorCode::NotASigner,
                 format!(
                     "this API is not a signer of DKG epoch {}: use one of {}",
                     generation.epoch_id(),
-                    generation.public.signers.iter().map(|signer| signer.api.as_str()).collect::<Vec<_>>().join(", ")
+                    others.map(|signer| signer.api.as_str()).collect::<Vec<_>>().join(", ")
                 ),
             )
         })

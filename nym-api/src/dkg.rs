@@ -7,6 +7,7 @@
 //! | [`store`], [`record`] | what must survive a crash, on disk before the transaction that depends on it |
 //! | [`messages`] | messages in as few transactions as they fit |
 //! | [`controller`], [`driver`] | one step at a time, and the task that takes the steps |
+//! | `repair` | when this signer begins a resharing by itself |
 //! | [`status`], [`doctor`] | progress of all signers, and what to check before a ceremony |
 //!
 //! The arithmetic is that of [`nym_dkg::Ceremony`]. What counts is the same for every signer, because it is computed from
@@ -22,8 +23,11 @@ pub mod facts;
 pub mod machine;
 mod memory;
 pub mod messages;
+#[cfg(test)]
+mod models;
 mod reader;
 pub mod record;
+pub(crate) mod repair;
 pub mod status;
 pub mod step;
 pub mod store;

@@ -75,6 +75,7 @@ impl Rewarder {
             .with_evidence(self.clone());
         let (mut failures, mut voter) = (0_u32, descriptions::Voter::default());
         loop {
+            self.roles.context.fence.active().await;
             // First, so that the descriptions are approved before the roles are.
             voter.step(self).await;
             let step = if voter.early_until.is_some() { Ok(Step::Waiting) } else { driver.step().await };

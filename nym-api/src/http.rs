@@ -103,6 +103,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(ecash::spent_tickets_shard))
         .routes(route!(ecash::spent_tickets_aggregate))
         .routes(route!(ecash::unspent_attestations))
+        .routes(route!(memory::process))
         .routes(route!(memory::status))
         .routes(route!(memory::deposits))
         .routes(route!(memory::ticket))

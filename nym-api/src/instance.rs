@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use futures::future::BoxFuture;
 use nym_keyfiles::{FileError, failed, read, write_private, write_public};
 
-use crate::config::{Config, ConfigError, HistorySettings, MonitorPurchases};
+use crate::config::{Config, ConfigError, HistorySettings, MonitorPurchases, ShareBackup};
 pub use crate::format::{check_config_format, check_formats};
 use crate::storage::{self, StorageError};
 use crate::{QuorumKind, format};
@@ -139,6 +139,7 @@ fn fill<'a>(config: &'a Config, to: Config, folder: &'a Path) -> BoxFuture<'a, R
         // Not the tickets themselves: a restored copy would spend them again.
         copy_secret(&MonitorPurchases::file(config), &MonitorPurchases::file(&to))?;
         copy_secret(&HistorySettings::file(config), &HistorySettings::file(&to))?;
+        copy_secret(&ShareBackup::file(config), &ShareBackup::file(&to))?;
         QuorumKind::of(config).store(&to)?;
         format::record(&to)?;
         to.store(&config_file(folder))?;

@@ -9,6 +9,7 @@
 //! Everything is on disk before it is used: secrets as PEM files of mode 0600 under the names that operators know
 //! (`docs/protocol/nym-api.md` §1.3), the public part as one JSON file, so that a restart serves at once.
 
+mod backup;
 mod files;
 mod follower;
 mod record;
@@ -100,6 +101,7 @@ struct Shared {
     key_file: PathBuf,
     record_file: PathBuf,
     state: RwLock<State>,
+    backup: parking_lot::Mutex<Option<backup::Backup>>,
     changed: watch::Sender<u64>,
 }
 
@@ -150,6 +152,7 @@ impl Generations {
                 record_file: record_file.to_owned(),
                 state: RwLock::new(State { secrets, generations, in_service, replaced, is_recorded: true }),
                 changed: watch::channel(0).0,
+                backup: parking_lot::Mutex::default(),
             }),
         })
     }
@@ -160,6 +163,12 @@ impl Generations {
     /// # Errors
     /// [`KeyError::File`].
     pub fn store_secret(&self, epoch_id: u64, secret: &SecretKeyAuth) -> Result<(), KeyError> {
+        self.keep_secret(epoch_id, secret)?;
+        self.update_backup();
+        Ok(())
+    }
+
+    fn keep_secret(&self, epoch_id: u64, secret: &SecretKeyAuth) -> Result<(), KeyError> {
         let mut state = self.shared.state.write();
         if state.secrets.get(&epoch_id).is_some_and(|stored| **stored == *secret) {
             return Ok(());

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | [`service`], [`config`] | starting and stopping; what is set |
 //! | [`instance`], [`identity`] | what an operator keeps: copies of all files, the key that others know |
+//! | `fence`, `impairments` | whether this process is a second copy, and what else keeps it from working |
 //! | `format` | versions of what is stored |
 //! | `issuance` | signing ticketbooks, and publishing which |
 //! | [`spending`] | verifying tickets, and the lists of those that are spent |
@@ -53,10 +54,12 @@ mod directory;
 pub mod dkg;
 pub mod epochs;
 mod error;
+mod fence;
 mod format;
 mod history;
 mod http;
 pub mod identity;
+mod impairments;
 mod in_order;
 pub mod instance;
 mod issuance;
@@ -97,6 +100,26 @@ pub use service::{Handle, Service, ServiceError};
 #[cfg(test)]
 pub(crate) fn released(fixture: &str) -> std::path::PathBuf {
     std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/96829f30").join(fixture)
+}
+
+/// Visits every state of a model, and fails with the shortest path to one that breaks a property.
+#[cfg(test)]
+pub(crate) fn check_model<M>(model: M)
+where
+    M: stateright::Model<
+            State: std::hash::Hash + std::fmt::Debug + Clone + PartialEq + Send + Sync,
+            Action: std::fmt::Debug + Clone + PartialEq,
+        > + Send
+        + Sync
+        + 'static,
+{
+    use stateright::Checker as _;
+    let checker = model.checker().spawn_bfs().join();
+    checker.assert_properties();
+    #[allow(clippy::print_stdout, reason = "a test's output")]
+    {
+        println!("{} states", checker.unique_state_count());
+    }
 }
 
 /// A ticket of nobody, for tests of what is written.

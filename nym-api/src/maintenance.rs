@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use nym_api_requests::filter;
 use nym_api_requests::payouts::{PAYABLE_DAYS, RETENTION_DAYS};
-use nym_ecash::VALIDITY_DAYS;
+use nym_ecash::{EcashDay, VALIDITY_DAYS};
+use nyxd_client::internals::TimeBounds;
 
 use crate::config::EcashDebug;
 use crate::context::Context;
 use crate::error::ApiResult;
 use crate::issuance::Issuance;
+use crate::memory::{Memory, day_of};
 use crate::shutdown::Shutdown;
 use crate::spending::SpentTickets;
 use crate::storage::Storage;
@@ -22,6 +24,7 @@ const DAYS_OF_A_REQUEST: i64 = 15;
 #[derive(Debug)]
 pub(crate) struct Cleaner {
     pub(crate) context: Arc<Context>,
+    pub(crate) memory: Arc<Memory>,
     pub(crate) issuance: Arc<Issuance>,
     pub(crate) spent_tickets: Arc<SpentTickets>,
     pub(crate) storage: Storage,
@@ -32,29 +35,34 @@ impl Cleaner {
     /// Cleans until the end.
     pub(crate) async fn run(self, shutdown: Shutdown) {
         loop {
-            if let Err(error) = self.clean().await {
-                tracing::warn!(%error, "old data was not removed");
+            let mut pause = self.settings.stale_data_cleaner_interval;
+            match self.memory.time_bounds().await {
+                Ok(now) => {
+                    if let Err(error) = self.clean(now).await {
+                        tracing::warn!(%error, "old data was not removed");
+                    }
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "old data is kept until the chain confirms the time");
+                    pause = pause.min(self.settings.quorum_polling_rate);
+                }
             }
-            if !shutdown.sleep(self.settings.stale_data_cleaner_interval).await {
+            if !shutdown.sleep(pause).await {
                 return;
             }
         }
     }
 
     /// Removes issued ticketbooks, spent tickets, shards and evidence that are past their retention.
-    async fn clean(&self) -> ApiResult<()> {
-        let today = self.context.today().await?;
-        if let Ok(tomorrow) = today.plus_days(1) {
-            self.storage.vote_after_at_most(tomorrow).await?;
-        }
-        let debug = &self.settings;
+    async fn clean(&self, bounds: TimeBounds) -> ApiResult<()> {
+        self.memory.correct_dates(bounds).await?;
+        let (now, today, debug) = (bounds.earliest(), day_of(bounds.earliest())?, &self.settings);
         if let Ok(first) = today.minus_days(debug.issued_ticketbooks_retention_period_days) {
             self.storage.remove_issued_before(first).await?;
             self.issuance.commitments.forget_before(first);
         }
-        // With less, a late second payment could pass for the first (`docs/protocol/signer-memory.md` §6).
-        let kept = debug.verified_tickets_retention_period_days.max(RETENTION_DAYS);
-        if let Ok(first) = today.minus_days(kept) {
+        if let Some(first) = first_kept_day(bounds, debug.verified_tickets_retention_period_days) {
+            self.memory.note_erasure(first);
             let removed = self.spent_tickets.remove_before(first).await?;
             if removed > 0 {
                 tracing::info!(removed, "removed tickets that can no longer be spent");
@@ -64,7 +72,6 @@ impl Cleaner {
         if let Ok(first) = today.minus_days(PAYABLE_DAYS) {
             self.storage.forget_buyers_before(first).await?;
         }
-        let now = self.context.now().await;
         let days_ago = |days: i64| now.saturating_sub(days.saturating_mul(86_400));
         let kept = i64::from(debug.evidence_retention_period_days.max(u32::from(VALIDITY_DAYS) + 1));
         let removed = self.storage.remove_evidence(days_ago(kept), days_ago(DAYS_OF_A_REQUEST)).await?;
@@ -75,7 +82,7 @@ impl Cleaner {
             debug_assert!(filter::is_kept(first, today));
             self.spent_tickets.forget_before(first);
         }
-        if self.context.in_service().is_ok() {
+        if bounds.agree() && self.context.in_service().is_ok() {
             self.storage.forget_marks_except(&self.context.known_signers()).await?;
         }
         let pages = self.storage.give_back_space().await?;
@@ -84,4 +91,10 @@ impl Cleaner {
         }
         Ok(())
     }
+}
+
+/// The earliest spend date whose tickets are kept. With fewer days than [`RETENTION_DAYS`], a late second payment could pass for the
+/// first (`docs/protocol/signer-memory.md` §6).
+pub(crate) fn first_kept_day(now: TimeBounds, configured_days: u32) -> Option<EcashDay> {
+    EcashDay::containing(now.earliest()).and_then(|today| today.minus_days(configured_days.max(RETENTION_DAYS))).ok()
 }

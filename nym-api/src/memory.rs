@@ -7,6 +7,8 @@ mod comparison;
 mod handover;
 mod inheritance;
 mod inquiry;
+#[cfg(test)]
+mod models;
 mod peers;
 mod testimony;
 mod votes;
@@ -24,6 +26,7 @@ use nym_api_requests::payouts::RETENTION_DAYS;
 use nym_api_requests::quorum::KeyGeneration;
 use nym_api_requests::{Consumed, ErrorCode, SignedMessage};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
+use nyxd_client::internals::TimeBounds;
 use parking_lot::Mutex;
 use peers::{FORMER_RETENTION_DAYS, History};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -167,16 +170,49 @@ impl Memory {
     /// The first spend date for which this signer has all the tickets and votes that it ever recorded.
     async fn complete_from(&self) -> ApiResult<EcashDay> {
         let today = self.context.today().await?;
-        let lost_at = *self.state.lost_at.lock();
-        let after_loss = lost_at.and_then(|lost_at| EcashDay::containing(lost_at.saturating_add(86_400)).ok());
-        let after_upgrade = self.state.kept_from.min(today.minus_days(FORMER_RETENTION_DAYS).ok());
-        Ok(today.minus_days(RETENTION_DAYS).ok().max(after_loss).max(after_upgrade).unwrap_or(today))
+        Ok(complete_from(today, *self.state.lost_at.lock(), self.state.kept_from, *self.state.erased_before.lock()))
+    }
+
+    /// Notes, before it happens, that tickets of earlier days are erased.
+    pub(crate) fn note_erasure(&self, before: EcashDay) {
+        let mut erased_before = self.state.erased_before.lock();
+        *erased_before = Some(before).max(*erased_before);
+    }
+
+    pub(crate) async fn time_bounds(&self) -> ApiResult<TimeBounds> {
+        Ok(TimeBounds::read(self.chain.ledger().as_ref(), self.context.now().await).await?)
+    }
+
+    /// Corrects the dates that were noted while the clock was ahead.
+    pub(crate) async fn correct_dates(&self, now: TimeBounds) -> ApiResult<()> {
+        if !now.agree() {
+            return Ok(());
+        }
+        let latest = now.latest();
+        self.storage.vote_after_at_most(day_of(latest.saturating_add(86_400))?).await?;
+        if self.state.lost_at.lock().is_some_and(|lost_at| lost_at > latest.saturating_add(VOTING)) {
+            self.storage.lost_at_latest(latest).await?;
+            (*self.state.lost_at.lock(), *self.state.current.lock()) = (Some(latest), None);
+        }
+        Ok(())
+    }
+
+    /// Whether earlier deposits are refused here until there are new keys, or until [`FORGETTABLE`] has passed.
+    pub(crate) fn awaits_new_keys(&self, epoch_id: u64) -> bool {
+        let is_lost =
+            self.state.current.lock().is_some_and(|memory| memory.epoch_id == epoch_id && memory.lost_at.is_some());
+        is_lost && self.metrics.memory_pages_missing.get() > 0
+    }
+
+    /// Has the others confirm this database again, as after a start.
+    pub(crate) async fn doubt_records(&self) {
+        let records = self.storage.records().await.unwrap_or_default();
+        self.state.unconfirmed.lock().get_or_insert(AtStart { records, is_of_another: false });
     }
 
     /// Others may have voted for tickets that were spent up to this day, if they voted in this signer's place until now.
     async fn last_foreign_day(&self) -> ApiResult<EcashDay> {
-        let today = self.context.today().await?;
-        Ok(EcashDay::containing(self.context.now().await.saturating_add(VOTING)).unwrap_or(today))
+        day_of(self.time_bounds().await?.latest().saturating_add(VOTING))
     }
 
     /// Notes that others vote in this signer's place while it has no share of the keys in service. It records tickets of older
@@ -272,7 +308,10 @@ impl Memory {
 
     /// This database is older than what others heard of this signer, or may be.
     async fn lose_memory(&self, generation: &Generation, records: u64) -> ApiResult<()> {
-        let now = self.context.now().await;
+        // First by the clock alone: tickets are checked with the others also while the chain does not answer.
+        let clock = self.context.now().await;
+        *self.state.lost_at.lock() = Some(clock);
+        let now = self.time_bounds().await?.latest();
         *self.state.lost_at.lock() = Some(now);
         let outlook = self.chain.outlook().await?;
         // The keys on this disk may be old as well: it may have signed with later ones.
@@ -280,7 +319,7 @@ impl Memory {
         let memory = GenerationMemory { epoch_id, first_deposit: outlook.next_deposit, lost_at: Some(now) };
         let identity = self.context.identity.verifying_key().to_bytes();
         self.begin_voting().await;
-        self.storage.lose_memory(memory, records, self.context.today().await?, identity).await?;
+        self.storage.lose_memory(memory, records, day_of(now)?, identity).await?;
         *self.state.current.lock() = Some(memory);
         *self.state.unconfirmed.lock() = None;
         tracing::error!(
@@ -288,8 +327,8 @@ impl Memory {
             first_deposit = memory.first_deposit,
             "this database is older than the state last reported to other signers, or belongs to another identity: it \
              was restored from a backup, or the disk was lost. Tickets and payouts that it may have forgotten are \
-             checked with the other signers. Earlier deposits are served again after eight days, or after the next \
-             key generation"
+             checked with the other signers. Earlier deposits are served again after the next key generation, which this \
+             signer begins by itself, or else after eight days"
         );
         Ok(())
     }
@@ -324,6 +363,8 @@ pub(crate) struct State {
     lost_at: Mutex<Option<i64>>,
     /// An earlier release may have removed tickets spent before this day.
     kept_from: Option<EcashDay>,
+    /// This release has erased those spent before this day.
+    erased_before: Mutex<Option<EcashDay>>,
     history: tokio::sync::Mutex<Option<History>>,
     /// The latest proposal when this signer started, got new keys or noticed a loss.
     last_earlier_proposal: tokio::sync::Mutex<Option<u64>>,
@@ -354,6 +395,7 @@ impl State {
             current: Mutex::default(),
             lost_at: Mutex::new(lost_at),
             kept_from,
+            erased_before: Mutex::new(storage.erased_before().await?),
             history: tokio::sync::Mutex::default(),
             last_earlier_proposal: tokio::sync::Mutex::default(),
             attempts: Mutex::default(),
@@ -409,6 +451,23 @@ struct AtStart {
 
 /// Who reads a page of former signers' deposits, and the last attempt.
 type Turn = Arc<tokio::sync::Mutex<Option<Attempt>>>;
+
+/// The first spend date from which a signer has every ticket and vote that it has recorded.
+fn complete_from(
+    today: EcashDay,
+    lost_at: Option<i64>,
+    kept_from: Option<EcashDay>,
+    erased_before: Option<EcashDay>,
+) -> EcashDay {
+    let after_loss = lost_at.and_then(|lost_at| EcashDay::containing(lost_at.saturating_add(86_400)).ok());
+    let after_upgrade = kept_from.min(today.minus_days(FORMER_RETENTION_DAYS).ok());
+    today.minus_days(RETENTION_DAYS).ok().max(after_loss).max(after_upgrade).max(erased_before).unwrap_or(today)
+}
+
+pub(crate) fn day_of(time: i64) -> ApiResult<EcashDay> {
+    EcashDay::containing(time)
+        .map_err(|error| ApiError::refused(ErrorCode::DateOutOfRange, format!("the time is wrong: {error}")))
+}
 
 /// Whether a mark is that of the owner of an identity key.
 fn is_of(mark: &SignedMessage<MemoryMark>, identity: &[u8; 32]) -> bool {

@@ -63,6 +63,9 @@ pub struct Metrics {
     pub node_disagreements: IntCounter,
     /// Deposits for which this signer and another have signed different requests.
     pub(crate) conflicting_deposits: IntCounter,
+    pub(crate) impaired: IntGaugeVec,
+    pub(crate) members_without_share: IntGauge,
+    pub(crate) share_backed_up: IntGauge,
     pub(crate) history: crate::history::Gauges,
     pub(crate) solvency: crate::solvency::Gauges,
     pub(crate) availability: crate::availability::Gauges,
@@ -291,6 +294,18 @@ impl Metrics {
             conflicting_deposits: counter(
                 "conflicting_deposits_total",
                 "deposits for which another signer has signed another request",
+            ),
+            impaired: crate::impairments::Impairments::gauges(&registry),
+            members_without_share: register(
+                &registry,
+                IntGauge::new(
+                    "nym_api_quorum_members_without_share",
+                    "voting members that the key in service has no share for",
+                ),
+            ),
+            share_backed_up: register(
+                &registry,
+                IntGauge::new("nym_api_share_backed_up", "1 if the share backup has every key share of this signer"),
             ),
             history: crate::history::Gauges::new(&registry),
             solvency: crate::solvency::Gauges::new(&registry),

@@ -96,6 +96,9 @@ fn ledger_at(
     network: &Network,
     metrics: &Metrics,
 ) -> Result<Arc<dyn Ledger>, ClientError> {
+    if !config.base.chain_time {
+        nyxd_client::internals::refuse_reverts(&queries);
+    }
     let queries = watcher.attach(queries);
     let mut first: Arc<dyn Ledger> = match &config.base.mnemonic {
         Some(mnemonic) => {

@@ -54,6 +54,9 @@ impl Proposals {
         let QuorumContracts { ecash, group, multisig, .. } = &self.chain.contracts;
         let mut changes = self.chain.watcher.changes([ecash.address(), group.address(), multisig.address()]);
         while shutdown.sleep(every).await {
+            if !self.context.fence.is_active() {
+                continue;
+            }
             if changes.take() || self.has_business().await {
                 match self.chain.is_member().await {
                     Ok(answer) => is_member = answer,

@@ -4,30 +4,34 @@ mod ceremonies;
 mod roles;
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, OptionFuture};
 use futures::{FutureExt as _, TryFutureExt as _};
 use nym_epochs::mixnet_of;
+use nym_io::net::TcpListener;
+use nym_keyfiles::FileLock;
 use nym_network::Network;
 use nyxd_client::network_monitors::NetworkMonitors;
 use nyxd_client::{ClientError, Ledger, QuorumContracts, parse_address};
 pub(crate) use roles::Roles;
-use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use crate::chain::QuorumChain;
-use crate::config::{Config, ConfigError, HistorySettings, MonitorPurchases};
+use crate::config::{Config, ConfigError, HistorySettings, MonitorPurchases, ShareBackup};
 use crate::context::Context;
 #[doc(hidden)]
 #[allow(deprecated, reason = "its old path")]
 pub use crate::deprecated::connect;
 use crate::directory::Directory;
-use crate::dkg::CeremonyError;
+use crate::dkg::{CeremonyError, repair};
 use crate::epochs::{ConfirmedHistory, Rewarder};
+use crate::fence::{CopyCheck, Fence};
 use crate::http::{self, Access};
 use crate::identity::{self, IdentityError};
+use crate::impairments::Impairments;
 use crate::keys::{Generations, KeyError, KeyFollower};
 use crate::memory::Memory;
 use crate::metrics::Metrics;
@@ -104,6 +108,7 @@ pub struct Handle {
     servers: Vec<JoinHandle<()>>,
     metrics_address: SocketAddr,
     tasks: Vec<JoinHandle<()>>,
+    _lock: FileLock,
 }
 
 impl Service {
@@ -185,8 +190,14 @@ impl Service {
                 });
                 handle.tasks.push(tasks::spawn(rewarder.run(changes, handle.shutdown.clone())));
             }
-            if config.ecash_signer.enabled && ledger.sender().is_some() {
-                let ceremonies = ceremonies::start(&config, network, ledger, ceremony_changes, &handle, chain_id)?;
+            if let Some(address) = signer_address(&config, ledger.as_ref()) {
+                let (memory, every) =
+                    (handle.roles.memory.clone(), VITALS_EVERY * config.ecash_signer.debug.quorum_polling_rate);
+                let copy_check = Arc::new(CopyCheck::new(memory.clone(), address));
+                handle.tasks.push(tasks::spawn(copy_check.clone().run(every, handle.shutdown.clone())));
+                handle.tasks.push(tasks::spawn(repair::run(memory, every, handle.shutdown.clone())));
+                let ceremonies =
+                    ceremonies::start(&config, network, ledger, ceremony_changes, copy_check, &handle, chain_id)?;
                 handle.tasks.push(ceremonies);
             }
             Ok(handle)
@@ -219,11 +230,15 @@ impl Service {
     ) -> BoxFuture<'_, Result<Handle, ServiceError>> {
         Box::pin(async move {
             format::check_formats(&config).await?;
+            let lock = lock(&config.node_status_api.storage_paths.database_path)?;
             let purchases = MonitorPurchases::load(&config)?;
             let history_store = history::store(&config, &history, network)?;
             let (ledger, ecash) = (chain.ledger().clone(), chain.contracts.ecash.clone());
             let generations =
                 Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &config.generations_file())?;
+            if let Some(folder) = ShareBackup::load(&config)?.folder {
+                generations.back_up_in(&folder);
+            }
             let configured = &config.node_status_api.storage_paths.database_path;
             let existing = if configured.exists() { configured.clone() } else { upstream::locate(configured).await };
             // Before the database is made.
@@ -244,7 +259,10 @@ impl Service {
                  deposit can buy two ticketbooks"
                 );
             }
-            let context = Arc::new(Context::new(identity, generations, clock, config.ecash_signer.enabled)?);
+            let fence = Fence::new(network.is_some() && signer_address(&config, ledger.as_ref()).is_some());
+            let impairments = Impairments::new(metrics.impaired.clone());
+            let context =
+                Arc::new(Context::new(identity, generations, clock, config.ecash_signer.enabled, fence, impairments)?);
             let allow_illegal_ips = config.describe_cache.debug.allow_illegal_ips;
             let directory = Directory::new(
                 context.clone(),
@@ -290,7 +308,9 @@ impl Service {
                     tasks.push(tasks::spawn(monitor.run(look, shutdown.clone())));
                 }
             }
+            let ledger = chain.ledger().clone();
             let vitals = Vitals {
+                context: context.clone(),
                 chain,
                 storage: storage.clone(),
                 database: database.clone(),
@@ -300,10 +320,11 @@ impl Service {
             let rate = VITALS_EVERY * settings.quorum_polling_rate;
             tasks.push(tasks::spawn(vitals.watch(rate, shutdown.clone())));
             let nodes = network.map(|network| node::connect_each(&config, network)).unwrap_or_default();
-            let watch = availability::watch(context, nodes, metrics.availability.clone(), rate, shutdown.clone());
+            let watch =
+                availability::watch(context, ledger, nodes, metrics.availability.clone(), rate, shutdown.clone());
             tasks.push(tasks::spawn(watch));
             tracing::info!(%address, "nym-api serves");
-            Ok(Handle { address, metrics_address, roles, metrics, storage, shutdown, servers, tasks })
+            Ok(Handle { address, metrics_address, roles, metrics, storage, shutdown, servers, tasks, _lock: lock })
         })
     }
 }
@@ -383,6 +404,21 @@ impl Drop for Handle {
         self.shutdown.trigger();
         self.tasks.iter().for_each(JoinHandle::abort);
     }
+}
+
+/// Where this process says that it is, if it takes part in key generations.
+fn signer_address(config: &Config, ledger: &dyn Ledger) -> Option<url::Url> {
+    config.ecash_signer.announce_address.clone().filter(|_| config.ecash_signer.enabled && ledger.sender().is_some())
+}
+
+/// Keeps other processes from this database and the files beside it.
+fn lock(database: &Path) -> Result<FileLock, ConfigError> {
+    let file = database.with_extension("lock");
+    let folder = file.parent().unwrap_or(Path::new(""));
+    std::fs::create_dir_all(folder).map_err(nym_keyfiles::failed("create", folder))?;
+    FileLock::try_new(&file)?.ok_or_else(|| {
+        ConfigError::Invalid(format!("another nym-api is running in {}: stop it first", folder.display()))
+    })
 }
 
 fn quorum_chain(config: &Config, contracts: QuorumContracts<Arc<dyn Ledger>>) -> QuorumChain {

@@ -32,10 +32,14 @@ pub use buyers::Contest;
 pub use counts::IssuedCount;
 pub use deposits::{IssueOutcome, IssuedRecord, RequestIdentity, StoredRequest};
 pub use globals::GlobalKind;
+#[cfg(test)]
+pub(crate) use memory::list_entry;
 pub use memory::{GenerationMemory, Inheritance, Recollection};
 pub(crate) use migration::check_version;
 pub use obstacles::{Flaw, Obstacle};
 pub use payees::{Payee, Stated};
+#[cfg(test)]
+pub(crate) use payouts::Recorded;
 pub(crate) use payouts::Terms;
 pub use quorum::{DoubleSpendRecord, ForfeitRecord, PAGE};
 pub use redemptions::{Batch, Promise};

@@ -89,6 +89,7 @@ impl ValidatorRewarder {
         tracing::info!(%account, daily_budget, "the validator rewarder {mode}, after each whole period and day");
         let work = async {
             loop {
+                self.context.fence.active().await;
                 let parts = [
                     ("blocks", self.count_blocks().await),
                     ("issuance", self.check_issuance().await),

@@ -1,18 +1,25 @@
 //! Looks once in a while at what would stop this signer, so that somebody hears of it before.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
-use nyxd_client::internals::Changes;
+use nyxd_client::internals::{Changes, MAX_CLOCK_SKEW};
 use tokio::time::Instant;
 
 use crate::chain::QuorumChain;
+use crate::context::Context;
+use crate::impairments::Impairment;
 use crate::metrics::{self, Metrics};
 use crate::shutdown::Shutdown;
 use crate::storage::Storage;
 
+/// The longest pause while the signer cannot work: buyers stay away until it says that it can.
+const IMPAIRED_PAUSE: Duration = Duration::from_secs(2);
+
 /// What is looked at.
 pub(crate) struct Vitals {
+    pub(crate) context: Arc<Context>,
     pub(crate) chain: QuorumChain,
     pub(crate) storage: Storage,
     pub(crate) database: PathBuf,
@@ -42,7 +49,10 @@ impl Vitals {
                 () = shutdown.triggered() => return,
                 () = self.look_at_chain(&mut seen, &mut changes) => {}
             }
-            if !shutdown.sleep(every).await {
+            let is_impaired = [Impairment::Disk, Impairment::NodeSilent]
+                .into_iter()
+                .any(|cause| self.context.impairments.contains(cause));
+            if !shutdown.sleep(if is_impaired { every.min(IMPAIRED_PAUSE) } else { every }).await {
                 return;
             }
         }
@@ -53,6 +63,12 @@ impl Vitals {
     }
 
     async fn look_at_files(&self) {
+        if self.context.is_enabled {
+            self.context.impairments.set(Impairment::Disk, !self.storage.takes_writes().await);
+        }
+        let generations = self.context.generations.clone();
+        let is_backed_up = crate::tasks::blocking(move || generations.update_backup()).await;
+        self.metrics.share_backed_up.set(is_backed_up.unwrap_or(false).into());
         self.gauges().database.set(size(&self.database));
         match free_space(&self.database) {
             Ok(free) => self.gauges().free_disk.set(free),
@@ -69,9 +85,16 @@ impl Vitals {
 
     async fn look_at_chain(&self, seen: &mut Seen, changes: &mut Changes) {
         let ledger = self.chain.ledger();
-        let time = ledger.latest_block().await.map_or(seen.block_time, |block| block.time.cast_signed());
-        if time != seen.block_time {
-            (seen.block_time, seen.at) = (time, Instant::now());
+        let latest = ledger.latest_block().await.ok().map(|block| block.time.cast_signed());
+        if self.context.is_enabled {
+            let limit = self.context.now().await.saturating_add_unsigned(MAX_CLOCK_SKEW);
+            self.context.impairments.set(Impairment::NodeSilent, latest.is_none());
+            self.context.impairments.set(Impairment::ClockBehind, latest.is_some_and(|time| time > limit));
+        }
+        let time = latest.unwrap_or(seen.block_time);
+        // A node that goes back has no new block.
+        if time > std::mem::replace(&mut seen.block_time, time) {
+            seen.at = Instant::now();
         }
         self.gauges().silence.set(gauge(seen.at.elapsed().as_secs()));
         if !changes.take() {

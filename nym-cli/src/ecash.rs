@@ -238,6 +238,7 @@ pub async fn issue_to_file(
     })?;
     let unfinished =
         |cause: CliError| CliError::Unfinished { done: "the ticketbook is bought".into(), cause: Box::new(cause) };
+    buyer.fetch_public_data_of(held.epoch_id, held.expiration).await.map_err(|error| unfinished(error.into()))?;
     let data = buyer.store.bundle(&held, export.include).await.map_err(|error| unfinished(error.into()))?;
     files::write_secret(&export.file, &data, export.base58).map_err(unfinished)?;
     once_sent("its store keeps a copy, which must never be spent or exported", buyer.store.hand_over(&held).await);

@@ -2,6 +2,7 @@
 
 mod chain_proposals;
 pub(crate) mod direct_requests;
+mod time_bounds;
 mod upstream_ledger;
 mod watcher;
 
@@ -11,6 +12,7 @@ use cosmwasm_std::Decimal;
 pub use direct_requests::{record_requests_in, timing_warning};
 use nym_network::TrustAnchor;
 use tendermint::validator::{Info, Set};
+pub use time_bounds::{MAX_CLOCK_SKEW, TimeBounds};
 pub use upstream_ledger::UpstreamLedger;
 pub use watcher::{Changes, Watcher};
 
@@ -22,6 +24,11 @@ use crate::{ClientError, LightClient, ProofError, ProvedState, QueryClient};
 /// A client of each of the pool's endpoints, without failover.
 pub fn single_clients(pool: &QueryClient) -> Vec<QueryClient> {
     pool.single_clients()
+}
+
+/// Makes a client and its clones refuse answers from earlier blocks on loopback too, where a development chain may have been reverted.
+pub fn refuse_reverts(chain: &QueryClient) {
+    chain.rpc().refuse_reverts();
 }
 
 /// One query of a module of the chain.

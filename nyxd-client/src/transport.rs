@@ -119,6 +119,9 @@ pub(crate) async fn dial(url: &Url) -> io::Result<TcpStream> {
     if crate::fronting::is_in_use(url) {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "WebSockets are not fronted"));
     }
+    if nym_io::runtime::is_simulated() {
+        return Err(io::Error::new(io::ErrorKind::Unsupported, "a simulation has no subscriptions"));
+    }
     match Proxy::for_url(url) {
         Some(proxy) => proxy.tunnel(connect(&proxy.address()).await?).await,
         None => connect(&host_and_port(url).ok_or(io::ErrorKind::InvalidInput)?).await,

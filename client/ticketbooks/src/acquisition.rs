@@ -128,6 +128,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                 Err(error) => return Err(error),
             }
         }
+        self.require_ready_signers(&self.generation().await?, self.today().await?.default_expiration()?).await?;
         let (purchase, deposit_id) = self.begin(user, key, ticket_type, progress).await?;
         let book = self.collect(purchase, deposit_id, progress).await.map_err(|error| error.after(deposit_id))?;
         self.store.mark_unspent(&book).await;
@@ -184,6 +185,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// # Errors
     /// When the store cannot be read.
     pub async fn recover(&self, progress: &mut (dyn FnMut(Progress) + Send)) -> Result<Vec<Recovered>> {
+        self.fetch_missing_public_data().await?;
         let mut outcomes = Vec::new();
         for purchase in self.store.purchases().await? {
             let (ticket_type, known_as_missed) = (purchase.ticket_type, purchase.stage.is_missed());
@@ -195,6 +197,20 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             });
         }
         Ok(outcomes)
+    }
+
+    /// An earlier release could store a ticketbook without what spending it needs.
+    async fn fetch_missing_public_data(&self) -> Result<()> {
+        let today = EcashDay::containing((self.clock)())?;
+        for held in self.store.ticketbooks().await? {
+            if held.left() > 0
+                && !held.expiration.is_expired(today)
+                && let Err(error) = self.fetch_public_data_of(held.epoch_id, held.expiration).await
+            {
+                tracing::warn!(%error, "a ticketbook cannot be spent yet");
+            }
+        }
+        Ok(())
     }
 
     /// Goes on with one purchase; `None` when it turns out that nothing was paid for it.
@@ -281,6 +297,8 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     ) -> Result<IssuedTicketBook> {
         self.store.asking(purchase.id).await?;
         let mut generation = self.generation().await?;
+        // The keys may have changed since the purchase began.
+        self.fetch_public_data(&generation, purchase.expiration).await?;
         for _ in 0..KEY_CHANGES {
             let mut collection = Collection::new(&purchase, &generation);
             self.ask(&mut collection, &purchase, &generation, deposit_id, progress).await?;

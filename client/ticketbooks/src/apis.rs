@@ -6,6 +6,7 @@ use std::time::Duration;
 use nym_api_requests::client::{ClientError, http_client};
 use nym_api_requests::ecash::BlindSignRequestBody;
 use nym_api_requests::filter::{ShardKind, SpentTicketsStatus};
+use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::{ErrorCode, NymApiClient};
 use nym_ecash::{BlindedSignature, CoinIndexSignature, EcashDay, ExpirationDateSignature};
 use url::Url;
@@ -37,6 +38,12 @@ pub trait Apis: Sync {
         api: &Url,
         epoch_id: u64,
     ) -> impl Future<Output = Result<Vec<CoinIndexSignature>, String>> + Send;
+
+    /// Whether a signer works, or `None` if it lacks the route. For this project's programs alone.
+    #[doc(hidden)]
+    fn signer_status(&self, _api: &Url) -> impl Future<Output = Result<Option<SignerStatusBody>, String>> + Send {
+        std::future::ready(Ok(None))
+    }
 
     /// The lengths of a signer's lists of spent tickets. By default there are no lists.
     fn spent_tickets(&self, api: &Url) -> impl Future<Output = Result<SpentTicketsStatus, String>> + Send {
@@ -112,6 +119,13 @@ impl Apis for HttpApis {
         let answer = self.api(api).aggregated_coin_indices_signatures(Some(epoch_id)).await;
         let answer = answer.map_err(|reason| reason.to_string())?;
         of_epoch(epoch_id, answer.epoch_id).map(|()| answer.signatures)
+    }
+
+    async fn signer_status(&self, api: &Url) -> Result<Option<SignerStatusBody>, String> {
+        match self.api(api).signer_status().await {
+            Err(error) if error.is_unknown_route() => Ok(None),
+            status => status.map(|status| Some(status.body)).map_err(|reason| reason.to_string()),
+        }
     }
 
     async fn spent_tickets(&self, api: &Url) -> Result<SpentTicketsStatus, String> {

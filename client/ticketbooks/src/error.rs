@@ -127,8 +127,8 @@ pub enum TicketbookError {
     /// The same of a deposit's second request.
     #[error("{0}; signers may have signed an earlier request for that deposit, so it does not block a new purchase")]
     SecondRequest(Box<TicketbookError>),
-    /// No API gave usable public signatures.
-    #[error("no API returned the {what} of epoch {epoch_id}: {}", listed(tried))]
+    /// No API gave usable public signatures, or too few signers are ready to sign.
+    #[error("{}: {}", unavailable(what, *epoch_id), listed(tried))]
     Unavailable {
         /// What was asked for.
         what: &'static str,
@@ -213,6 +213,14 @@ impl TicketbookError {
 
     pub(crate) fn corrupt(what: &'static str) -> impl FnOnce(EcashError) -> Self {
         move |reason| Self::Corrupt { what, reason: reason.to_string() }
+    }
+}
+
+fn unavailable(what: &str, epoch_id: u64) -> String {
+    if what == crate::readiness::READY_SIGNERS {
+        format!("too few signers of epoch {epoch_id} can sign now, so nothing was paid")
+    } else {
+        format!("no API returned the {what} of epoch {epoch_id}")
     }
 }
 

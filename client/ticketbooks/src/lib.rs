@@ -41,6 +41,7 @@ mod progress;
 mod proxy;
 mod public_data;
 mod purchase_key;
+mod readiness;
 mod spending;
 mod spent;
 pub mod store;

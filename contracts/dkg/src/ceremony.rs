@@ -3,16 +3,16 @@
 //! A ceremony ends in one of two ways: its keys go into service, or the keys that were in service stay there and the
 //! ceremony is tried again. Only when there are no keys yet, the next attempt begins at once.
 
-use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp};
+use cosmwasm_std::{DepsMut, Env, Event, MessageInfo, Response, StdError, StdResult, Storage, Timestamp};
 use nym_contracts_common::admin_actions::changed;
 
 use crate::completion::{is_complete, obstacle, threshold_of};
-use crate::constants::{MAX_RETRY_DELAY_SECS, events};
+use crate::constants::{MAX_RETRY_DELAY_SECS, REPAIR_BURST, REPAIR_INTERVAL_SECS, events};
 use crate::error::ContractError;
 use crate::msg::matters;
 use crate::state::{
-    ADMIN, EPOCH_THRESHOLDS, FAILURES, GENERATIONS, Generation, KEYS_IN_SERVICE, LAST_EPOCH_ID, PENDING_RETRY, RULES,
-    THRESHOLD, load_epoch, recent_generations, save_epoch,
+    ADMIN, EPOCH_THRESHOLDS, FAILURES, GENERATIONS, Generation, IS_REPAIR, KEYS_IN_SERVICE, LAST_EPOCH_ID, NEXT_REPAIR,
+    PENDING_RETRY, RULES, STATE, THRESHOLD, load_epoch, recent_generations, save_epoch,
 };
 use crate::types::{CeremonyFailure, Epoch, EpochId, EpochState, PendingRetry, StateProgress, TimeConfiguration};
 
@@ -27,7 +27,7 @@ pub(crate) fn initiate(deps: DepsMut, env: &Env, info: &MessageInfo) -> Result<R
     Ok(Response::new().add_event(begin(deps.storage, env, false)?))
 }
 
-/// Begins a ceremony while keys are in service.
+/// Begins a ceremony while keys are in service. The admin's replaces one that a member has begun.
 #[inline(never)]
 pub(crate) fn trigger(
     deps: DepsMut,
@@ -35,9 +35,15 @@ pub(crate) fn trigger(
     info: &MessageInfo,
     resharing: bool,
 ) -> Result<Response, ContractError> {
+    if resharing
+        && !ADMIN.is_admin(deps.as_ref(), &info.sender)?
+        && STATE.load(deps.storage)?.group_addr.is_voting_member(&deps.querier, &info.sender, None)?.is_some()
+    {
+        return repair(deps.storage, env);
+    }
     ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
     let current = load_epoch(deps.storage)?.state;
-    if !current.is_in_progress() {
+    if !current.is_in_progress() && !IS_REPAIR.exists(deps.storage) {
         return Err(ContractError::CeremonyRunning { current });
     }
     if resharing && !KEYS_IN_SERVICE.exists(deps.storage) {
@@ -45,7 +51,33 @@ pub(crate) fn trigger(
     }
     changed(deps.storage, matters::CEREMONY)?;
     FAILURES.remove(deps.storage);
+    IS_REPAIR.remove(deps.storage);
     Ok(Response::new().add_event(begin(deps.storage, env, resharing)?))
+}
+
+/// Begins a resharing for a member. It leaves the admin's decisions alone: a retry that waits, and actions that are voted on.
+#[inline(never)]
+fn repair(storage: &mut dyn Storage, env: &Env) -> Result<Response, ContractError> {
+    let (current, now) = (load_epoch(storage)?.state, env.block.time);
+    if !KEYS_IN_SERVICE.exists(storage) {
+        return Err(ContractError::NothingToReshare);
+    }
+    if !current.is_in_progress() {
+        return Err(ContractError::CeremonyRunning { current });
+    }
+    if PENDING_RETRY.exists(storage) {
+        return Err(StdError::generic_err("a failed ceremony will be tried again, and includes every member").into());
+    }
+    let next = NEXT_REPAIR.may_load(storage)?.unwrap_or_default().seconds();
+    if next > now.seconds() {
+        let reason =
+            format!("members may begin the next resharing in {} seconds; the admin can now", next - now.seconds());
+        return Err(StdError::generic_err(reason).into());
+    }
+    let saved_since = now.seconds().saturating_sub((REPAIR_BURST - 1) * REPAIR_INTERVAL_SECS);
+    NEXT_REPAIR.save(storage, &Timestamp::from_seconds(next.max(saved_since) + REPAIR_INTERVAL_SECS))?;
+    IS_REPAIR.save(storage, &true)?;
+    Ok(Response::new().add_event(begin(storage, env, true)?))
 }
 
 /// Gives the running ceremony up, and forgets a retry.
@@ -60,6 +92,7 @@ pub(crate) fn cancel(deps: DepsMut, env: &Env, info: &MessageInfo) -> Result<Res
     changed(deps.storage, matters::CEREMONY)?;
     PENDING_RETRY.remove(deps.storage);
     FAILURES.remove(deps.storage);
+    IS_REPAIR.remove(deps.storage);
     let mut events = Vec::new();
     if running {
         events.push(failure_event(epoch.epoch_id, CeremonyFailure::Cancelled {}));
@@ -153,23 +186,33 @@ fn succeed(
     resharing: bool,
 ) -> Result<Vec<Event>, ContractError> {
     let now = env.block.time;
+    let mut spare_before = 0;
     if let Some(old) = KEYS_IN_SERVICE.may_load(storage)? {
-        GENERATIONS.update(storage, old, |generation| match generation {
-            Some(generation) => Ok(Generation { retired_at: Some(now), ..generation }),
-            None => Err(cosmwasm_std::StdError::not_found("the key generation in service")),
-        })?;
+        let generation = GENERATIONS.load(storage, old)?;
+        spare_before = generation.spare_shares();
+        GENERATIONS.save(storage, old, &Generation { retired_at: Some(now), ..generation })?;
     }
     let threshold = THRESHOLD.load(storage)?;
     put_into_service(storage, &epoch, threshold, resharing, now)?;
-    // What was decided for want of these keys has come to pass.
-    changed(storage, matters::CEREMONY)?;
+    if !IS_REPAIR.exists(storage) {
+        // What was decided for want of these keys has come to pass.
+        changed(storage, matters::CEREMONY)?;
+    }
+    IS_REPAIR.remove(storage);
     FAILURES.remove(storage);
     epoch.state = EpochState::InProgress;
     epoch.deadline = Some(now.plus_seconds(epoch.time_configuration.in_progress_time_secs));
     let keys = Event::new(events::KEYS_IN_SERVICE)
         .add_attribute("epoch_id", epoch.epoch_id.to_string())
         .add_attribute("threshold", threshold.to_string());
-    Ok(vec![keys, enter(storage, env, &epoch)?])
+    let spare = u64::from(epoch.state_progress.verified_keys).saturating_sub(threshold);
+    let warning = (spare < spare_before).then(|| {
+        Event::new(events::FEWER_SPARE_SHARES)
+            .add_attribute("epoch_id", epoch.epoch_id.to_string())
+            .add_attribute("spare", spare.to_string())
+            .add_attribute("before", spare_before.to_string())
+    });
+    Ok([keys, enter(storage, env, &epoch)?].into_iter().chain(warning).collect())
 }
 
 /// Ends outgoing keys before their time, because they leaked. Resharings keep the master key, so all outgoing generations

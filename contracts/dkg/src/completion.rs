@@ -8,7 +8,7 @@ use nym_contracts_common::quorum::{is_undecided, proposal_status};
 use crate::constants::MAX_MEMBERS;
 use crate::error::ContractError;
 use crate::state::{
-    COMPLETE_DEALINGS, EPOCH_DEALERS, GENERATIONS, KEYS_IN_SERVICE, RULES, SHARE_PROPOSALS, STATE, THRESHOLD,
+    COMPLETE_DEALINGS, EPOCH_DEALERS, GENERATIONS, IS_REPAIR, KEYS_IN_SERVICE, RULES, SHARE_PROPOSALS, STATE, THRESHOLD,
 };
 use crate::types::{CeremonyFailure, Epoch, EpochId, EpochState, ProposalId};
 
@@ -52,6 +52,7 @@ pub(crate) fn obstacle(deps: Deps, epoch: &Epoch) -> Result<Option<CeremonyFailu
         }
         EpochState::PublicKeySubmission { resharing } => {
             let (registered, needed) = (progress.registered_dealers, needed_dealers(deps, &voting_members(deps)?)?);
+            let needed = needed.max(needed_holders(deps, registered)?);
             if registered < needed {
                 return Ok(Some(CeremonyFailure::TooFewDealers { registered, needed }));
             }
@@ -74,7 +75,8 @@ pub(crate) fn obstacle(deps: Deps, epoch: &Epoch) -> Result<Option<CeremonyFailu
             (submitted < needed).then_some(CeremonyFailure::TooFewKeyShares { submitted, needed })
         }
         EpochState::VerificationKeyFinalization { .. } => {
-            let (verified, needed) = (progress.verified_keys, threshold(storage)?);
+            let verified = progress.verified_keys;
+            let needed = threshold(storage)?.max(needed_holders(deps, progress.registered_dealers)?);
             (verified < needed).then_some(CeremonyFailure::TooFewVerifiedKeys { verified, needed })
         }
     })
@@ -85,9 +87,30 @@ pub(crate) fn threshold_of(deps: Deps, dealers: u32) -> StdResult<u64> {
     Ok(threshold_among(dealers, voting_members(deps)?.accounts.len()))
 }
 
+/// The shares that a member's resharing with so many dealers has to end with; 0 for the admin's.
+fn needed_holders(deps: Deps, dealers: u32) -> StdResult<u32> {
+    if !IS_REPAIR.exists(deps.storage) {
+        return Ok(0);
+    }
+    let in_service = GENERATIONS.load(deps.storage, KEYS_IN_SERVICE.load(deps.storage)?)?;
+    let members = voting_members(deps)?.accounts.len();
+    Ok(count(holders_after_repair(dealers, members, in_service.progress.verified_keys, in_service.threshold)))
+}
+
+/// As many shares, and as many spare ones, as the key in service has with its `holders` and `threshold`. A group that has become
+/// too small for that needs all that it can have.
+#[must_use]
+pub fn holders_after_repair(dealers: u32, members: usize, holders: u32, threshold: u64) -> u64 {
+    let all = u32::try_from(members).expect("a few hundred members were looked at");
+    let spare =
+        u64::from(holders).saturating_sub(threshold).min(u64::from(all).saturating_sub(threshold_among(all, members)));
+    (threshold_among(dealers, members) + spare).max(holders.min(all).into())
+}
+
 /// Two thirds of the dealers, rounded up, and more than half of the members: whoever keeps a third of the members away
 /// from registration must not leave a minority with the key.
-fn threshold_among(dealers: u32, members: usize) -> u64 {
+#[must_use]
+pub fn threshold_among(dealers: u32, members: usize) -> u64 {
     let majority = members / 2 + 1;
     (2 * u64::from(dealers)).div_ceil(3).max(u64::try_from(majority).expect("a few hundred members were looked at"))
 }

@@ -30,6 +30,10 @@ pub const MAX_VERIFICATION_KEY_LENGTH: usize = 4096;
 pub const OUTGOING_KEYS_SECS: u64 = 8 * 86_400;
 /// Seconds of the longest pause before a failed ceremony is tried again.
 pub const MAX_RETRY_DELAY_SECS: u64 = 86_400;
+/// Members may begin one resharing in this many seconds, on average.
+pub(crate) const REPAIR_INTERVAL_SECS: u64 = 86_400;
+/// How many of those may follow each other at once.
+pub(crate) const REPAIR_BURST: u64 = 3;
 /// Seconds of the longest state.
 pub const MAX_STATE_SECS: u64 = 10_000_000_000;
 /// Seconds for which a proposal to accept a verification key is asked to be open; the multisig may cut it.
@@ -81,6 +85,8 @@ pub mod events {
     pub const CEREMONY_FAILED: &str = "dkg-ceremony-failed";
     /// New keys went into service: `epoch_id`, `threshold`.
     pub const KEYS_IN_SERVICE: &str = "dkg-keys-in-service";
+    /// The new keys have fewer spare shares than those that they replace: `epoch_id`, `spare`, `before`.
+    pub(crate) const FEWER_SPARE_SHARES: &str = "dkg-fewer-spare-shares";
     /// Outgoing keys were ended before their time: `epoch_id`.
     pub const KEYS_ENDED: &str = "dkg-keys-ended";
     /// The dealer's number, as an attribute of a registration.

@@ -28,4 +28,6 @@ mod queries;
 mod settings;
 mod shares;
 
+#[doc(hidden)]
+pub use completion::{holders_after_repair, threshold_among};
 pub use error::ContractError;

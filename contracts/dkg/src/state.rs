@@ -78,6 +78,10 @@ pub const GENERATIONS: Map<EpochId, Generation> = Map::new("key_generations");
 pub const PENDING_RETRY: Item<PendingRetry> = Item::new("pending_retry");
 /// Ceremonies that failed since keys last went into service.
 pub const FAILURES: Item<u32> = Item::new("ceremony_failures");
+/// Present while the ceremony that runs, or is to be tried again, was begun by a member.
+pub(crate) const IS_REPAIR: Item<bool> = Item::new("is_repair");
+/// When the next resharing by a member is within the rate limit.
+pub(crate) const NEXT_REPAIR: Item<Timestamp> = Item::new("next_repair");
 /// Complete dealings by epoch and index.
 pub const COMPLETE_DEALINGS: Map<(EpochId, DealingIndex), u32> = Map::new("complete_dealings");
 /// The proposals that decide on verification keys.
@@ -105,6 +109,11 @@ pub struct Generation {
 }
 
 impl Generation {
+    /// The shares that can be lost without losing the key.
+    pub(crate) fn spare_shares(&self) -> u64 {
+        u64::from(self.progress.verified_keys).saturating_sub(self.threshold)
+    }
+
     /// Until when ticketbooks that it signed can be spent; `None` for the one in service.
     #[must_use]
     pub fn usable_until(&self) -> Option<Timestamp> {

@@ -41,6 +41,9 @@ pub(super) struct Settings {
     /// The same under the name that `init` had in earlier releases
     #[arg(long = "announce-address-nym", env = "NYMAPI_ANNOUNCE_ADDRESS_NYM_ARG", hide = true, value_name = "URL", value_parser = http_url)]
     announce_address_nym: Option<Url>,
+    /// Directory, best on another disk, that gets each key share as soon as it is made; saved for later starts
+    #[arg(long, env = "NYMAPI_SHARE_BACKUP", value_name = "DIR")]
+    pub(super) share_backup: Option<std::path::PathBuf>,
     /// HTTP listen address [default: 0.0.0.0:8000]
     #[arg(long, value_name = "ADDRESS")]
     bind_address: Option<SocketAddr>,

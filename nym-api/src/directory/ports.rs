@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 use futures::FutureExt as _;
 use futures::future::{BoxFuture, Shared, join_all};
 use nym_api_requests::directory::{CheckedPort, PortPurpose};
+use nym_io::net::TcpStream;
 use nym_node_requests::Announcement;
 use nyxd_client::mixnet::contract::types::NodeId;
 use parking_lot::Mutex;
-use tokio::net::TcpStream;
 
 /// For a connection.
 const PATIENCE: Duration = Duration::from_secs(3);

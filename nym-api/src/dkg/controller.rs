@@ -21,6 +21,7 @@ use super::reader::Reader;
 use super::record::Record;
 use super::step::{Step, StepKind};
 use super::store::{ChainIdentity, Store};
+use crate::fence::CopyCheck;
 use crate::keys::Generations;
 use crate::{QuorumKind, tasks};
 
@@ -74,6 +75,7 @@ pub struct Controller {
     batches: Batches,
     /// How long it leaves to other signers what any may do.
     delay: Duration,
+    copy_check: Option<Arc<CopyCheck>>,
 }
 
 impl Controller {
@@ -111,6 +113,7 @@ impl Controller {
             memory: Memory::default(),
             batches: Batches::new(),
             delay: Duration::ZERO,
+            copy_check: None,
         })
     }
 
@@ -119,6 +122,10 @@ impl Controller {
             self.reader.fixed_session = Some(Session::UPSTREAM);
         }
         Self { delay: kind.turn_delay(), ..self }
+    }
+
+    pub(crate) fn fenced_by(self, copy_check: Arc<CopyCheck>) -> Self {
+        Self { copy_check: Some(copy_check), ..self }
     }
 
     /// The phase that the last pass saw.
@@ -143,6 +150,9 @@ impl Controller {
     /// [`CeremonyError`] where not even the facts or the records could be read. What a step fails with is in
     /// [`Pass::Failed`].
     pub async fn pass(&mut self) -> Result<Pass, CeremonyError> {
+        if let Some(check) = &self.copy_check {
+            check.fence().active().await;
+        }
         let facts = self.reader.facts().await?;
         let now = (self.clock)();
         if self.memory.follow(&facts, now) {
@@ -203,7 +213,7 @@ impl Controller {
             signing_key: self.keys.secret(epoch).is_some(),
             base_key: facts.in_service.as_ref().is_some_and(|base| self.keys.secret(base.epoch).is_some()),
             judged: &judged,
-            leftovers: facts.phase == Phase::InProgress && self.store.has_leftovers()?,
+            leftovers: facts.phase == Phase::InProgress && self.store.has_leftovers_up_to(facts.last_ended_epoch())?,
         };
         let signer = Planner {
             address: &self.account,
@@ -221,6 +231,12 @@ impl Controller {
     }
 
     async fn perform(&mut self, step: Step, facts: &Facts, record: &mut Record) -> Result<(), CeremonyError> {
+        // These two put this process's address on the chain, and would hide another process that stands there.
+        if let (Step::Register | Step::Announce, Some(check)) = (&step, &self.copy_check)
+            && !check.check().await?
+        {
+            return Err(CeremonyError::Moved);
+        }
         let resharing = facts.resharing;
         match step {
             Step::CreateEncryptionKey => {
@@ -260,7 +276,7 @@ impl Controller {
                 let new_address = self.settings.announce_address.clone();
                 self.send_dkg(&ExecuteMsg::UpdateAnnounceAddress { new_address }, "updating announce address").await
             }
-            Step::TidyUp => self.store.conclude_all(),
+            Step::TidyUp => self.store.conclude_up_to(facts.last_ended_epoch()),
         }
     }
 

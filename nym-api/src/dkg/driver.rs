@@ -51,6 +51,7 @@ pub(crate) async fn run_on(mut controller: Controller, mut changes: Changes, pac
                 complaints.forget();
                 Duration::ZERO
             }
+            Ok(Pass::Failed(_, CeremonyError::Moved)) => Duration::ZERO,
             Ok(Pass::Failed(step, error)) => {
                 failures = 0;
                 // Whoever is late with a step that any may do is told so by the contract: nothing to worry about.

@@ -170,6 +170,12 @@ impl Facts {
         })
     }
 
+    /// The latest DKG epoch that these facts show to be over. Facts from an earlier block never name a later one.
+    pub(crate) fn last_ended_epoch(&self) -> Option<u64> {
+        let own = if self.phase == Phase::InProgress { Some(self.epoch) } else { self.epoch.checked_sub(1) };
+        own.max(self.retry.as_ref().map(|retry| retry.failed_epoch))
+    }
+
     /// Whether what dealers sent is final: nothing can be added any more.
     pub fn dealings_are_closed(&self) -> bool {
         self.phase > Phase::DealingExchange

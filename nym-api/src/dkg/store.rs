@@ -211,7 +211,12 @@ impl Store {
     /// # Errors
     /// [`CeremonyError::Storage`].
     pub fn conclude_all(&self) -> Result<(), CeremonyError> {
-        self.epochs()?.into_iter().try_for_each(|epoch| self.conclude(epoch))
+        self.conclude_up_to(Some(u64::MAX))
+    }
+
+    /// Concludes the DKG epochs that are known to be over.
+    pub(super) fn conclude_up_to(&self, last: Option<u64>) -> Result<(), CeremonyError> {
+        self.epochs()?.into_iter().filter(|epoch| Some(*epoch) <= last).try_for_each(|epoch| self.conclude(epoch))
     }
 
     /// Whether there is something to conclude.
@@ -219,7 +224,11 @@ impl Store {
     /// # Errors
     /// [`CeremonyError::Storage`].
     pub fn has_leftovers(&self) -> Result<bool, CeremonyError> {
-        for epoch in self.epochs()? {
+        self.has_leftovers_up_to(Some(u64::MAX))
+    }
+
+    pub(super) fn has_leftovers_up_to(&self, last: Option<u64>) -> Result<bool, CeremonyError> {
+        for epoch in self.epochs()?.into_iter().filter(|epoch| Some(*epoch) <= last) {
             if self.files(epoch)?.iter().any(|(name, _)| !KEPT.contains(&name.as_str())) {
                 return Ok(true);
             }

@@ -125,7 +125,7 @@ impl Voter {
             Err(error) => {
                 self.failures += 1;
                 if self.failures == MAX_ATTEMPTS {
-                    tracing::warn!(%error, "cannot approve node descriptions; that needs mixnet contract 1.7.0 or later");
+                    tracing::warn!(%error, "cannot approve node descriptions");
                 }
             }
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::extract::{Query, State};
+use axum::extract::{Path, Query, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use nym_api_requests::SignedMessage;
@@ -14,7 +14,20 @@ use super::decoded::Decoded;
 use super::ecash::OutputQuery;
 use super::openapi::{BodyRefusal, Refusal};
 use crate::error::ApiResult;
+use crate::fence::ProcessId;
 use crate::service::Roles;
+
+/// Which process answers at this address. A signer asks this of its own address, to notice a second copy of itself.
+#[utoipa::path(get, path = "/process/{nonce}", tag = "among signers", params(("nonce" = u64, Path), OutputQuery),
+    responses((status = 200, body = SignedMessage<ProcessId>), Refusal))]
+pub(super) async fn process(
+    State(roles): State<Arc<Roles>>,
+    Path(nonce): Path<u64>,
+    Query(query): Query<OutputQuery>,
+) -> Response {
+    let context = &roles.context;
+    query.output.unwrap_or_default().write(&SignedMessage::sign(context.fence.process_id(nonce), &context.identity))
+}
 
 /// This signer's record count, and the latest counts of the other signers.
 #[utoipa::path(get, path = "/memory", tag = "among signers", params(OutputQuery),

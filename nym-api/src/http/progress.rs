@@ -5,8 +5,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use nym_io::net::TcpStream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, Sleep};
 
 /// How long nothing may be taken.
@@ -38,7 +38,7 @@ pub(super) trait Abandon {
 impl Abandon for TcpStream {
     fn abandon(&self) {
         // Otherwise the system keeps the answer, and tries to deliver it for minutes.
-        if let Err(error) = self.set_zero_linger() {
+        if let Err(error) = self.set_reset_on_drop(true) {
             tracing::debug!(%error, "cannot set the connection to close immediately");
         }
     }

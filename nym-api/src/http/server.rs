@@ -7,7 +7,8 @@ use axum::Router;
 use nym_admission::Places;
 use nym_admission::internals::peer_among;
 use nym_io::http::Limits;
-use tokio::net::{TcpListener, TcpSocket};
+use nym_io::net::TcpListener;
+use tokio::net::TcpSocket;
 
 use super::progress::{PATIENCE, Progress};
 use crate::config::AddressRange;
@@ -46,12 +47,13 @@ pub(crate) struct Access {
 
 /// Takes an address for [`serve`].
 pub(crate) fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    socket.set_reuseaddr(true)?;
-    // Accepted connections inherit it.
-    socket.set_send_buffer_size(SEND_BUFFER)?;
-    socket.bind(address)?;
-    socket.listen(BACKLOG)
+    TcpListener::bind_with(address, |socket: TcpSocket| {
+        socket.set_reuseaddr(true)?;
+        // Accepted connections inherit it.
+        socket.set_send_buffer_size(SEND_BUFFER)?;
+        socket.bind(address)?;
+        socket.listen(BACKLOG)
+    })
 }
 
 /// Serves until the end, then lets requests under way finish.

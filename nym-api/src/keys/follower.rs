@@ -104,18 +104,19 @@ impl KeyFollower {
             }
         };
         let Some(in_service) = quorum.in_service else { return Ok(false) };
-        self.note_ended(&quorum.listed, now).await?;
+        self.note_ended(&quorum.listed, in_service.epoch_id, now).await?;
         Ok(self.context.generations.follow(in_service, quorum.outgoing, now)?)
     }
 
     /// Notes which keys the quorum has ended before their time, as it does when they have leaked: nobody is paid for their
     /// later tickets. Keys that the chain lists again have not ended; another chain was asked by mistake.
-    async fn note_ended(&self, listed: &BTreeSet<u64>, now: i64) -> Result<(), FollowError> {
+    async fn note_ended(&self, listed: &BTreeSet<u64>, in_service: u64, now: i64) -> Result<(), FollowError> {
         let noted = self.storage.ended_generations().await?;
         let mut ended = noted.clone();
         let known = self.context.generations.all();
         let early = known.iter().filter(|generation| generation.public.is_usable_at(now.saturating_add(ABOUT_TIME)));
-        ended.extend(early.map(|generation| generation.epoch_id()));
+        // Only later keys in service show an end. A node that lags does not list the latest ones either.
+        ended.extend(early.map(|generation| generation.epoch_id()).filter(|epoch_id| *epoch_id < in_service));
         ended.retain(|epoch_id| !listed.contains(epoch_id));
         if ended == noted {
             return Ok(());

@@ -15,7 +15,7 @@ use nym_api_requests::quorum::{KeyGeneration, Signer};
 use nym_io::backoff::doubled;
 
 use super::inheritance::{Witnesses, judge};
-use super::{Attempt, FORGETTABLE, Memory, incomplete};
+use super::{Attempt, FORGETTABLE, Memory, day_of, incomplete};
 use crate::error::ApiResult;
 use crate::peer_polls::PeerPolls;
 use crate::shutdown::Shutdown;
@@ -50,9 +50,13 @@ impl Memory {
             let version = *changes.borrow_and_update();
             let records = self.storage.records().await.ok().filter(|_| is_complete);
             if polls.take(records.map(|records| (records, version))) {
+                let gathering = async {
+                    self.context.fence.active().await;
+                    self.gather().await
+                };
                 let gathered = tokio::select! {
                     () = shutdown.triggered() => return,
-                    gathered = self.gather() => gathered,
+                    gathered = gathering => gathered,
                 };
                 is_complete = matches!(gathered, Ok(0)) && self.state.unconfirmed.lock().is_none();
                 match gathered {
@@ -73,18 +77,28 @@ impl Memory {
     /// # Errors
     /// Of chain and database; signers that do not answer are left out.
     pub async fn gather(&self) -> ApiResult<usize> {
-        if let Some(generation) = self.context.generations.in_service()
-            && self.context.own_share(&generation).is_ok()
-        {
-            self.listen(&generation, usize::MAX).await?;
-            self.memory_of(&generation).await?;
+        if let Some(generation) = self.context.generations.in_service().filter(|_| self.context.is_enabled) {
+            let holds_share = self.context.own_share(&generation).is_ok();
+            // Also without the share, so that the resharing that brings it back ends the wait after a loss, too.
+            if holds_share || generation.public.signers.iter().any(|signer| self.context.is_this(signer)) {
+                self.listen(&generation, usize::MAX).await?;
+            }
+            if holds_share {
+                self.memory_of(&generation).await?;
+            }
         }
-        let mut missing = 0;
+        let (mut missing, mut missing_in_service) = (0, 0);
+        let in_service = self.context.generations.in_service().map(|generation| generation.epoch_id());
         // Earlier generations first: later ones ask for what was taken over then, also of signers that have left.
         for memory in self.storage.memories().await? {
-            missing += self.gather_of(&memory).await?;
+            if Some(memory.epoch_id) >= in_service {
+                missing_in_service = self.gather_of(&memory).await?;
+                missing += missing_in_service;
+            } else if memory.lost_at.is_none() {
+                missing += self.gather_of(&memory).await?;
+            }
         }
-        self.metrics.memory_pages_missing.set(i64::try_from(missing).unwrap_or(i64::MAX));
+        self.metrics.memory_pages_missing.set(i64::try_from(missing_in_service).unwrap_or(i64::MAX));
         Ok(missing)
     }
 
@@ -117,7 +131,7 @@ impl Memory {
                 incomplete(format!("the chain knows no keys before those of epoch {}", memory.epoch_id))
             })?,
             Some(lost_at) => {
-                let rest = lost_at.saturating_add(FORGETTABLE).saturating_sub(self.context.now().await);
+                let rest = lost_at.saturating_add(FORGETTABLE).saturating_sub(self.time_bounds().await?.earliest());
                 if rest > 0 {
                     return Err(incomplete(format!(
                         "this signer has lost records and serves earlier deposits again in {} hours, or after the \
@@ -155,7 +169,7 @@ impl Memory {
         }
         let at = Instant::now();
         if let Some(list) = self.read_page(memory, source, page).await? {
-            let today = self.context.today().await?;
+            let today = day_of(self.time_bounds().await?.latest())?;
             // Nobody tells when a request expires: none can be for a later date than one that is made today.
             let expiration = today.default_expiration().unwrap_or(today);
             self.storage.inherit(memory.epoch_id, page, expiration, list).await?;
@@ -183,18 +197,16 @@ impl Memory {
         }
         let (mut lists, mut outcome) = (Vec::new(), None);
         while let Some(answer) = asked.next().await {
+            let is_final = asked.is_empty();
             match answer {
                 Ok(list) => lists.push(list),
-                Err(reason) => {
-                    tracing::debug!(page, reason, "cannot fetch used deposits from a signer");
-                    continue;
-                }
+                Err(reason) => tracing::debug!(page, reason, "cannot fetch used deposits from a signer"),
             }
             if lists.len() < source.witnesses.needed {
                 continue;
             }
             let (witnesses, read) = (source.witnesses, std::mem::take(&mut lists));
-            let judged = self.workers.run(move || (judge(&read, first, count, witnesses), read)).await?;
+            let judged = self.workers.run(move || (judge(&read, first, count, witnesses, is_final), read)).await?;
             let is_decided = judged.0.undecided.is_empty();
             (outcome, lists) = (Some(judged.0), judged.1);
             if is_decided {
@@ -226,12 +238,8 @@ impl Memory {
     ) -> Result<Vec<DepositMemory>, String> {
         let (epoch_id, page) = (question.epoch_id, question.page);
         if self.context.is_this(signer) {
-            if source.is_own {
-                return Err("it is this signer, which has lost records".into());
-            }
             self.storage.settle().await.map_err(|error| error.to_string())?;
-            let own = self.storage.deposit_page(epoch_id, page).await.map_err(|error| error.to_string())?;
-            return own.ok_or_else(|| "it is this signer, whose records are incomplete".into());
+            return self.storage.deposit_list(epoch_id, page).await.map_err(|error| error.to_string());
         }
         let identity = signer.identity.and_then(|identity| VerifyingKey::from_bytes(&identity).ok());
         let identity = identity.ok_or("it registered no ed25519 identity")?;

@@ -10,10 +10,22 @@ use crate::storage::Inheritance;
 pub(super) struct Witnesses {
     /// Signers of the generation.
     pub(super) signers: usize,
+    /// Those beyond the threshold.
+    pub(super) spare: usize,
     /// So many must say that they did not sign, or accept, something else.
     pub(super) needed: usize,
     /// Among so many there is one that says the truth.
     pub(super) honest: usize,
+}
+
+/// The answers of a generation's signers to the question whether they have recorded something.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Tally {
+    pub(super) found: usize,
+    /// From complete records.
+    pub(super) denied: usize,
+    /// They know of nothing, and lack records.
+    pub(super) unsure: usize,
 }
 
 impl Witnesses {
@@ -23,7 +35,13 @@ impl Witnesses {
     pub(super) fn of(signers: usize, threshold: usize, believe_fewer: bool) -> Self {
         let spare = signers.saturating_sub(threshold);
         let needed = if believe_fewer { spare + 1 } else { threshold.min(2 * spare + 1).max(1) };
-        Self { signers, needed, honest: needed.saturating_sub(spare).max(1) }
+        Self { signers, spare, needed, honest: needed.saturating_sub(spare).max(1) }
+    }
+
+    /// Whether no threshold of them has recorded it. Once no more answers will come (`is_final`) and nobody has found it, signers
+    /// that lack records count as the faults that the quorum tolerates.
+    pub(super) fn rule_out(self, Tally { found, denied, unsure }: Tally, is_final: bool) -> bool {
+        denied >= self.needed || is_final && found == 0 && denied > self.spare && denied + unsure >= self.needed
     }
 }
 
@@ -48,14 +66,20 @@ enum Verdict {
 
 /// What the lists of some signers of a generation say of the first `count` deposits of a page whose first is `first`. As if
 /// every signer that gave no list could still say anything.
-pub(super) fn judge(lists: &[Vec<DepositMemory>], first: u32, count: u32, witnesses: Witnesses) -> Inheritance {
+pub(super) fn judge(
+    lists: &[Vec<DepositMemory>],
+    first: u32,
+    count: u32,
+    witnesses: Witnesses,
+    is_final: bool,
+) -> Inheritance {
     let mut inheritance = Inheritance::default();
     let mut entries = Vec::with_capacity(lists.len());
     for place in 0..count {
         let deposit = first + place;
         entries.clear();
         entries.extend(lists.iter().map(|list| list.get(place as usize).copied().unwrap_or(DepositMemory::Unknown)));
-        let request = match verdict(&entries, witnesses) {
+        let request = match verdict(&entries, witnesses, is_final) {
             Verdict::Unused => continue,
             Verdict::Undecided => {
                 inheritance.undecided.push(deposit);
@@ -69,30 +93,35 @@ pub(super) fn judge(lists: &[Vec<DepositMemory>], first: u32, count: u32, witnes
     inheritance
 }
 
-fn verdict(entries: &[DepositMemory], witnesses: Witnesses) -> Verdict {
-    let known = entries.iter().filter(|entry| **entry != DepositMemory::Unknown).count();
-    let silent = witnesses.signers.saturating_sub(known);
-    let past = entries.iter().filter(|entry| **entry == DepositMemory::Used).count();
+fn verdict(entries: &[DepositMemory], witnesses: Witnesses, is_final: bool) -> Verdict {
+    let count = |kind: DepositMemory| entries.iter().filter(|entry| **entry == kind).count();
+    let (unsure, past) = (count(DepositMemory::Unknown), count(DepositMemory::Used));
+    let silent = witnesses.signers.saturating_sub(entries.len());
+    // Whether a request may have bought a ticketbook, if `found` signers hold it. `None` while that depends on the others.
+    let stands = |found: usize| {
+        let denied = entries.len() - unsure - found;
+        if witnesses.rule_out(Tally { found, denied, unsure }, is_final) {
+            return Some(false);
+        }
+        let is_beyond_denial =
+            denied + silent + unsure < witnesses.needed || is_final && denied + silent <= witnesses.spare;
+        (found > 0 && is_beyond_denial).then_some(true)
+    };
     // Whoever signed a request whose date has passed may have signed any: it denies none.
-    let denying_others = known - past;
-    if denying_others + silent < witnesses.needed {
+    let others = stands(past);
+    if others == Some(true) {
         return Verdict::Used;
     }
-    let mut undecided = denying_others < witnesses.needed;
-    let mut signed = None;
+    let (mut undecided, mut signed) = (others.is_none(), None);
     for (place, entry) in entries.iter().enumerate() {
         let DepositMemory::Request(request) = entry else { continue };
         if entries[..place].contains(entry) {
             continue;
         }
-        let denying = denying_others - entries.iter().filter(|other| *other == entry).count();
-        if denying >= witnesses.needed {
-            continue;
-        }
-        if denying + silent >= witnesses.needed {
-            undecided = true;
-        } else if signed.replace(*request).is_some() {
-            return Verdict::Used;
+        match stands(past + count(*entry)) {
+            Some(true) if signed.replace(*request).is_some() => return Verdict::Used,
+            Some(_) => {}
+            None => undecided = true,
         }
     }
     match (undecided, signed) {
@@ -129,7 +158,7 @@ mod tests {
 
     #[test]
     fn four_signers_say_what_became_of_a_deposit() {
-        let of = |entries: &[DepositMemory]| verdict(entries, witnesses(4, 3));
+        let of = |entries: &[DepositMemory]| verdict(entries, witnesses(4, 3), true);
         let (a, b) = (Request(A), Request(B));
         for (entries, expected) in [
             // Three signed it, whoever of them is silent.
@@ -144,7 +173,14 @@ mod tests {
             (vec![Unused, Unused, Unused], Verdict::Unused),
             // Too few speak, also of a deposit that they agree on.
             (vec![Unused, Unused], Verdict::Undecided),
-            (vec![a, a, Unknown, Unknown], Verdict::Undecided),
+            (vec![Unused, Unknown, Unknown, Unknown], Verdict::Undecided),
+            // Signers that have lost records take the place of faulty ones.
+            (vec![a, a, Unknown, Unknown], Verdict::Request(A)),
+            (vec![a, Unused, Unknown, Unknown], Verdict::Request(A)),
+            (vec![Used, Unused, Unknown, Unknown], Verdict::Used),
+            (vec![Unused, Unused, Unknown, Unknown], Verdict::Unused),
+            (vec![Unused, Unused, Unknown], Verdict::Unused),
+            (vec![a, Unused, Unused, Unknown], Verdict::Undecided),
             // A client that asked with two requests.
             (vec![a, b, b, b], Verdict::Request(B)),
             (vec![a, a, b, b], Verdict::Used),
@@ -179,7 +215,7 @@ mod tests {
                 if is_used && place < threshold { Request(A) } else { Unused }
             }).collect();
             let said: Vec<DepositMemory> = order.iter().skip(silent.min(signers)).map(|place| entries[*place]).collect();
-            let verdict = verdict(&said, witnesses);
+            let verdict = verdict(&said, witnesses, true);
             if is_used {
                 prop_assert!(!matches!(verdict, Verdict::Unused | Verdict::Request(B)), "{said:?}: {verdict:?}");
             } else {

@@ -130,7 +130,7 @@ impl Memory {
         let judge = |answers: &[Answer], is_final: bool| {
             for peers in &peers {
                 let found = peers.answers(answers).filter(|answer| conflict(answer) == Conflict::Found).count();
-                if found + peers.needed > peers.generation.signers.len() {
+                if found + peers.witnesses.needed > peers.generation.signers.len() {
                     let is_replay = 2 * peers.answers(answers).filter(|answer| is_other(answer)).count() < found;
                     return Some(Err(if is_replay {
                         TicketRejection::ReplayedTicket

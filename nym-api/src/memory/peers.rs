@@ -15,6 +15,7 @@ use nym_api_requests::{KeyGeneration, SignedMessage};
 use nym_ecash::{EcashDay, SerialNumber};
 use url::Url;
 
+use super::inheritance::{Tally, Witnesses};
 use super::{Memory, keys_changing};
 use crate::chain::Retired;
 use crate::error::ApiResult;
@@ -27,10 +28,7 @@ pub(super) struct Peers {
     pub(super) generation: KeyGeneration,
     /// Whether this signer is one of them.
     pub(super) is_member: bool,
-    /// Denials that prove that no threshold of them recorded something.
-    pub(super) needed: usize,
-    /// Among this many, one is honest.
-    pub(super) honest: usize,
+    pub(super) witnesses: Witnesses,
 }
 
 /// One signer's records of the tickets in question.
@@ -68,16 +66,12 @@ impl Peers {
         })
     }
 
-    /// Whether the answers rule out that a threshold recorded a conflict. Once no more answers will come (`is_final`) and
-    /// nobody has found one, signers that lack records count as the faults that the quorum tolerates.
+    /// Whether the answers rule out that a threshold recorded a conflict.
     pub(super) fn rule_out(&self, all: &[Answer], is_final: bool, read: impl Fn(&Answer) -> Conflict) -> bool {
         let count = |kind| self.answers(all).filter(|answer| read(answer) == kind).count();
-        let denied = count(Conflict::Denied);
-        denied >= self.needed
-            || is_final
-                && count(Conflict::Found) == 0
-                && denied + self.generation.threshold > self.generation.signers.len()
-                && denied + count(Conflict::Unsure) >= self.needed
+        let tally =
+            Tally { found: count(Conflict::Found), denied: count(Conflict::Denied), unsure: count(Conflict::Unsure) };
+        self.witnesses.rule_out(tally, is_final)
     }
 }
 
@@ -93,7 +87,7 @@ impl Memory {
                 generation.signers.iter().any(is_this)
             }
         };
-        Peers { generation: generation.clone(), is_member, needed: witnesses.needed, honest: witnesses.honest }
+        Peers { generation: generation.clone(), is_member, witnesses }
     }
 
     /// The generations that were replaced recently enough to matter for a payable ticket.

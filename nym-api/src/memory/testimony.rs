@@ -9,13 +9,11 @@ use nym_api_requests::memory::{
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_ecash::SerialNumber;
+use nyxd_client::internals::MAX_CLOCK_SKEW;
 use serde::Serialize;
 
 use super::{Memory, PAGE, incomplete, keys_changing};
 use crate::error::{ApiError, ApiResult};
-
-/// Seconds by which the clocks of two signers may differ.
-const CLOCKS: u64 = 600;
 
 impl Memory {
     /// What this signer remembers of a page of deposits, signed. Only of keys that it does not sign with any more, unless
@@ -37,9 +35,7 @@ impl Memory {
         self.confirm(&generation).await?;
         // What is being signed with earlier keys is stored by now, or never will be.
         self.storage.settle().await?;
-        let deposits = self.storage.deposit_page(asked.epoch_id, asked.page).await?.ok_or_else(|| {
-            incomplete(format!("this signer's records of deposit page {} are incomplete", asked.page))
-        })?;
+        let deposits = self.storage.deposit_list(asked.epoch_id, asked.page).await?;
         let page = DepositPage {
             epoch_id: asked.epoch_id,
             in_service: generation.epoch_id(),
@@ -109,7 +105,7 @@ impl Memory {
         if identity.len() > 64 || bs58::decode(identity).onto(&mut key).ok() != Some(32) {
             return refused("identity must be the base58 of an ed25519 key");
         }
-        if self.context.now().await.abs_diff(time) > CLOCKS {
+        if self.context.now().await.abs_diff(time) > MAX_CLOCK_SKEW {
             return refused("the request's timestamp is too far from the current time: check the clock");
         }
         if !VerifyingKey::from_bytes(&key).is_ok_and(|key| question.is_signed_by(&key)) {

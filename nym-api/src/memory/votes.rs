@@ -55,7 +55,7 @@ impl Memory {
                 }
                 let claims: Vec<u64> = peers.answers(answers).filter_map(claim).collect();
                 if let Some(id) =
-                    claims.iter().find(|id| claims.iter().filter(|other| other == id).count() >= peers.honest)
+                    claims.iter().find(|id| claims.iter().filter(|other| other == id).count() >= peers.witnesses.honest)
                 {
                     return EarlierVotes::For(*id);
                 }

@@ -11,6 +11,7 @@ use tokio::task::JoinHandle;
 use super::{Handle, ServiceError};
 use crate::config::{Config, ConfigError};
 use crate::dkg::{Controller, Pace, Settings, driver};
+use crate::fence::CopyCheck;
 use crate::shutdown::Shutdown;
 use crate::{QuorumKind, node, tasks};
 
@@ -20,6 +21,7 @@ pub(super) fn start(
     network: &Network,
     ledger: Arc<dyn Ledger>,
     changes: Changes,
+    copy_check: Arc<CopyCheck>,
     handle: &Handle,
     chain_id: Option<String>,
 ) -> Result<JoinHandle<()>, ServiceError> {
@@ -31,7 +33,7 @@ pub(super) fn start(
     let begin = move |chain_id: String| {
         let (settings, started) = (Settings { chain_id, ..settings }, Instant::now());
         Controller::new(ledger, settings, generations, Arc::new(move || started.elapsed()))
-            .map(|controller| controller.in_quorum(kind))
+            .map(|controller| controller.in_quorum(kind).fenced_by(copy_check))
     };
     if let Some(chain_id) = chain_id {
         return Ok(tasks::spawn(driver::run_on(begin(chain_id)?, changes, pace, shutdown)));

@@ -179,6 +179,7 @@ impl Roles {
         let (chain_rate, signers_rate) = (settings.quorum_polling_rate, settings.spent_tickets_polling_rate);
         let cleaner = Cleaner {
             context: self.context.clone(),
+            memory: self.memory.clone(),
             issuance: self.issuance.clone(),
             spent_tickets: self.spent_tickets.clone(),
             storage: storage.clone(),

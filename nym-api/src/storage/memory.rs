@@ -226,36 +226,60 @@ impl Storage {
             .await
     }
 
-    /// What is known of a page of deposits as a signer of a generation; `None` where that is not enough to speak of.
+    /// What is known of a page of deposits as a signer of a generation; `None` where that is not enough to speak of all of them.
     ///
     /// # Errors
     /// Of the database.
     pub async fn deposit_page(&self, epoch_id: u64, page: u32) -> Result<Option<Vec<DepositMemory>>> {
-        let first = page.saturating_mul(DEPOSITS_PER_PAGE);
-        let memory = self.memories().await?.into_iter().find(|memory| memory.epoch_id == epoch_id);
-        let Some(memory) = memory else { return Ok(None) };
-        if first < memory.first_deposit && self.recollection(epoch_id, first).await? == Recollection::Missing {
+        if self.first_known_deposit(epoch_id, page).await? > page.saturating_mul(DEPOSITS_PER_PAGE) {
             return Ok(None);
         }
-        let mut deposits = vec![DepositMemory::Unused; DEPOSITS_PER_PAGE as usize];
-        let mut set = |deposit: u32, memory| {
-            if let Some(known) = deposits.get_mut((deposit - first) as usize) {
-                *known = memory;
-            }
-        };
-        for (deposit, request) in self.requests(page).await? {
-            set(deposit, request.map_or(DepositMemory::Used, DepositMemory::Request));
-        }
+        self.deposit_list(epoch_id, page).await.map(Some)
+    }
+
+    /// What this signer tells others of a page, as a signer of a generation. Deposits that its records do not cover are unknown.
+    pub(crate) async fn deposit_list(&self, epoch_id: u64, page: u32) -> Result<Vec<DepositMemory>> {
+        let (first, first_known) =
+            (page.saturating_mul(DEPOSITS_PER_PAGE), self.first_known_deposit(epoch_id, page).await?);
+        // Before the requests: a deposit's request is stored before it stops being undecided.
         let undecided: Vec<u32> = sqlx::query_scalar(
-            "SELECT deposit_id FROM undecided_deposit WHERE epoch_id = ? AND deposit_id >= ? AND deposit_id < ?",
+            "SELECT deposit_id FROM undecided_deposit WHERE epoch_id = ? AND deposit_id >= ? AND deposit_id < ? ORDER BY deposit_id",
         )
         .bind(signed(epoch_id))
         .bind(first)
         .bind(i64::from(first) + i64::from(DEPOSITS_PER_PAGE))
         .fetch_all(&self.pool)
         .await?;
-        undecided.into_iter().for_each(|deposit| set(deposit, DepositMemory::Unknown));
-        Ok(Some(deposits))
+        let requests = self.requests(page).await?;
+        let mut deposits = vec![DepositMemory::Unused; DEPOSITS_PER_PAGE as usize];
+        deposits
+            .iter_mut()
+            .take(first_known.saturating_sub(first) as usize)
+            .for_each(|entry| *entry = DepositMemory::Unknown);
+        for deposit in requests.keys().chain(&undecided).copied() {
+            let is_covered = deposit >= first_known && undecided.binary_search(&deposit).is_err();
+            if let Some(entry) = deposits.get_mut((deposit - first) as usize) {
+                *entry = list_entry(is_covered, requests.get(&deposit).copied());
+            }
+        }
+        Ok(deposits)
+    }
+
+    /// From which deposit on the records of a generation cover a page.
+    async fn first_known_deposit(&self, epoch_id: u64, page: u32) -> Result<u32> {
+        let memory = self.memories().await?.into_iter().find(|memory| memory.epoch_id == epoch_id);
+        let Some(memory) = memory else { return Ok(u32::MAX) };
+        let recollection = self.recollection(epoch_id, page.saturating_mul(DEPOSITS_PER_PAGE)).await?;
+        Ok(if recollection == Recollection::Missing { memory.first_deposit } else { 0 })
+    }
+
+    /// Moves the time of a loss back to `latest`, if the clock was ahead when it was noted.
+    pub(crate) async fn lost_at_latest(&self, latest: i64) -> Result<()> {
+        let limit = async move |connection: &mut SqliteConnection| {
+            let limited = sqlx::query("UPDATE generation_memory SET lost_at = ?1 WHERE lost_at > ?1");
+            limited.bind(latest).execute(connection).await.map(drop)
+        };
+        self.writer.write(move |connection| Box::pin(async move { Ok(limit(connection).await?) })).await
     }
 
     /// Whether a vote was promised for the payment of a ticket.
@@ -289,6 +313,15 @@ impl Storage {
                 .fetch(&self.pool);
         // A whole page of rows would take megabytes.
         rows.err_into().and_then(|row| async move { Ok((row.try_get(0)?, request(&row, 1)?)) }).try_collect().await
+    }
+}
+
+/// What a signer says of a deposit. `record` is its request, which is `None` once that has expired.
+pub(crate) fn list_entry(is_covered: bool, record: Option<Option<[u8; 32]>>) -> DepositMemory {
+    match record {
+        _ if !is_covered => DepositMemory::Unknown,
+        None => DepositMemory::Unused,
+        Some(request) => request.map_or(DepositMemory::Used, DepositMemory::Request),
     }
 }
 

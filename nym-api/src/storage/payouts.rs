@@ -48,6 +48,25 @@ pub(crate) struct Terms {
     pub(crate) confirmed: HashSet<SerialNumber>,
 }
 
+#[cfg(test)]
+impl Recorded {
+    /// A valid ticket whose payee is that of the default [`Terms`].
+    pub(crate) fn in_model(spent: EcashDay, proposal: Option<u64>, predates_votes: bool) -> Self {
+        let (pay_info, payee) = (PayInfo([0; 72]), Some(String::new()));
+        Self {
+            pay_info,
+            spent,
+            proposal,
+            served_by: 0,
+            is_paid: false,
+            is_proven: true,
+            is_revoked: false,
+            predates_votes,
+            payee,
+        }
+    }
+}
+
 impl Terms {
     /// For a batch that pays its requester.
     pub(crate) fn of(batch: &Batch) -> Self {
@@ -112,7 +131,14 @@ impl Storage {
         kept.as_deref().map(day).transpose()
     }
 
-    /// Lowers that day.
+    /// The day before which this release has erased tickets.
+    pub(crate) async fn erased_before(&self) -> Result<Option<EcashDay>> {
+        let erased: Option<String> =
+            sqlx::query_scalar("SELECT erased_before FROM own_memory").fetch_one(&self.pool).await?;
+        erased.as_deref().map(day).transpose()
+    }
+
+    /// Lowers the day of [`Self::kept_from`].
     pub(crate) async fn kept_from_at_latest(&self, day: EcashDay) -> Result<()> {
         self.writer
             .write(move |connection| {

@@ -99,6 +99,12 @@ impl Storage {
                         .bind(&date)
                         .execute(&mut *connection)
                         .await?;
+                    sqlx::query(
+                        "UPDATE own_memory SET erased_before = ?1 WHERE erased_before IS NULL OR erased_before < ?1",
+                    )
+                    .bind(&date)
+                    .execute(&mut *connection)
+                    .await?;
                     sqlx::query("DELETE FROM contested_ticket WHERE spending_date < ?")
                         .bind(&date)
                         .execute(&mut *connection)

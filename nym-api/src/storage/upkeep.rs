@@ -40,6 +40,17 @@ impl Storage {
         Ok(Backlog { votes, accusations })
     }
 
+    /// Whether a write succeeds now, and none has failed since the last call.
+    pub(crate) async fn takes_writes(&self) -> bool {
+        let probe = self.writer.write(|connection| {
+            Box::pin(async move {
+                Ok(sqlx::query("UPDATE own_memory SET probes = probes + 1").execute(connection).await.map(drop)?)
+            })
+        });
+        let is_written = probe.await.is_ok();
+        !self.writer.take_failure() && is_written
+    }
+
     /// Makes the file shorter where much of it is free. Returns how many pages went.
     ///
     /// # Errors

@@ -1,6 +1,7 @@
 //! The one task that writes: group commit (see the parent module).
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::future::BoxFuture;
 use sqlx::{Connection, SqliteConnection};
@@ -48,6 +49,7 @@ type Jobs = mpsc::Sender<Job>;
 pub(super) struct Writer {
     jobs: Arc<Mutex<Option<Jobs>>>,
     task: Arc<Mutex<Option<tokio::task::JoinHandle<()>>>>,
+    has_failed: Arc<AtomicBool>,
 }
 
 impl std::fmt::Debug for Writer {
@@ -59,8 +61,14 @@ impl std::fmt::Debug for Writer {
 impl Writer {
     pub(super) fn spawn(connection: SqliteConnection) -> Self {
         let (sender, receiver) = mpsc::channel(QUEUE);
-        let task = tasks::spawn(serve(connection, receiver));
-        Self { jobs: Arc::new(Mutex::new(Some(sender))), task: Arc::new(Mutex::new(Some(task))) }
+        let has_failed = Arc::<AtomicBool>::default();
+        let task = tasks::spawn(serve(connection, receiver, has_failed.clone()));
+        Self { jobs: Arc::new(Mutex::new(Some(sender))), task: Arc::new(Mutex::new(Some(task))), has_failed }
+    }
+
+    /// Whether a commit has failed since the last call.
+    pub(super) fn take_failure(&self) -> bool {
+        self.has_failed.swap(false, Ordering::Relaxed)
     }
 
     /// Runs `work` in a transaction; returns once that is on disk.
@@ -95,15 +103,19 @@ fn erase<T: Send + 'static>(write: BoxFuture<'_, Result<T>>) -> BoxFuture<'_, Re
     Box::pin(async move { Ok(Box::new(write.await?) as Output) })
 }
 
-async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Job>) {
-    let mut group = Vec::new();
+async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Job>, has_failed: Arc<AtomicBool>) {
+    let (mut group, mut is_reported) = (Vec::new(), false);
     while jobs.recv_many(&mut group, GROUP).await > 0 {
         let committed = transact(&mut connection, &mut group).await;
         if let Err(error) = &committed {
-            tracing::error!(%error, "a database commit failed; none of the batched writes were stored");
+            has_failed.store(true, Ordering::Relaxed);
+            if !is_reported {
+                tracing::error!(%error, "a database commit failed; nothing is stored until one succeeds");
+            }
             // It fails where SQLite has ended the transaction by itself.
             let _ = execute(&mut connection, "ROLLBACK").await;
         }
+        is_reported = committed.is_err();
         group.drain(..).for_each(|job| job.finish(&committed));
     }
     if let Err(error) = connection.close().await {

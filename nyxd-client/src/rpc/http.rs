@@ -53,6 +53,7 @@ struct Pool {
     /// Whether answers are compared: there are several endpoints, and a trust anchor.
     compares: bool,
     has_warned: AtomicBool,
+    refuses_reverts: AtomicBool,
 }
 
 impl fmt::Debug for HttpClient {
@@ -93,7 +94,16 @@ impl HttpClient {
         let (current, highest) = (AtomicUsize::default(), Mutex::new((0, Instant::now())));
         let has_anchor = |endpoint: &Endpoint| matches!(TrustAnchor::of(&endpoint.url), Ok(Some(_)));
         let (compares, has_warned) = (endpoints.len() > 1 && endpoints.iter().any(has_anchor), AtomicBool::default());
-        let pool = Arc::new(Pool { endpoints, current, highest, patience: timeout / 2, compares, has_warned });
+        let refuses_reverts = AtomicBool::default();
+        let pool = Arc::new(Pool {
+            endpoints,
+            current,
+            highest,
+            patience: timeout / 2,
+            compares,
+            has_warned,
+            refuses_reverts,
+        });
         Ok(Self { pool, cacheable: false, is_verified: false })
     }
 
@@ -103,6 +113,11 @@ impl HttpClient {
 
     pub(super) fn unconfirmed(&self) -> Self {
         Self { is_verified: true, ..self.clone() }
+    }
+
+    #[cfg(feature = "internals")]
+    pub(crate) fn refuse_reverts(&self) {
+        self.pool.refuses_reverts.store(true, Ordering::Relaxed);
     }
 
     pub(crate) fn confirms(&self) -> bool {
@@ -278,7 +293,8 @@ impl HttpClient {
 
     /// A development chain on this machine can go back to a snapshot.
     async fn has_reverted(&self, endpoint: &Endpoint, known: u64) -> bool {
-        if self.pool.endpoints.len() > 1 || !nym_network::is_loopback(&endpoint.url) {
+        let is_refused = self.pool.refuses_reverts.load(Ordering::Relaxed);
+        if is_refused || self.pool.endpoints.len() > 1 || !nym_network::is_loopback(&endpoint.url) {
             return false;
         }
         let status =

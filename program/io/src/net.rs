@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::task::{Context, Poll};
 
 pub use stream::{ReadHalf, TcpStream, WriteHalf};
-use tokio::net::{ToSocketAddrs, lookup_host};
+use tokio::net::{TcpSocket, ToSocketAddrs, lookup_host};
 
 use crate::runtime::{SimulatedListener, simulator};
 
@@ -31,6 +31,20 @@ impl TcpListener {
         let Some(simulator) = simulator() else { return tokio::net::TcpListener::bind(address).await.map(Self::from) };
         let address = lookup_host(address).await?.next().ok_or(io::ErrorKind::InvalidInput)?;
         simulator.bind(address).map(|listener| Self(Port::Simulated(listener)))
+    }
+
+    /// Listens at an address. Outside a simulation, `listen` sets up and binds the system's socket.
+    ///
+    /// # Errors
+    /// The address cannot be used.
+    pub fn bind_with(
+        address: SocketAddr,
+        listen: impl FnOnce(TcpSocket) -> io::Result<tokio::net::TcpListener>,
+    ) -> io::Result<Self> {
+        match simulator() {
+            Some(simulator) => simulator.bind(address).map(|listener| Self(Port::Simulated(listener))),
+            None => listen(if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?).map(Self::from),
+        }
     }
 
     /// The next connection, and the address of its other end. [`crate::accept::Acceptor`] also handles the errors.

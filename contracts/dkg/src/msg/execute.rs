@@ -77,7 +77,8 @@ pub enum ExecuteMsg {
     AdvanceEpochState {},
     /// Begin a ceremony for a new master key. Admin only, while keys are in service and no ceremony runs.
     TriggerReset {},
-    /// Begin a ceremony that shares the master key in service anew. Admin only, as above.
+    /// Begin a ceremony that shares the master key in service anew. The admin may, as above. So may a voting member, at a limited
+    /// rate; its ceremony fails if the new keys would have fewer shares, or fewer spare ones.
     TriggerResharing {},
     /// Hand the sender's place as a dealer to another voting member.
     TransferOwnership {

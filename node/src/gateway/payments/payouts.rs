@@ -11,7 +11,7 @@ use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, TicketVerdict, VoteAns
 use nym_api_requests::{KeyGeneration, KeyGenerationError};
 use nym_ecash::{EcashDay, SerialNumber};
 use nyxd_client::ecash::contract::types::PastPrice;
-use nyxd_client::internals::Changes;
+use nyxd_client::internals::{Changes, TimeBounds};
 use nyxd_client::{ClientError, Ledger as Chain, QuorumContracts};
 use tokio::time::sleep;
 
@@ -135,9 +135,7 @@ impl Task {
         let payments = self.payments.clone();
         let Payments { provider, ledger, clock, keys, .. } = &*payments;
         let chain = provider.quorum().ecash.ledger();
-        // One clock that jumps ahead, the machine's or an endpoint's, must not expire tickets.
-        let block = Chain::latest_block(chain).await?;
-        let now = clock.now().await.min(i64::try_from(block.time).unwrap_or(i64::MAX));
+        let now = TimeBounds::read(chain, clock.now().await).await?.earliest();
         if let Ok(today) = EcashDay::containing(now) {
             ledger.lock().advance_to(today);
             self.changes.wake_at(u64::from(today.timestamp()) + 86_400);
