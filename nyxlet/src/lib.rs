@@ -40,4 +40,6 @@ pub mod wasm;
 pub use self::config::{Config, Controllers, RpcLimits, WasmLimit};
 pub use self::fork::Fork;
 pub use self::nyxlet::{Handle, Nyxlet, NyxletError};
+#[doc(hidden)]
+pub use self::rpc::DirectRpc;
 pub use self::rpc::{RpcStartError, control_methods};

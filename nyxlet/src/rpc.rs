@@ -31,6 +31,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 
 pub(crate) use self::faucet::Faucet;
+use self::jsonrpc::Begun;
 pub use self::routes::control_methods;
 use crate::chain::Chain;
 use crate::config::{Controllers, RpcLimits};
@@ -69,6 +70,26 @@ pub(crate) struct Rpc {
 }
 
 impl Rpc {
+    fn new(
+        address: SocketAddr,
+        chain: Chain,
+        limits: RpcLimits,
+        controllers: Controllers,
+        faucet: Option<Faucet>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            genesis_chunks: info::genesis_chunks(&chain.genesis().to_json()),
+            bodies: Arc::new(Semaphore::new(limits.bodies_in_flight.div_ceil(1_024))),
+            connections: Arc::new(Semaphore::new(limits.connections)),
+            faces: faces::Capacity::default(),
+            chain,
+            limits,
+            controllers,
+            faucet: faucet.map(Arc::new),
+            address,
+        })
+    }
+
     /// How long a client may take to send or to read.
     fn patience(&self) -> Duration {
         Duration::from_secs(self.limits.client_seconds)
@@ -106,16 +127,25 @@ pub(crate) async fn serve(
             return;
         }
     };
-    let rpc = Arc::new(Rpc {
-        genesis_chunks: info::genesis_chunks(&chain.genesis().to_json()),
-        bodies: Arc::new(Semaphore::new(limits.bodies_in_flight.div_ceil(1_024))),
-        connections: Arc::new(Semaphore::new(limits.connections)),
-        faces: faces::Capacity::default(),
-        chain,
-        limits,
-        controllers,
-        faucet: faucet.map(Arc::new),
-        address,
-    });
-    http::accept(listener, rpc, stop).await;
+    http::accept(listener, Rpc::new(address, chain, limits, controllers, faucet), stop).await;
+}
+
+/// A chain's JSON-RPC without a socket, for simulations. It is for this project's tests alone.
+#[derive(Clone)]
+pub struct DirectRpc(Arc<Rpc>);
+
+impl DirectRpc {
+    /// With the default limits.
+    pub fn new(chain: Chain) -> Self {
+        Self(Rpc::new(SocketAddr::from(([127, 0, 0, 1], 0)), chain, RpcLimits::default(), Controllers::default(), None))
+    }
+
+    /// The response to one request. `None` if it is malformed, or if the method would wait for a block.
+    pub fn answer(&self, request: &str) -> Option<String> {
+        let request = jsonrpc::parse_body(request).ok()?.0.pop()?;
+        match routes::begin(&self.0, caller::Caller::OtherMachine, &request.method, request.params) {
+            Begun::Done(answer) => Some(jsonrpc::Response::new(request.id, answer).to_json()),
+            Begun::Later(_) => None,
+        }
+    }
 }

@@ -2,3 +2,5 @@
 
 mod day;
 mod model;
+mod quorum;
+mod system;

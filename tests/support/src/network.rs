@@ -108,9 +108,7 @@ fn is_sqlite_working() -> io::Result<bool> {
 fn run<T>(runtime: &mut Builder, seed: u64, test: impl AsyncFnOnce(&Network) -> T) -> T {
     let runtime = runtime.enable_time().start_paused(true).build().expect("a runtime without I/O needs no resources");
     let simulation = Box::pin(async {
-        let (rng, (listeners, udp_sockets, ports)) = (ChaCha8Rng::seed_from_u64(seed), Default::default());
-        let state = Mutex::new(State { rng, listeners, udp_sockets, ports, last_free_port: FREE_PORTS.start });
-        let network = Arc::new(Network { started: Instant::now(), state });
+        let network = Network::new(seed);
         set_simulator(Some(network.clone()));
         test(&network).await
     });
@@ -136,6 +134,13 @@ impl State {
 }
 
 impl Network {
+    /// A network for a simulation that keeps time by other means. Connections are carried by the runtime that opens them.
+    pub fn new(seed: u64) -> Arc<Self> {
+        let (rng, (listeners, udp_sockets, ports)) = (ChaCha8Rng::seed_from_u64(seed), Default::default());
+        let state = Mutex::new(State { rng, listeners, udp_sockets, ports, last_free_port: FREE_PORTS.start });
+        Arc::new(Self { started: Instant::now(), state })
+    }
+
     /// The virtual time since the start.
     pub fn elapsed(&self) -> Duration {
         self.started.elapsed()

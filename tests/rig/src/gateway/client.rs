@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use futures::{SinkExt, StreamExt};
+use nym_io::net::TcpStream;
 use nym_node_requests::{ClientMessage, ClientRegistration, GatewayMessage, HandshakePayload, PROTOCOL};
 use nym_packets::SessionKey;
 use rand::rngs::OsRng;
-use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 

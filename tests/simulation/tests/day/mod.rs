@@ -8,7 +8,6 @@
     reason = "a failed unwrap fails the test, which then shows its output"
 )]
 
-mod entropy;
 mod mixnet;
 
 use std::collections::BTreeMap;
@@ -99,7 +98,7 @@ fn every_message_of_a_day_with_faults_arrives_once() {
         .init();
     // A new thread has drawn no random numbers yet.
     let simulation = std::thread::spawn(move || {
-        entropy::seed_this_thread(seed);
+        crate::system::seed_this_thread(seed);
         simulate(seed, async |network| day(network, &mut ChaCha8Rng::seed_from_u64(!seed), epochs).await)
     });
     let (sent, arrived) = simulation.join().unwrap();

@@ -1,0 +1,142 @@
+//! Honest users: one pays its own deposits, and one orders at the credential proxy. Both repeat what has failed.
+
+use std::cell::{Cell, RefCell};
+use std::future::poll_fn;
+use std::path::Path;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use ed25519_dalek::SigningKey;
+use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
+use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
+use nyxd_client::{SigningClient, machine_time};
+use parking_lot::Mutex;
+use rand::rngs::OsRng;
+use tokio::time::{Instant, sleep_until};
+
+use super::chain::{Account, Chain, FIRST_RPC_PORT, FUNDS};
+use super::servers::{Gateway, PROXY_URL};
+
+pub const TICKET_TYPE: TicketType = TicketType::V1MixnetEntry;
+
+pub type QuorumBuyer = Buyer<SigningClient, HttpApis>;
+
+pub struct Buyers {
+    pub direct: QuorumBuyer,
+    customer: QuorumBuyer,
+    pub proxy: CredentialProxy,
+    user: SecretKeyUser,
+    /// Held during a purchase, and during an order.
+    turns: [tokio::sync::Mutex<()>; 2],
+    /// Ticketbooks that the customer still waits for, and those that it has.
+    pub orders: Cell<(u64, u64)>,
+    /// The tickets that gateways have given bandwidth for.
+    pub served: RefCell<Vec<Vec<u8>>>,
+}
+
+pub async fn buyer(file: &Path, chain: &Chain) -> (Account, QuorumBuyer) {
+    let account = Account::new();
+    chain.set_balance(&account, FUNDS).await;
+    let (contracts, apis) =
+        (chain.contracts(&account, FIRST_RPC_PORT), HttpApis::new(Duration::from_secs(10)).unwrap());
+    (account, Buyer::new(Store::open(file).await.unwrap(), contracts.ecash, contracts.dkg, apis))
+}
+
+impl Buyers {
+    pub async fn new(root: &Path, chain: &Chain) -> Self {
+        let ((_, direct), (account, customer)) =
+            (buyer(&root.join("buyer.db"), chain).await, buyer(&root.join("customer.db"), chain).await);
+        let (proxy, user) = (CredentialProxy::new(PROXY_URL, account.key).unwrap(), SecretKeyUser::random(&mut OsRng));
+        Self {
+            direct,
+            customer,
+            proxy,
+            user,
+            turns: Default::default(),
+            orders: Cell::default(),
+            served: RefCell::default(),
+        }
+    }
+
+    /// The buyer's program stands still after so many steps, as on a laptop that sleeps, or ends there.
+    pub async fn buy(&self, steps: usize, pause: Duration, is_killed: bool) -> Result<(), TicketbookError> {
+        let Ok(_turn) = self.turns[0].try_lock() else { return Ok(()) };
+        let (mut taken, stopped_until) = (0, Arc::new(Mutex::new(None)));
+        let shared = stopped_until.clone();
+        let mut progress = move |_: Progress| {
+            taken += 1;
+            *shared.lock() = (taken == steps).then(|| Instant::now() + pause);
+        };
+        let mut purchase = pin!(self.direct.issue(&self.user, TICKET_TYPE, &mut progress));
+        loop {
+            let step = poll_fn(|context| match purchase.as_mut().poll(context) {
+                Poll::Ready(outcome) => Poll::Ready(Ok(outcome)),
+                Poll::Pending => stopped_until.lock().take().map_or(Poll::Pending, |end| Poll::Ready(Err(end))),
+            });
+            match step.await {
+                Ok(outcome) => return outcome.map(|book| self.check_book(book.epoch_id, book.expiration_date))?.await,
+                Err(_) if is_killed => return Ok(()),
+                Err(end) => sleep_until(end).await,
+            }
+        }
+    }
+
+    /// A purchase is finished only if its ticketbook can be spent without anything else.
+    async fn check_book(&self, epoch_id: u64, expiration: nym_ecash::EcashDay) -> Result<(), TicketbookError> {
+        let store = &self.direct.store;
+        let has_data = store.coin_indices(epoch_id).await?.is_some()
+            && store.expiration_dates(epoch_id, expiration).await?.is_some();
+        assert!(has_data, "every paid purchase finishes: a ticketbook of epoch {epoch_id} cannot be spent");
+        Ok(())
+    }
+
+    /// Goes on with what is unfinished. Returns why something still is.
+    pub async fn resume(&self) -> Vec<String> {
+        let mut obstacles = Vec::new();
+        match self.turns[0].try_lock() {
+            Err(_) => obstacles.push("a purchase is under way".to_owned()),
+            Ok(_turn)
+                if self.direct.store.purchases().await.unwrap().iter().all(|purchase| purchase.stage.is_missed()) => {}
+            Ok(_turn) => {
+                for outcome in self.direct.recover(&mut drop).await.unwrap() {
+                    if let Recovered::Failed(error) = outcome {
+                        obstacles.push(format!("a paid purchase: {error}"));
+                    }
+                }
+            }
+        }
+        let Ok(_turn) = self.turns[1].try_lock() else { return vec!["an order is under way".to_owned()] };
+        while self.orders.get().0 > 0 {
+            if let Err(error) = self.customer.order(&self.proxy, TICKET_TYPE).await {
+                obstacles.push(format!("an order at the proxy: {error}"));
+                break;
+            }
+            self.orders.update(|(wanted, done)| (wanted - 1, done + 1));
+        }
+        obstacles
+    }
+
+    /// A payment from any ticketbook that is valid today.
+    pub async fn payment(&self, provider: &[u8; 32]) -> Option<CredentialSpendingData> {
+        for buyer in [&self.direct, &self.customer] {
+            if let Ok(mut payments) = buyer.store.pay(TICKET_TYPE, 1, provider, machine_time()).await {
+                return Some(payments.remove(0).data);
+            }
+        }
+        None
+    }
+
+    pub async fn spend(&self, gateway: &Gateway) {
+        let Some(payment) = self.payment(gateway.endpoint.identity.as_bytes()).await else { return };
+        if is_served(gateway, &payment).await {
+            self.served.borrow_mut().push(payment.payment.serial_numbers()[0].to_vec());
+        }
+    }
+}
+
+pub async fn is_served(gateway: &Gateway, payment: &CredentialSpendingData) -> bool {
+    let (mut connection, key) = gateway.endpoint.register(&SigningKey::generate(&mut OsRng)).await;
+    matches!(connection.pay(&key, &payment.to_bytes()).await, nym_node_requests::GatewayMessage::Bandwidth { .. })
+}

@@ -1,0 +1,163 @@
+//! The whole path of money under random faults: the chain with its contracts, signers, gateways, a credential proxy, buyers and an
+//! adversary (`docs/testing.md`).
+//!
+//! `NYM_SEED` and `NYM_DAYS` choose a schedule, or `NYM_SCHEDULE` holds one as a failed run has printed it. `RUST_LOG` shows the logs.
+#![cfg(target_os = "linux")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::print_stdout,
+    reason = "a failed unwrap fails the test, which then shows its output"
+)]
+
+macro_rules! event {
+    ($($words:tt)*) => {{
+        let words = format!($($words)*);
+        println!("event {}: {words}", $crate::quorum::time());
+    }};
+}
+
+mod adversary;
+mod alerts;
+mod buyers;
+mod chain;
+mod checkers;
+mod faults;
+mod first_key;
+mod host;
+mod schedule;
+mod servers;
+mod world;
+
+use std::cell::RefCell;
+use std::process::Command;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use schedule::{DAY, Schedule};
+use tracing_subscriber::fmt::format::Writer;
+
+use crate::system;
+
+const RUN: &str = "quorum::one_schedule";
+
+thread_local! {
+    /// The host that this thread logs for.
+    static NAME: RefCell<String> = const { RefCell::new(String::new()) };
+}
+
+/// The true time, as days and seconds.
+fn time() -> String {
+    let now = system::now();
+    format!("{}d{:09.3}", now.as_secs() / DAY, now.as_secs_f64() % 86_400.0)
+}
+
+fn setting(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|value| value.parse().unwrap())
+}
+
+/// A simulation takes its process over, so the tests below start this one in a child.
+#[test]
+#[ignore = "the other tests start it"]
+fn one_schedule() {
+    let given = std::env::var("NYM_SCHEDULE").ok().map(|text| serde_json::from_str(&text).unwrap());
+    let schedule =
+        given.unwrap_or_else(|| Schedule::random(setting("NYM_SEED").unwrap_or(1), setting("NYM_DAYS").unwrap_or(30)));
+    let stamp: fn(&mut Writer<'_>) -> std::fmt::Result =
+        |line| write!(line, "{} {}", time(), NAME.try_with(|name| name.borrow().clone()).unwrap_or_default());
+    let filter = tracing_subscriber::EnvFilter::try_from_default_env().unwrap_or_else(|_| "off".into());
+    tracing_subscriber::fmt().with_env_filter(filter).with_timer(stamp).with_ansi(false).init();
+    let root = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap().keep();
+    let folder = root.clone();
+    // A panic on any thread is a failure, also one that a program would survive.
+    std::panic::set_hook(Box::new(move |panic| {
+        println!("failed {}: {}\n{}", time(), panic.payload_as_str().unwrap_or_default(), panic.location().unwrap());
+        let _may_be_in_use = std::fs::remove_dir_all(&folder);
+        std::process::exit(1);
+    }));
+    // A new thread has drawn no random numbers yet.
+    let simulation = std::thread::Builder::new().stack_size(64 << 20).spawn(move || {
+        system::enter(schedule.seed, setting("NYM_WORKER").map(|index| index.try_into().unwrap()));
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+        tokio::task::LocalSet::new().block_on(&runtime, async {
+            Box::pin(world::World::run(&schedule, &root)).await;
+            std::fs::remove_dir_all(&root).unwrap();
+            std::process::exit(0);
+        });
+    });
+    simulation.unwrap().join().unwrap();
+}
+
+/// The events of a run. If it fails, also the promise that it breaks.
+fn run(schedule: &Schedule, worker: Option<usize>) -> (String, Option<String>) {
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command
+        .args([RUN, "--exact", "--ignored", "--nocapture"])
+        .env("NYM_SCHEDULE", serde_json::to_string(schedule).unwrap());
+    let output =
+        command.envs(worker.map(|index| ("NYM_WORKER", index.to_string()))).env_remove("RUST_LOG").output().unwrap();
+    let events = String::from_utf8(output.stdout).unwrap();
+    let promise = events.split("\nfailed ").nth(1).and_then(|failure| failure.split([':', '\n']).nth(1));
+    let failure = (!output.status.success())
+        .then(|| promise.map_or_else(|| output.status.to_string(), |promise| promise.trim().to_owned()));
+    (events, failure)
+}
+
+/// Shrinks a schedule that has failed, for as long as it breaks the same promise, and runs the result again.
+fn report(schedule: Schedule, promise: &str) -> String {
+    let seed = schedule.seed;
+    let shrunk = schedule.shrink(|shorter| run(shorter, None).1.as_deref() == Some(promise));
+    format!(
+        "seed {seed} breaks a promise: {promise}\nNYM_SCHEDULE='{}'\n{}",
+        serde_json::to_string(&shrunk).unwrap(),
+        run(&shrunk, None).0
+    )
+}
+
+fn check(schedule: Schedule) -> String {
+    let (events, failure) = run(&schedule, None);
+    if let Some(promise) = failure {
+        println!("{events}");
+        panic!("{}", report(schedule, &promise));
+    }
+    events
+}
+
+#[test]
+fn three_members_keep_their_promises_and_a_seed_gives_the_same_events() {
+    let [first, again] = [(); 2].map(|()| check(Schedule::random(3, 4)));
+    assert!(first.contains("passed: "), "{first}");
+    assert_eq!(first, again);
+}
+
+#[test]
+fn four_members_keep_their_promises() {
+    assert!(check(Schedule::random(4, 8)).contains("passed: "));
+}
+
+/// `NYM_SEEDS` months from `NYM_SEED` on, one on each processor. The first failure is shrunk.
+#[test]
+#[ignore = "simulates many months: scripts/test --all"]
+fn many_months() {
+    let (first, failures) = (setting("NYM_SEED").unwrap_or(1), Mutex::new(Vec::new()));
+    let (next, end) = (AtomicU64::new(first), first + setting("NYM_SEEDS").unwrap_or(200));
+    let work = |worker: usize| {
+        while let seed = next.fetch_add(1, Ordering::Relaxed)
+            && seed < end
+        {
+            let schedule = Schedule::random(seed, 30);
+            let (events, failure) = run(&schedule, Some(worker));
+            let result =
+                events.rfind("\nfailed ").or(events.rfind("passed: ")).map_or("", |start| events[start..].trim());
+            println!("seed {seed}, {} members, {} dishonest: {result}", schedule.members, schedule.dishonest);
+            failures.lock().unwrap().extend(failure.map(|promise| (schedule, promise)));
+        }
+    };
+    std::thread::scope(|scope| {
+        for worker in 0..std::thread::available_parallelism().unwrap().get() {
+            scope.spawn(move || work(worker));
+        }
+    });
+    if let Some((schedule, promise)) = failures.into_inner().unwrap().into_iter().next() {
+        panic!("{}", report(schedule, &promise));
+    }
+}

@@ -1,0 +1,219 @@
+//! Everything that takes part, and the run of one schedule.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use nym_io::runtime::set_simulator;
+use nyxd_client::dkg::contract::types::KeyGeneration;
+use nyxd_client::{QuorumContracts, SigningClient};
+use tokio::task::spawn_local;
+use tokio::time::sleep;
+
+use super::adversary::Adversary;
+use super::buyers::Buyers;
+use super::chain::{Account, Chain, FIRST_RPC_PORT};
+use super::checkers::Findings;
+use super::faults::Ongoing;
+use super::host::Internet;
+use super::schedule::{Action, DAY, Schedule};
+use super::servers::{Gateway, Proxy, Signer};
+use crate::system;
+
+/// Between two looks of the checkers, and two attempts of the buyers.
+const ROUND: Duration = Duration::from_secs(120);
+
+pub struct World {
+    pub root: PathBuf,
+    pub internet: Arc<Internet>,
+    /// The contracts in the name of their admin.
+    pub admin: QuorumContracts<SigningClient>,
+    pub signers: Vec<Signer>,
+    /// The members that it began with, and how many of the first are dishonest.
+    pub founders: usize,
+    pub dishonest: usize,
+    pub gateways: Vec<Gateway>,
+    pub proxy: Proxy,
+    pub buyers: Rc<Buyers>,
+    pub adversary: Rc<tokio::sync::Mutex<Adversary>>,
+    pub faults: Vec<Ongoing>,
+    /// When each signer last lost records.
+    pub losses: BTreeMap<usize, Duration>,
+    pub copies: usize,
+    pub findings: Findings,
+    next_round: Duration,
+}
+
+impl World {
+    pub async fn run(schedule: &Schedule, root: &Path) {
+        let mut world = Self::found(schedule, root).await;
+        for (seconds, action) in &schedule.steps {
+            world.pass(Duration::from_secs(*seconds)).await;
+            let is_done = world.perform(*action).await;
+            event!("{action:?}{}", if is_done { "" } else { " is left out" });
+        }
+        world.end_faults(Duration::MAX).await;
+        world.check_recovery().await;
+    }
+
+    async fn found(schedule: &Schedule, root: &Path) -> Self {
+        let account = Account::new();
+        let chain = Chain::start(&account);
+        let internet = Internet::new(schedule.seed, chain.clone());
+        set_simulator(Some(internet.link()));
+        let admin = chain.contracts(&account, FIRST_RPC_PORT);
+        chain.deploy(admin.ecash.ledger()).await;
+        // Whether the contracts were compiled or found in the cache must not change what follows.
+        system::reseed(schedule.seed);
+
+        let gateways = vec![Gateway::start(0, root, &internet).await, Gateway::start(1, root, &internet).await];
+        let mut signers = Vec::new();
+        for number in 0..schedule.members {
+            signers.push(Signer::new(number, root, &internet).await);
+        }
+        let members = signers.iter().map(|signer| cw4::Member { addr: signer.account.address(), weight: 1 });
+        admin.group.update_members(members.collect(), &[]).await.unwrap();
+        super::first_key::deal(&signers, &chain, &admin).await;
+        signers.iter_mut().for_each(|signer| signer.host.start());
+        let group = Some(cosmwasm_std::Addr::unchecked(admin.group.address().as_ref()));
+        let rewarders = nym_mixnet_contract::types::Rewarders { group, ..Default::default() };
+        chain.mixnet(admin.ecash.ledger().clone()).update_rewarders(rewarders).await.unwrap();
+
+        let accomplice = |signer: &Signer| (signer.folder.clone(), chain.contracts(&signer.account, FIRST_RPC_PORT));
+        let adversary =
+            Adversary::new(root, &chain, signers[..schedule.dishonest].iter().map(accomplice).collect()).await;
+        let mut world = Self {
+            root: root.to_owned(),
+            proxy: Proxy::start(root, &internet).await,
+            buyers: Rc::new(Buyers::new(root, &chain).await),
+            adversary: Rc::new(adversary.into()),
+            internet,
+            admin,
+            signers,
+            founders: schedule.members,
+            dishonest: schedule.dishonest,
+            gateways,
+            faults: Vec::new(),
+            losses: BTreeMap::new(),
+            copies: 0,
+            findings: Findings::default(),
+            next_round: Duration::ZERO,
+        };
+        sleep(Duration::from_secs(20)).await;
+        let voucher = world.proxy.voucher.lock().clone().unwrap();
+        world.buyers.proxy.redeem_voucher(&voucher).await.unwrap();
+        world.back_up().await;
+        world.buyers.buy(0, Duration::ZERO, false).await.unwrap();
+        world
+    }
+
+    pub async fn in_service(&self) -> KeyGeneration {
+        self.admin.dkg.key_generations().await.unwrap().in_service.unwrap()
+    }
+
+    /// Lets time pass in which everything runs, faults end and the checkers look.
+    pub async fn pass(&mut self, duration: Duration) {
+        let end = system::now() + duration;
+        loop {
+            let next = self.faults.iter().map(|fault| fault.until).fold(end.min(self.next_round), Duration::min);
+            sleep(next.saturating_sub(system::now())).await;
+            self.check_alerts().await;
+            self.end_faults(system::now()).await;
+            if system::now() >= self.next_round {
+                self.next_round = system::now() + ROUND;
+                self.check_safety().await;
+                let buyers = self.buyers.clone();
+                spawn_local(async move { buyers.resume().await });
+            }
+            if system::now() >= end {
+                return;
+            }
+        }
+    }
+
+    /// Lets time pass in which nothing runs.
+    pub async fn skip(&mut self, seconds: u64) {
+        system::skip(Duration::from_secs(seconds));
+        self.internet.chain.make_block().await;
+        let now = system::now();
+        self.findings.quiet_since = now;
+        // Each program meets a fault of the night once, before it ends.
+        for fault in self.faults.iter_mut().filter(|fault| fault.until < now) {
+            fault.until =
+                now + Duration::from_secs(if fault.until - fault.since >= Duration::from_secs(DAY) { 60 } else { 0 });
+        }
+    }
+
+    async fn back_up(&mut self) {
+        for place in 0..self.signers.len() {
+            if self.is_unharmed(super::schedule::Target::Signer(place)) {
+                self.signers[place].back_up().await;
+            }
+        }
+    }
+
+    /// False if the action is left out.
+    async fn perform(&mut self, action: Action) -> bool {
+        let (buyers, adversary) = (self.buyers.clone(), self.adversary.clone());
+        match action {
+            Action::Buy { steps, seconds, is_killed } => {
+                spawn_local(async move {
+                    event!(
+                        "bought: {:?}",
+                        buyers
+                            .buy(steps, Duration::from_secs(seconds), is_killed)
+                            .await
+                            .map_err(|error| error.to_string())
+                    )
+                });
+            }
+            Action::OrderAtProxy => {
+                buyers.orders.update(|(wanted, done)| (wanted + 1, done));
+                spawn_local(async move { event!("ordered: {:?}", buyers.resume().await) });
+            }
+            Action::Spend { gateway } if !self.takes_clients(gateway) => return false,
+            Action::Spend { gateway } => buyers.spend(&self.gateways[gateway]).await,
+            Action::CheatAsBuyer { signers } => {
+                spawn_local(async move {
+                    let mut adversary = adversary.lock().await;
+                    event!("cheated as a buyer: {:?}", adversary.buy(signers).await.map_err(|error| error.to_string()));
+                    if signers % 4 == 0 {
+                        adversary.begin_resharing().await;
+                    }
+                });
+            }
+            Action::CheatAsProvider { signers } => {
+                spawn_local(async move {
+                    event!(
+                        "cheated as a provider: {:?}",
+                        adversary.lock().await.redeem(&buyers, signers).await.map_err(|error| error.to_string())
+                    )
+                });
+            }
+            Action::Fault { target, fault, seconds } => return self.begin_fault(target, fault, seconds).await,
+            Action::Halt { seconds } => return self.halt(seconds),
+            Action::Restore { signer, age, loses_share_backup } => {
+                return self.restore(signer % self.signers.len(), age, loses_share_backup).await;
+            }
+            Action::ChangeMembers { .. } | Action::Reshare | Action::Reset if self.is_halted() => return false,
+            Action::ChangeMembers { joins, leaver, is_dead, reshares } => {
+                let is_done =
+                    self.change_members(joins, leaver.map(|leaver| leaver % self.signers.len()), is_dead).await;
+                // A member that has left keeps its share until there are new keys.
+                if is_done && (reshares || !joins) {
+                    let _one_may_run = self.admin.dkg.trigger_resharing().await;
+                }
+                return is_done;
+            }
+            Action::Reshare => return self.admin.dkg.trigger_resharing().await.is_ok(),
+            Action::Reset => return self.admin.dkg.trigger_reset().await.is_ok(),
+            Action::Night { seconds } => {
+                self.back_up().await;
+                self.skip(seconds).await;
+            }
+        }
+        true
+    }
+}

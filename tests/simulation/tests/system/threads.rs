@@ -1,0 +1,228 @@
+//! Threads that run one at a time, each until it waits. When all wait, time advances to the next timeout. So a seed fixes the order
+//! of all events, also of those on SQLite's threads.
+
+use std::cell::Cell;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64};
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use super::calls::system_futex;
+use super::disk::Disk;
+
+/// The true time at the start, in seconds since 1970.
+pub const START: u64 = 1_800_000_000;
+
+/// Nanoseconds since the start.
+static NOW: AtomicU64 = AtomicU64::new(0);
+/// The seed of the next thread.
+static SEED: AtomicU64 = AtomicU64::new(0);
+/// Only the thread whose turn it is locks this, so it never waits.
+static QUEUES: Mutex<Queues> = Mutex::new(Queues {
+    ready: VecDeque::new(),
+    paused: Vec::new(),
+    waiting: Vec::new(),
+    timeouts: BTreeMap::new(),
+    waits: 0,
+});
+
+thread_local! {
+    static CURRENT: Cell<Option<&'static Thread>> = const { Cell::new(None) };
+}
+
+/// What the threads of one server share.
+#[derive(Default)]
+pub struct Machine {
+    /// Seconds by which its wall clock is ahead.
+    pub clock_offset: AtomicI64,
+    pub disk: Disk,
+    is_paused: AtomicBool,
+    threads: AtomicU32,
+}
+
+pub(super) struct Thread {
+    pub(super) machine: Cell<&'static Machine>,
+    /// 1 when it may run.
+    turn: AtomicU32,
+    has_timed_out: AtomicBool,
+    /// 1 after its end.
+    pub(super) has_ended: AtomicU32,
+    seed: u64,
+}
+
+// SAFETY: only one simulated thread runs at a time, and no other thread uses `machine`.
+unsafe impl Sync for Thread {}
+
+struct Queues {
+    ready: VecDeque<&'static Thread>,
+    /// Ready, on a machine that is paused.
+    paused: Vec<&'static Thread>,
+    /// With the address that each waits at, and its key in `timeouts`.
+    waiting: Vec<(usize, &'static Thread, Option<(u64, u64)>)>,
+    timeouts: BTreeMap<(u64, u64), &'static Thread>,
+    waits: u64,
+}
+
+/// Makes this thread the first simulated one. The process stays on one processor, where threads take turns fastest, and where
+/// programs find the same number of processors on every machine.
+pub fn enter(seed: u64, worker: Option<usize>) {
+    // SAFETY: the set is plain data, and its size is given with it.
+    unsafe {
+        let (mut set, size) = (std::mem::zeroed(), size_of::<libc::cpu_set_t>());
+        libc::sched_getaffinity(0, size, &raw mut set);
+        let allowed: Vec<usize> = (0..8 * size).filter(|cpu| libc::CPU_ISSET(*cpu, &set)).collect();
+        libc::CPU_ZERO(&mut set);
+        libc::CPU_SET(
+            worker.map_or(libc::sched_getcpu().try_into().unwrap(), |index| allowed[index % allowed.len()]),
+            &mut set,
+        );
+        libc::sched_setaffinity(0, size, &raw const set);
+    }
+    CURRENT.set(Some(Thread::new(Machine::new())));
+    reseed(seed);
+}
+
+/// Makes what follows independent of how many random bytes and threads were used so far.
+pub fn reseed(seed: u64) {
+    super::seed_this_thread(seed);
+    SEED.store((seed + 1) << 32, SeqCst);
+}
+
+/// The true time since the start.
+pub fn now() -> Duration {
+    Duration::from_nanos(NOW.load(SeqCst))
+}
+
+/// Lets time pass in which nothing runs.
+pub fn skip(duration: Duration) {
+    NOW.fetch_add(duration.as_nanos().try_into().unwrap(), SeqCst);
+}
+
+pub(super) fn current() -> Option<&'static Thread> {
+    CURRENT.get()
+}
+
+fn queues() -> MutexGuard<'static, Queues> {
+    QUEUES.lock().unwrap()
+}
+
+/// Makes up to `count` threads ready that wait at an address, and returns their number.
+pub(super) fn wake(address: usize, count: usize) -> usize {
+    let (mut queues, mut woken) = (queues(), 0);
+    while woken < count
+        && let Some(place) = queues.waiting.iter().position(|(at, ..)| *at == address)
+    {
+        let (_, thread, timeout) = queues.waiting.remove(place);
+        timeout.and_then(|key| queues.timeouts.remove(&key));
+        queues.ready.push_back(thread);
+        woken += 1;
+    }
+    woken
+}
+
+impl Machine {
+    pub fn new() -> &'static Self {
+        Box::leak(Box::default())
+    }
+
+    /// Starts a thread on this machine. Threads that it starts belong here too.
+    pub fn spawn(&'static self, main: impl FnOnce() + Send + 'static) {
+        let parent = &current().unwrap().machine;
+        let own = parent.replace(self);
+        std::thread::Builder::new().stack_size(16 << 20).spawn(main).unwrap();
+        parent.set(own);
+    }
+
+    pub fn has_threads(&self) -> bool {
+        self.threads.load(SeqCst) > 0
+    }
+
+    pub fn set_paused(&self, is_paused: bool) {
+        self.is_paused.store(is_paused, SeqCst);
+        let queues = &mut *queues();
+        queues.ready.extend(queues.paused.drain(..));
+    }
+}
+
+impl Thread {
+    fn new(machine: &'static Machine) -> &'static Self {
+        machine.threads.fetch_add(1, SeqCst);
+        let (turn, has_timed_out, has_ended) = Default::default();
+        Box::leak(Box::new(Self {
+            machine: Cell::new(machine),
+            turn,
+            has_timed_out,
+            has_ended,
+            seed: SEED.fetch_add(1, SeqCst),
+        }))
+    }
+
+    /// A thread that this one is about to start.
+    pub(super) fn child(&self) -> &'static Self {
+        let child = Self::new(self.machine.get());
+        queues().ready.push_back(child);
+        child
+    }
+
+    /// The first thing that a new thread does.
+    pub(super) fn begin(&'static self) {
+        self.await_turn();
+        CURRENT.set(Some(self));
+        super::seed_this_thread(self.seed);
+    }
+
+    /// The last thing that it does.
+    pub(super) fn end(&self) {
+        CURRENT.set(None);
+        self.machine.get().threads.fetch_sub(1, SeqCst);
+        self.has_ended.store(1, SeqCst);
+        wake(self.has_ended.as_ptr().addr(), usize::MAX);
+        Self::next().give_turn();
+    }
+
+    /// Waits for [`wake`]. False if the deadline, a time since the start, comes first.
+    pub(super) fn wait(&'static self, address: usize, deadline: Option<Duration>) -> bool {
+        {
+            let queues = &mut *queues();
+            queues.waits += 1;
+            let timeout = deadline.map(|time| (time.as_nanos().try_into().unwrap_or(u64::MAX), queues.waits));
+            queues.timeouts.extend(timeout.map(|key| (key, self)));
+            queues.waiting.push((address, self, timeout));
+        }
+        let next = Self::next();
+        if !std::ptr::eq(next, self) {
+            next.give_turn();
+            self.await_turn();
+        }
+        !self.has_timed_out.swap(false, SeqCst)
+    }
+
+    fn next() -> &'static Self {
+        let mut queues = queues();
+        loop {
+            let thread = queues.ready.pop_front().unwrap_or_else(|| {
+                let ((time, _), thread) = queues.timeouts.pop_first().expect("every thread waits for another");
+                NOW.fetch_max(time, SeqCst);
+                queues.waiting.retain(|(_, other, _)| !std::ptr::eq(*other, thread));
+                thread.has_timed_out.store(true, SeqCst);
+                thread
+            });
+            if !thread.machine.get().is_paused.load(SeqCst) {
+                return thread;
+            }
+            queues.paused.push(thread);
+        }
+    }
+
+    fn give_turn(&self) {
+        self.turn.store(1, SeqCst);
+        system_futex(&self.turn, libc::FUTEX_WAKE, 1);
+    }
+
+    fn await_turn(&self) {
+        while self.turn.swap(0, SeqCst) == 0 {
+            system_futex(&self.turn, libc::FUTEX_WAIT, 0);
+        }
+    }
+}
