@@ -191,18 +191,15 @@ impl Database {
         Ok(orders.bind(MOST_LISTED).fetch_all(&self.0).await?)
     }
 
-    /// Fails the pending orders whose date has passed.
-    pub(crate) async fn expire(&self, today: EcashDay) -> Result<()> {
+    /// Fails the pending orders whose date has passed, and removes old records.
+    pub(crate) async fn expire(&self, now: TimeBounds) -> Result<()> {
+        let today = EcashDay::containing(now.earliest())?;
         let expired =
             query_scalar("SELECT id FROM book_order WHERE shares IS NULL AND failure IS NULL AND expiration < ?");
         for order in expired.bind(today.timestamp()).fetch_all(&self.0).await? {
             self.fail(order, Failure::Expired).await?;
         }
-        Ok(())
-    }
-
-    pub(crate) async fn erase_old_records(&self, now: TimeBounds) -> Result<()> {
-        let old = now.earliest() - KEPT_DAYS * DAY;
+        let old = i64::from(today.timestamp()) - KEPT_DAYS * DAY;
         query("DELETE FROM book_order WHERE expiration < ?").bind(old).execute(&self.0).await?;
         query("DELETE FROM expense WHERE at < ?").bind(old).execute(&self.0).await?;
         Ok(())

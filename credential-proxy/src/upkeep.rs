@@ -5,9 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use nym_ecash::EcashDay;
 use nyxd_client::internals::TimeBounds;
-use nyxd_client::{Ledger, innermost, machine_time};
+use nyxd_client::{innermost, machine_time};
 use serde_json::json;
 use tokio::time::timeout;
 
@@ -40,10 +39,7 @@ impl Proxy {
                 })
                 .await;
         }
-        // Signers refuse an order once the chain's date has passed it, whatever this machine's clock says.
-        let block = self.buyer.ecash.ledger().latest_block().await?;
-        self.database.expire(EcashDay::containing(block.time.cast_signed())?).await?;
-        self.database.erase_old_records(TimeBounds::new(machine_time(), block)).await?;
+        self.database.expire(TimeBounds::read(self.buyer.ecash.ledger(), machine_time()).await?).await?;
         let orders = self.database.unattended(machine_time() - PAUSE.as_secs().cast_signed()).await?;
         stream::iter(orders).for_each_concurrent(AT_ONCE, async |order| drop(self.advance(order).await)).await;
         Ok(())

@@ -32,8 +32,8 @@ restore_signer() {
         sleep 1
         on s2 systemctl start nym-api-backup || fail "backup $round failed: $(on s2 journalctl -n 20 -u nym-api-backup)"
     done
-    [ "$(on s2 ls /var/backups/nym-api | wc -l)" = 2 ] || fail "the timer does not keep exactly two backups"
-    backup=/var/backups/nym-api/$(on s2 ls /var/backups/nym-api | tail -n 1)
+    [ "$(on s2 ls /var/backups/nym-api | grep -c Z)" = 2 ] || fail "the timer does not keep exactly two backups"
+    backup=/var/backups/nym-api/$(on s2 ls /var/backups/nym-api | grep Z | tail -n 1)
     eventually 120 "the monitor's ticket store" on s2 test -s /var/lib/nym-api/data/monitor_tickets.sqlite
     echo damaged | on s2 tee /var/lib/nym-api/data/monitor_tickets.toml >/dev/null
     keeps_omitted_files type_block s2 "signer: restore" BACKUP="$backup"

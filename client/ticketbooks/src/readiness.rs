@@ -55,3 +55,34 @@ fn objection(status: &SignerStatusBody, epoch_id: u64, expiration: EcashDay) -> 
             .map(|today| format!("its date is {today}: its clock or yours is wrong"))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_signer_that_would_refuse_is_not_ready() {
+        let expiration = "2026-11-30".parse().expect("it is a date");
+        let objection = |date: &str, dkg_ecash_epoch_id, signer_disabled, has_signing_keys| {
+            let current_time = format!("{date}T12:00:00Z");
+            let status = SignerStatusBody {
+                current_time,
+                dkg_ecash_epoch_id,
+                signer_disabled,
+                is_ecash_signer: true,
+                has_signing_keys,
+            };
+            objection(&status, 2, expiration).unwrap_or_default()
+        };
+        assert_eq!(objection("2026-11-24", 2, false, true), "");
+        assert_eq!(
+            objection("2026-11-30", 1, false, false),
+            "",
+            "it may have a share of the keys that it has not seen yet"
+        );
+        assert_eq!(objection("2026-11-24", 2, true, true), "it reports that it does not sign");
+        assert_eq!(objection("2026-11-24", 2, false, false), "it has no key share");
+        assert!(objection("2026-11-23", 2, false, true).starts_with("its date is 2026-11-23"));
+        assert!(objection("2026-12-01", 2, false, true).starts_with("its date is 2026-12-01"));
+    }
+}

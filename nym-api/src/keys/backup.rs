@@ -12,7 +12,7 @@ pub(super) struct Backup {
 }
 
 impl Generations {
-    /// Uses this folder from now on, and takes the shares from it that are later than those held here.
+    /// Uses this folder from now on, and takes the shares from it that are missing here.
     pub(crate) fn back_up_in(&self, folder: &Path) {
         let name = self.shared.key_file.file_name().unwrap_or("coconut.pem".as_ref());
         *self.shared.backup.lock() = Some(Backup { key_file: folder.join(name), has_failed: false });
@@ -35,8 +35,8 @@ impl Generations {
 
     fn synchronise(&self, key_file: &Path) -> Result<(), KeyError> {
         let copies = files::load_secrets(key_file)?;
-        let latest = self.shared.state.read().secrets.keys().next_back().copied();
-        for (epoch_id, secret) in copies.iter().filter(|(epoch_id, _)| Some(**epoch_id) > latest) {
+        let is_missing = |epoch_id: u64| self.secret(epoch_id).is_none() && !self.has_ended(epoch_id);
+        for (epoch_id, secret) in copies.iter().filter(|(epoch_id, _)| is_missing(**epoch_id)) {
             self.keep_secret(*epoch_id, secret)?;
             tracing::info!(epoch_id, "restored a key share from the share backup");
         }

@@ -96,16 +96,14 @@ pub(super) fn judge(
 fn verdict(entries: &[DepositMemory], witnesses: Witnesses, is_final: bool) -> Verdict {
     let count = |kind: DepositMemory| entries.iter().filter(|entry| **entry == kind).count();
     let (unsure, past) = (count(DepositMemory::Unknown), count(DepositMemory::Used));
-    let silent = witnesses.signers.saturating_sub(entries.len());
+
     // Whether a request may have bought a ticketbook, if `found` signers hold it. `None` while that depends on the others.
     let stands = |found: usize| {
         let denied = entries.len() - unsure - found;
         if witnesses.rule_out(Tally { found, denied, unsure }, is_final) {
             return Some(false);
         }
-        let is_beyond_denial =
-            denied + silent + unsure < witnesses.needed || is_final && denied + silent <= witnesses.spare;
-        (found > 0 && is_beyond_denial).then_some(true)
+        (found + witnesses.needed > witnesses.signers).then_some(true)
     };
     // Whoever signed a request whose date has passed may have signed any: it denies none.
     let others = stands(past);
@@ -176,8 +174,9 @@ mod tests {
             (vec![Unused, Unknown, Unknown, Unknown], Verdict::Undecided),
             // Signers that have lost records take the place of faulty ones.
             (vec![a, a, Unknown, Unknown], Verdict::Request(A)),
-            (vec![a, Unused, Unknown, Unknown], Verdict::Request(A)),
-            (vec![Used, Unused, Unknown, Unknown], Verdict::Used),
+            (vec![Used, Used, Unknown, Unknown], Verdict::Used),
+            (vec![a, Unused, Unknown, Unknown], Verdict::Undecided),
+            (vec![Used, Unknown, Unknown, Unknown], Verdict::Undecided),
             (vec![Unused, Unused, Unknown, Unknown], Verdict::Unused),
             (vec![Unused, Unused, Unknown], Verdict::Unused),
             (vec![a, Unused, Unused, Unknown], Verdict::Undecided),

@@ -89,9 +89,14 @@ impl Storage {
                         vote_after(connection, day).await?;
                     }
                     sqlx::query("UPDATE own_memory SET is_older = 0 WHERE is_older").execute(&mut *connection).await?;
-                    for table in ["inherited_page", "undecided_deposit", "generation_memory"] {
+                    // The time of a loss matters for longer than so many generations may take.
+                    for rows in [
+                        "inherited_page WHERE",
+                        "undecided_deposit WHERE",
+                        "generation_memory WHERE lost_at IS NULL AND",
+                    ] {
                         sqlx::query(&format!(
-                            "DELETE FROM {table} WHERE epoch_id <=
+                            "DELETE FROM {rows} epoch_id <=
                                 (SELECT epoch_id FROM generation_memory ORDER BY epoch_id DESC LIMIT 1 OFFSET ?)"
                         ))
                         .bind(REMEMBERED)
@@ -183,11 +188,16 @@ impl Storage {
         .await?)
     }
 
-    /// Takes over a page. What was signed under this very generation stays as it is.
+    /// Takes over a page. What was signed under this very generation stays as it is, and so does what an earlier call has decided.
     ///
     /// # Errors
     /// Of the database; what was written until then is written again with the next attempt.
-    pub async fn inherit(&self, epoch_id: u64, page: u32, expiration: EcashDay, list: Inheritance) -> Result<()> {
+    pub async fn inherit(&self, epoch_id: u64, page: u32, expiration: EcashDay, mut list: Inheritance) -> Result<()> {
+        if self.recollection(epoch_id, page.saturating_mul(DEPOSITS_PER_PAGE)).await? != Recollection::Missing {
+            let open = self.undecided(epoch_id, page).await?;
+            list.used.retain(|deposit, _| open.binary_search(deposit).is_ok());
+            list.undecided.retain(|deposit| open.binary_search(deposit).is_ok());
+        }
         let known = self.requests(page).await?;
         let news: Vec<_> = list.used.into_iter().filter(|(deposit, used)| known.get(deposit) != Some(used)).collect();
         for part in news.chunks(WRITTEN_AT_ONCE) {
@@ -242,14 +252,7 @@ impl Storage {
         let (first, first_known) =
             (page.saturating_mul(DEPOSITS_PER_PAGE), self.first_known_deposit(epoch_id, page).await?);
         // Before the requests: a deposit's request is stored before it stops being undecided.
-        let undecided: Vec<u32> = sqlx::query_scalar(
-            "SELECT deposit_id FROM undecided_deposit WHERE epoch_id = ? AND deposit_id >= ? AND deposit_id < ? ORDER BY deposit_id",
-        )
-        .bind(signed(epoch_id))
-        .bind(first)
-        .bind(i64::from(first) + i64::from(DEPOSITS_PER_PAGE))
-        .fetch_all(&self.pool)
-        .await?;
+        let undecided = self.undecided(epoch_id, page).await?;
         let requests = self.requests(page).await?;
         let mut deposits = vec![DepositMemory::Unused; DEPOSITS_PER_PAGE as usize];
         deposits
@@ -263,6 +266,17 @@ impl Storage {
             }
         }
         Ok(deposits)
+    }
+
+    /// The undecided deposits of a page, in order.
+    async fn undecided(&self, epoch_id: u64, page: u32) -> Result<Vec<u32>> {
+        let (first, statement) = (
+            i64::from(page) * i64::from(DEPOSITS_PER_PAGE),
+            "SELECT deposit_id FROM undecided_deposit WHERE epoch_id = ? AND deposit_id >= ? AND deposit_id < ? ORDER BY deposit_id",
+        );
+        let query =
+            sqlx::query_scalar(statement).bind(signed(epoch_id)).bind(first).bind(first + i64::from(DEPOSITS_PER_PAGE));
+        Ok(query.fetch_all(&self.pool).await?)
     }
 
     /// From which deposit on the records of a generation cover a page.

@@ -18,6 +18,7 @@ mod operation;
 mod payment;
 mod published;
 mod released;
+mod repairs;
 mod reported_issues;
 mod resharing;
 mod restart;

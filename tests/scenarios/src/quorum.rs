@@ -13,6 +13,7 @@ mod large;
 mod leading;
 mod payout_terms;
 mod payouts;
+mod repairs;
 mod settings;
 mod sweeps;
 mod wire;
@@ -51,6 +52,8 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         dealings::metadata,
         dealings::chunks,
         dealings::pruning,
+        repairs::members_reshare_at_a_limited_rate,
+        repairs::only_the_admin_reshares_without_a_member,
         settings::instantiation,
         settings::who_may_do_what,
         settings::coins_are_refused,

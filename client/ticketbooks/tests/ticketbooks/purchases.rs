@@ -292,6 +292,23 @@ async fn keys_that_change_while_shares_come_in_are_followed() {
 }
 
 #[tokio::test]
+async fn a_ticketbook_can_be_spent_if_the_keys_change_between_deposit_and_request() {
+    let (quorum, store) = (Issuers::new(4).await, Store::in_memory().await.unwrap());
+    let (buyer, (deposited, mut is_deposited)) = (quorum.buyer(store.clone()), tokio::sync::watch::channel(false));
+    let (user, mut progress) =
+        (user(1), |step| deposited.send_modify(|is_sent| *is_sent |= matches!(step, Progress::Depositing { .. })));
+    let mut purchase = std::pin::pin!(buyer.issue(&user, TYPE, &mut progress));
+    tokio::select! {
+        biased;
+        _ = is_deposited.wait_for(|is_sent| *is_sent) => {}
+        _ = &mut purchase => panic!("it has not waited for its deposit"),
+    }
+    quorum.make_keys(4, 7).await;
+    assert_eq!(purchase.await.unwrap().epoch_id, 4);
+    store.pay(TYPE, 1, &[7; 32], quorum.now().await).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_purchase_interrupted_before_a_rotation_is_recovered_after_it() {
     let quorum = Issuers::new(4).await;
     quorum.set(1, Signing::Offline);

@@ -39,6 +39,8 @@ struct State {
     books: [bool; 2],
     was_requested: bool,
     has_first_expired: bool,
+    /// Keys were replaced before their signers knew of the deposit. They then go on asking for older lists, which are not modelled.
+    was_rushed: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -108,8 +110,8 @@ impl Deposits {
                 (count(|signer| signer.is_restored || !signer.former.is_covered) <= self.losses).then_some(())?;
             }
             Action::Reshare { replaced } => {
-                (state.honest.iter().filter(|signer| !signer.records.is_covered).count() <= self.losses)
-                    .then_some(())?;
+                state.was_rushed |=
+                    state.honest.iter().filter(|signer| !signer.records.is_covered).count() > self.losses;
                 for (place, signer) in state.honest.iter_mut().enumerate() {
                     let request = signer.records.request.filter(|_| replaced != Some(place));
                     *signer = Signer {
@@ -158,7 +160,7 @@ impl Model for Deposits {
     fn init_states(&self) -> Vec<State> {
         let records = Records { is_covered: true, request: None };
         let honest = vec![Signer { records, former: records, ..Signer::default() }; self.members - self.dishonest];
-        vec![State { honest, books: [false; 2], was_requested: false, has_first_expired: false }]
+        vec![State { honest, books: [false; 2], was_requested: false, has_first_expired: false, was_rushed: false }]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
@@ -193,7 +195,12 @@ impl Model for Deposits {
         vec![
             Property::always("a deposit gives one ticketbook", |_, state: &State| state.books != [true; 2]),
             Property::always("an unused deposit works after the faults", |model: &Self, state: &State| {
-                state.was_requested || LIES.into_iter().all(|lie| model.recovers(state.clone(), lie))
+                state.was_requested
+                    || state.was_rushed
+                    || LIES.into_iter().all(|lie| model.recovers(state.clone(), lie))
+            }),
+            Property::always("no honest signer takes an unused deposit for used", |_, state: &State| {
+                state.was_requested || state.honest.iter().all(|signer| signer.records.request.is_none())
             }),
             Property::sometimes("the second request buys it after the first was signed", |_, state: &State| {
                 state.books[1] && state.honest.iter().any(|signer| signer.records.request == Some(Some(0)))

@@ -77,7 +77,6 @@ pub(super) fn who_may_do_what<E: Engine>(engine: &mut E) {
     for message in [
         DkgMsg::InitiateDkg {},
         DkgMsg::TriggerReset {},
-        DkgMsg::TriggerResharing {},
         DkgMsg::CancelCeremony {},
         DkgMsg::UpdateAdmin { admin: signer.to_string() },
         DkgMsg::UpdateTimeConfiguration { time_configuration: TIMES },

@@ -9,15 +9,12 @@ use futures::future::join_all;
 use nym_api_requests::provider::Payout;
 use nym_api_requests::quorum::Signer as Listed;
 use nym_api_requests::{KeyGeneration, ProviderClient};
-use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser};
-use nym_ticketbooks::Apis as _;
-use nym_ticketbooks::collection::Collection;
-use nym_ticketbooks::store::Purchase;
+use nym_ecash::{CredentialSpendingData, EcashDay};
 use nyxd_client::{QuorumContracts, SigningClient, machine_time};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom as _;
 
-use super::buyers::{Buyers, QuorumBuyer, TICKET_TYPE, buyer};
+use super::buyers::{Buyers, QuorumBuyer, buyer, collect, deposit, purchase_for};
 use super::chain::{Chain, FIRST_RPC_PORT};
 use super::servers::sql;
 
@@ -52,9 +49,7 @@ impl Adversary {
 
     /// Makes a deposit and has some signers sign for it. Then it sends other requests for the latest deposits to all.
     pub async fn buy(&mut self, signers: u8) -> anyhow::Result<()> {
-        let (generation, key) = (self.buyer.generation().await?, SigningKey::generate(&mut OsRng));
-        let price = self.buyer.ecash.default_deposit().await?;
-        let (id, _) = self.buyer.ecash.deposit(&bs58::encode(key.verifying_key()).into_string(), price).await?;
+        let (generation, (id, key)) = (self.buyer.generation().await?, deposit(&self.buyer).await?);
         self.deposits.push(Deposit { id, key, ticketbooks: 0 });
         let some = subset(&generation, signers, generation.threshold);
         self.request(self.deposits.len() - 1, &generation, &some).await;
@@ -76,17 +71,8 @@ impl Adversary {
             "DELETE FROM deposit_request WHERE deposit_id = {id}; UPDATE issued_ticketbook SET deposit_id = {other_id} WHERE deposit_id = {id}"
         ))
         .await;
-        let expiration = EcashDay::containing(machine_time()).unwrap().default_expiration().unwrap();
-        let mut purchase = Purchase::new(&SecretKeyUser::random(&mut OsRng), TICKET_TYPE, expiration, &mut OsRng);
-        purchase.deposit_key = key.clone();
-        let (request, mut collection) = (purchase.issuance_request(*id), Collection::new(&purchase, generation));
-        for (signer, share) in signers
-            .iter()
-            .zip(join_all(signers.iter().map(|signer| self.buyer.apis.blind_sign(&signer.api, &request))).await)
-        {
-            let _counted_if_valid = share.map(|share| collection.take(signer, share));
-        }
-        self.deposits[place].ticketbooks += usize::from(collection.is_complete());
+        let collected = collect(&self.buyer, &purchase_for(key), *id, generation, signers).await;
+        self.deposits[place].ticketbooks += usize::from(collected.is_ok());
     }
 
     /// Takes a ticket, and asks some signers to pay for it. Then it asks all to pay for it together with earlier ones.

@@ -9,8 +9,13 @@ use std::task::Poll;
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
-use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
+use futures::future::join_all;
+use nym_api_requests::KeyGeneration;
+use nym_api_requests::quorum::Signer;
+use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
+use nym_ticketbooks::collection::Collection;
+use nym_ticketbooks::store::Purchase;
+use nym_ticketbooks::{Apis as _, Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
 use nyxd_client::{SigningClient, machine_time};
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
@@ -19,7 +24,7 @@ use tokio::time::{Instant, sleep_until};
 use super::chain::{Account, Chain, FIRST_RPC_PORT, FUNDS};
 use super::servers::{Gateway, PROXY_URL};
 
-pub const TICKET_TYPE: TicketType = TicketType::V1MixnetEntry;
+const TICKET_TYPE: TicketType = TicketType::V1MixnetEntry;
 
 pub type QuorumBuyer = Buyer<SigningClient, HttpApis>;
 
@@ -34,6 +39,8 @@ pub struct Buyers {
     pub orders: Cell<(u64, u64)>,
     /// The tickets that gateways have given bandwidth for.
     pub served: RefCell<Vec<Vec<u8>>>,
+    /// Deposits that are not used before the end, each with its key, and with its request from then on.
+    savings: RefCell<Vec<(u32, SigningKey, Option<Purchase>)>>,
 }
 
 pub async fn buyer(file: &Path, chain: &Chain) -> (Account, QuorumBuyer) {
@@ -57,6 +64,7 @@ impl Buyers {
             turns: Default::default(),
             orders: Cell::default(),
             served: RefCell::default(),
+            savings: RefCell::default(),
         }
     }
 
@@ -84,7 +92,7 @@ impl Buyers {
     }
 
     /// A purchase is finished only if its ticketbook can be spent without anything else.
-    async fn check_book(&self, epoch_id: u64, expiration: nym_ecash::EcashDay) -> Result<(), TicketbookError> {
+    async fn check_book(&self, epoch_id: u64, expiration: EcashDay) -> Result<(), TicketbookError> {
         let store = &self.direct.store;
         let has_data = store.coin_indices(epoch_id).await?.is_some()
             && store.expiration_dates(epoch_id, expiration).await?.is_some();
@@ -118,6 +126,24 @@ impl Buyers {
         obstacles
     }
 
+    pub async fn save(&self) {
+        let (id, key) = deposit(&self.customer).await.unwrap();
+        self.savings.borrow_mut().push((id, key, None));
+    }
+
+    /// Returns why a saved deposit has not given its ticketbook.
+    pub async fn use_savings(&self) -> Vec<String> {
+        let (generation, mut obstacles) = (self.customer.generation().await.unwrap(), Vec::new());
+        for (id, key, purchase) in self.savings.take() {
+            let purchase = purchase.unwrap_or_else(|| purchase_for(&key));
+            if let Err(refusals) = collect(&self.customer, &purchase, id, &generation, &generation.signers).await {
+                obstacles.push(format!("the unused deposit {id}: {refusals:?}"));
+                self.savings.borrow_mut().push((id, key, Some(purchase)));
+            }
+        }
+        obstacles
+    }
+
     /// A payment from any ticketbook that is valid today.
     pub async fn payment(&self, provider: &[u8; 32]) -> Option<CredentialSpendingData> {
         for buyer in [&self.direct, &self.customer] {
@@ -136,7 +162,41 @@ impl Buyers {
     }
 }
 
-pub async fn is_served(gateway: &Gateway, payment: &CredentialSpendingData) -> bool {
+pub async fn deposit(buyer: &QuorumBuyer) -> anyhow::Result<(u32, SigningKey)> {
+    let (key, price) = (SigningKey::generate(&mut OsRng), buyer.ecash.default_deposit().await?);
+    Ok((buyer.ecash.deposit(&bs58::encode(key.verifying_key()).into_string(), price).await?.0, key))
+}
+
+/// A new request of today for the deposit with this key.
+pub fn purchase_for(key: &SigningKey) -> Purchase {
+    let expiration = EcashDay::containing(machine_time()).unwrap().default_expiration().unwrap();
+    Purchase {
+        deposit_key: key.clone(),
+        ..Purchase::new(&SecretKeyUser::random(&mut OsRng), TICKET_TYPE, expiration, &mut OsRng)
+    }
+}
+
+/// Asks some signers. Unless they give a threshold of valid shares, it returns their refusals.
+pub async fn collect(
+    buyer: &QuorumBuyer,
+    purchase: &Purchase,
+    deposit_id: u32,
+    generation: &KeyGeneration,
+    signers: &[Signer],
+) -> Result<(), Vec<(String, String)>> {
+    let (request, mut collection) = (purchase.issuance_request(deposit_id), Collection::new(purchase, generation));
+    for (signer, answer) in
+        signers.iter().zip(join_all(signers.iter().map(|signer| buyer.apis.blind_sign(&signer.api, &request))).await)
+    {
+        match answer {
+            Ok(share) => drop(collection.take(signer, share)),
+            Err(reason) => collection.refuse(signer, reason),
+        }
+    }
+    if collection.is_complete() { Ok(()) } else { Err(collection.refusals()) }
+}
+
+async fn is_served(gateway: &Gateway, payment: &CredentialSpendingData) -> bool {
     let (mut connection, key) = gateway.endpoint.register(&SigningKey::generate(&mut OsRng)).await;
     matches!(connection.pay(&key, &payment.to_bytes()).await, nym_node_requests::GatewayMessage::Bandwidth { .. })
 }

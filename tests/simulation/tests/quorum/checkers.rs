@@ -4,12 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use nyxd_client::Ledger as _;
+use nym_ecash::EcashDay;
+use nyxd_client::{Ledger as _, machine_time};
 
 use super::alerts::firing;
 use super::chain::{DENOM, EPOCH};
 use super::schedule::{DAY, Fault, NodeFault, Place, Target, tolerated};
-use super::servers::Signer;
+use super::servers::{Signer, sql};
 use super::world::World;
 use crate::system::{START, now};
 
@@ -34,8 +35,13 @@ pub struct Findings {
     is_beyond_model: bool,
     /// A member that was seen without a share of this epoch's keys, and since when.
     missing_share: Option<(usize, u64, Duration)>,
-    epoch_in_service: Option<u64>,
+    /// The epoch of the keys in service, and their shares.
+    in_service: Option<(u64, u32)>,
+    /// The admin has begun a ceremony that may not have ended.
+    pub awaits_admins_keys: bool,
     alerts_checked: usize,
+    /// By signer, a date well within the retention, and how many tickets it had from then on.
+    pub tickets: BTreeMap<usize, (EcashDay, i64)>,
 }
 
 fn alerts(signer: &Signer) -> Vec<String> {
@@ -48,10 +54,19 @@ impl World {
         let keys = self.admin.dkg.key_generations().await.unwrap();
         let in_service = keys.in_service.unwrap();
         let (epoch_id, threshold) = (in_service.epoch_id, usize::try_from(in_service.threshold).unwrap());
-        if self.findings.epoch_in_service.replace(epoch_id) != Some(epoch_id) {
-            event!("keys of epoch {epoch_id}: {threshold} of {}", in_service.verified_keys);
+        let (shares, findings) = (in_service.verified_keys, &mut self.findings);
+        if let Some((_, before)) =
+            findings.in_service.replace((epoch_id, shares)).filter(|(before, _)| *before != epoch_id)
+        {
+            event!("keys of epoch {epoch_id}: {threshold} of {shares}");
+            assert!(
+                findings.awaits_admins_keys || shares >= before,
+                "no member weakens the key: it has {shares} shares, after {before}"
+            );
+            findings.is_beyond_model |=
+                findings.awaits_admins_keys && tolerated(shares as usize, threshold) < self.dishonest;
         }
-        self.findings.is_beyond_model |= tolerated(in_service.verified_keys as usize, threshold) < self.dishonest;
+        findings.awaits_admins_keys &= keys.ceremony.is_some() || keys.retry.is_some();
 
         let shares: Vec<_> = self.signers.iter().map(|signer| signer.has_share(epoch_id)).collect();
         let holders = shares.iter().filter(|copies| copies.contains(&true)).count();
@@ -88,7 +103,36 @@ impl World {
                 "nothing is erased too early: {erased:?} has lost its key of a running ceremony"
             );
         }
+        self.check_tickets_are_kept().await;
         self.check_money().await;
+    }
+
+    async fn check_tickets_are_kept(&mut self) {
+        let recent = EcashDay::containing(machine_time()).unwrap().minus_days(14).unwrap();
+        for (place, signer) in
+            self.signers.iter().enumerate().skip(self.dishonest).filter(|(_, signer)| signer.host.is_started())
+        {
+            let count = async |day| {
+                sql(&signer.folder, &format!("SELECT COUNT(*) FROM verified_tickets WHERE spending_date >= '{day}'"))
+                    .await
+            };
+            let (day, before) = self
+                .findings
+                .tickets
+                .remove(&place)
+                .filter(|(day, _)| recent.minus_days(6).unwrap() <= *day)
+                .unwrap_or((recent, 0));
+            let Some(mut kept) = count(day).await else { continue };
+            assert!(
+                kept >= before,
+                "nothing is erased too early: {} has {kept} of {before} tickets from {day} on",
+                signer.host.name
+            );
+            if day != recent {
+                kept = count(recent).await.unwrap_or_default();
+            }
+            self.findings.tickets.insert(place, (recent, kept));
+        }
     }
 
     async fn check_money(&mut self) {
@@ -268,11 +312,11 @@ impl World {
         drop(adversary);
         self.pass(Duration::from_secs(60)).await;
         self.check_safety().await;
-        let (Findings { paid, alerts_checked, epoch_in_service, is_beyond_model, .. }, served) =
+        let (Findings { paid, alerts_checked, in_service, is_beyond_model, .. }, served) =
             (&self.findings, self.buyers.served.borrow().len());
         event!(
             "passed: {} ceremonies, {served} tickets served, {} paid, {} orders, {attempts} deposits attacked, {alerts_checked} alerts, beyond the model: {is_beyond_model}",
-            epoch_in_service.unwrap() + 1,
+            in_service.unwrap().0,
             paid.len(),
             self.buyers.orders.get().1
         );
@@ -298,6 +342,7 @@ impl World {
                     .map(|alert| format!("{name} has the alert {alert}")),
             );
         }
+        obstacles.extend(self.buyers.use_savings().await);
         let unpaid =
             self.buyers.served.borrow().iter().filter(|ticket| !self.findings.paid.contains_key(*ticket)).count();
         obstacles.extend((unpaid > 0).then(|| format!("{unpaid} served tickets are not paid")));

@@ -191,6 +191,7 @@ impl World {
         let is_noticed = self.would_notice(signer, &backup).await;
         if is_noticed {
             self.losses.insert(signer, now());
+            self.findings.tickets.remove(&signer);
             self.signers[signer].restore(&backup, loses_share_backup).await;
         }
         self.signers[signer].host.start();

@@ -125,13 +125,15 @@ fn check(schedule: Schedule) -> String {
 #[test]
 fn three_members_keep_their_promises_and_a_seed_gives_the_same_events() {
     let [first, again] = [(); 2].map(|()| check(Schedule::random(3, 4)));
-    assert!(first.contains("passed: "), "{first}");
+    assert!(first.contains("passed: ") && !first.contains(" 0 paid"), "{first}");
     assert_eq!(first, again);
 }
 
 #[test]
 fn four_members_keep_their_promises() {
-    assert!(check(Schedule::random(4, 8)).contains("passed: "));
+    let events = check(Schedule::random(4, 8));
+    let counts = events.split("passed: ").nth(1).unwrap();
+    assert!(!format!(" {counts}").contains(" 0 "), "a checker has had nothing to check: {counts}");
 }
 
 /// `NYM_SEEDS` months from `NYM_SEED` on, one on each processor. The first failure is shrunk.

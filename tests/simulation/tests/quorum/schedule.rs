@@ -13,7 +13,7 @@ const DAYS_PER_EPISODE: u64 = 4;
 const FAULTS: u32 = 9;
 const TROUBLES: u32 = 15;
 /// Seconds from one step to the next.
-const PAUSES: [u64; 8] = [0, 1, 5, 10, 20, 40, 40, 90];
+const PAUSES: [u64; 8] = [0, 0, 1, 5, 10, 10, 20, 45];
 /// Seconds that a fault lasts. The longest outlasts its episode.
 const DURATIONS: [u64; 6] = [5, 40, 150, 450, 450, DAY];
 const CLOCK_JUMPS: [i64; 6] = [-30 * 86_400, -86_400, -3600, 86_400, 30 * 86_400, 30 * 86_400];
@@ -141,10 +141,9 @@ impl Schedule {
         episodes.shuffle(rng);
         let mut steps = Vec::new();
         for kinds in episodes {
-            for _ in 0..if kinds == 0 { 2 } else { rng.gen_range(6..=10) } {
+            for _ in 0..if kinds == 0 { 2 } else { rng.gen_range(10..=16) } {
                 let action = match rng.gen_range(0..=kinds) {
                     0 => work(rng),
-                    1 if rng.gen_bool(0.5) => work(rng),
                     1 => trouble(rng.gen_range(0..FAULTS), rng),
                     2 => trouble(*faults.choose(rng).unwrap(), rng),
                     _ => trouble(*changes.choose(rng).unwrap(), rng),
@@ -152,7 +151,10 @@ impl Schedule {
                 steps.push((*PAUSES.choose(rng).unwrap(), action));
             }
             let seconds = DAYS_PER_EPISODE * DAY - rng.gen_range(0..DAY / 4);
-            steps.push((if kinds == 0 { 30 } else { *[30, 150, 440].choose(rng).unwrap() }, Action::Night { seconds }));
+            steps.push((
+                if kinds == 0 { 30 } else { *[30, 150, 150, 430].choose(rng).unwrap() },
+                Action::Night { seconds },
+            ));
         }
         Self { seed, members, dishonest, steps }
     }

@@ -105,6 +105,8 @@ impl World {
         let voucher = world.proxy.voucher.lock().clone().unwrap();
         world.buyers.proxy.redeem_voucher(&voucher).await.unwrap();
         world.back_up().await;
+        world.buyers.save().await;
+        world.check_safety().await;
         world.buyers.buy(0, Duration::ZERO, false).await.unwrap();
         world
     }
@@ -203,17 +205,27 @@ impl World {
                     self.change_members(joins, leaver.map(|leaver| leaver % self.signers.len()), is_dead).await;
                 // A member that has left keeps its share until there are new keys.
                 if is_done && (reshares || !joins) {
-                    let _one_may_run = self.admin.dkg.trigger_resharing().await;
+                    self.begin_ceremony(false).await;
                 }
                 return is_done;
             }
-            Action::Reshare => return self.admin.dkg.trigger_resharing().await.is_ok(),
-            Action::Reset => return self.admin.dkg.trigger_reset().await.is_ok(),
+            Action::Reshare => return self.begin_ceremony(false).await,
+            Action::Reset => return self.begin_ceremony(true).await,
             Action::Night { seconds } => {
                 self.back_up().await;
                 self.skip(seconds).await;
+                if !self.is_halted() && rand::random::<u8>() < 64 {
+                    buyers.save().await;
+                }
             }
         }
         true
+    }
+
+    async fn begin_ceremony(&mut self, is_reset: bool) -> bool {
+        let begun =
+            if is_reset { self.admin.dkg.trigger_reset().await } else { self.admin.dkg.trigger_resharing().await };
+        self.findings.awaits_admins_keys |= begun.is_ok();
+        begun.is_ok()
     }
 }

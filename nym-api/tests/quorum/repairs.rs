@@ -1,0 +1,101 @@
+//! Two faults in a row that must cost nothing: wrong clocks, restores, and second processes.
+
+use nym_api::config::ShareBackup;
+use nym_api::{Service, instance};
+use nym_api_requests::ErrorCode;
+use nym_ecash::{SecretKeyUser, TicketType};
+use rand::rngs::OsRng;
+
+use crate::quorum::network::{DealtQuorum, NOON, config, eventually, ticket};
+use crate::quorum::payment::{present, spent};
+use crate::quorum::resharing::reshare;
+use crate::quorum::restored::{another, refusal, replace, with_database};
+
+const DAY: i64 = 86_400;
+
+/// A signer cleans up at its start, long before its second round of votes.
+async fn clean_at(network: &mut DealtQuorum, clock: i64) {
+    network.clock.set(clock);
+    with_database(network, 1, |_| {}).await;
+    network.round(1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tickets_are_erased_only_when_clock_and_chain_have_passed_their_time() {
+    let mut network = DealtQuorum::start(1).await;
+    let tickets = spent(&network, 1).await;
+    present(&network, &tickets).await;
+    let serial = tickets[0].payment.serial_numbers()[0];
+    let is_kept = async |network: &DealtQuorum| network.signer(1).storage().spending(&serial).await.unwrap().is_some();
+
+    clean_at(&mut network, NOON + 30 * DAY).await;
+    assert!(is_kept(&network).await, "by the clock alone");
+    network.clock.set(NOON);
+    network.chain.pass(30 * DAY).await;
+    clean_at(&mut network, NOON).await;
+    assert!(is_kept(&network).await, "by the chain alone");
+    clean_at(&mut network, NOON + 30 * DAY).await;
+    eventually("the erasure", async || !is_kept(&network).await).await;
+
+    // A clock that goes back does not make the ticket a new one.
+    clean_at(&mut network, NOON).await;
+    let error = network.api(1).verify_ecash_ticket(&ticket(&tickets[0])).await.unwrap_err();
+    assert_eq!(error.server().unwrap().code, Some(ErrorCode::MemoryIncomplete), "{error}");
+    eventually("its report", async || network.api(1).signer_status().await.unwrap().body.signer_disabled).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deposits_from_before_and_after_two_restores_work_under_new_keys() {
+    let (mut network, user) = (DealtQuorum::start(4).await, SecretKeyUser::random(&mut OsRng));
+    let copies = [0, 1].map(|place| network.folders[place].path().join("copy.sqlite"));
+    for (index, copy) in (1..).zip(&copies) {
+        with_database(&mut network, index, |database| replace(database, copy)).await;
+    }
+    let (used, before) = (
+        network.request(&user, TicketType::V1MixnetEntry).await,
+        network.request(&user, TicketType::V1MixnetEntry).await,
+    );
+    network.complete(&user, &used).await;
+    for (index, copy) in (1..).zip(&copies) {
+        network.gather().await;
+        with_database(&mut network, index, |database| replace(copy, database)).await;
+    }
+    assert_eq!(network.gather().await, 2, "both have noticed");
+    let after = network.request(&user, TicketType::V1MixnetEntry).await;
+
+    reshare(&mut network, 1..=4).await;
+    for index in 1..=4 {
+        assert_eq!(refusal(&network, index, &another(&used, network.today())).await.0, Some(ErrorCode::DepositTaken));
+    }
+    network.complete(&user, &before).await;
+    network.complete(&user, &after).await;
+    assert_eq!(network.gather().await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_from_before_a_resharing_restores_the_current_share() {
+    let (mut network, elsewhere) = (DealtQuorum::start(1).await, tempfile::tempdir().unwrap());
+    let config = config(&network.folders[0], 1);
+    ShareBackup::store(&config, &elsewhere.path().join("shares")).unwrap();
+    with_database(&mut network, 1, |_| {}).await;
+    instance::copy(&config, &elsewhere.path().join("backup")).await.unwrap();
+    network.make_keys(1).await;
+
+    network.stop_signer(1).await;
+    std::fs::remove_dir_all(network.folders[0].path().join("data")).unwrap();
+    instance::restore(&elsewhere.path().join("backup"), network.folders[0].path()).await.unwrap();
+    network.start_signer(1).await;
+    assert_eq!(network.signer(1).generations().secret(network.epoch).as_deref(), Some(network.secret(1)));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_process_does_not_start_in_the_same_folder() {
+    let network = DealtQuorum::without_keys(1).await;
+    let second = Service::start_over(
+        config(&network.folders[0], 1),
+        network.chain.of(&network.dealers[0].account),
+        network.clock.clone(),
+    );
+    let error = second.await.unwrap_err().to_string();
+    assert!(error.contains("another nym-api is running in"), "{error}");
+}
