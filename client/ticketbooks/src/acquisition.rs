@@ -201,10 +201,10 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
 
     /// An earlier release could store a ticketbook without what spending it needs.
     async fn fetch_missing_public_data(&self) -> Result<()> {
-        let today = EcashDay::containing((self.clock)())?;
+        let today = EcashDay::containing((self.clock)()).ok();
         for held in self.store.ticketbooks().await? {
             if held.left() > 0
-                && !held.expiration.is_expired(today)
+                && today.is_some_and(|today| !held.expiration.is_expired(today))
                 && let Err(error) = self.fetch_public_data_of(held.epoch_id, held.expiration).await
             {
                 tracing::warn!(%error, "a ticketbook cannot be spent yet");

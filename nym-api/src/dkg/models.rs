@@ -287,7 +287,7 @@ impl Model for Copies {
         vec![
             Property::always("once the network works, the announced process alone is active", |_, pair: &Pair| {
                 let mut settled = pair.clone();
-                [0, 1].into_iter().for_each(|process| settled.check(process, true, true));
+                [0, 1, 0, 1].into_iter().for_each(|process| settled.check(process, true, true));
                 let is_active = |process: usize| settled.standings[process].is_some_and(Standing::is_active);
                 let has_moved = pair.standings[pair.announced].is_some() && settled.announced != pair.announced;
                 pair.standings == [None; 2]

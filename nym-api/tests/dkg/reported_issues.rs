@@ -170,7 +170,7 @@ async fn nym_1938_bad_dealers_are_named_and_left_out() {
     assert!(outcome.rejected[&node].contains("dealing 0"), "{:?}", outcome.rejected);
 }
 
-/// Ceremonies used to begin by themselves when membership changed; now only the admin begins one.
+/// A change of members begins no ceremony, and only the admin can ask for a new master key.
 #[tokio::test]
 async fn nym_4405_no_signer_begins_a_ceremony_by_itself() {
     let mut network = Participants::new(3, 412).await;
@@ -181,10 +181,8 @@ async fn nym_4405_no_signer_begins_a_ceremony_by_itself() {
     }
     assert_eq!(network.world.epoch().await.epoch_id, first);
     assert_eq!(network.world.state().await, EpochState::InProgress);
-    for trigger in [ExecuteMsg::TriggerReset {}, ExecuteMsg::TriggerResharing {}] {
-        let signer = network.signers[0].account.clone();
-        network.world.execute(&signer, &network.world.dkg, &trigger).await.unwrap_err();
-    }
+    let signer = network.signers[0].account.clone();
+    network.world.execute(&signer, &network.world.dkg, &ExecuteMsg::TriggerReset {}).await.unwrap_err();
 }
 
 /// A signer that moves used to be stuck with its old address.

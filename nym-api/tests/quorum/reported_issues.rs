@@ -302,6 +302,7 @@ async fn nym_5065_every_described_route_is_there() {
             "{identity}",
             "{mix_id}",
             "{id}",
+            "{nonce}",
         ]
         .iter()
         .fold(path, |path, name| path.replace(name, "1"));

@@ -79,6 +79,7 @@ async fn forgets(lose: impl FnOnce(&Path, &Path)) {
     // When nothing that it may have signed can be used any more, the others tell it what is used.
     let later = NOON + 8 * 86_400 + 60;
     network.clock.set(later);
+    network.chain.pass(later - NOON).await;
     let today = EcashDay::containing(later).unwrap();
     let taken = (Some(ErrorCode::DepositTaken), Some(Consumed::Yes));
     assert_eq!(refusal(&network, 1, &another(&purchase, today)).await, taken);

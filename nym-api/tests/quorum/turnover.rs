@@ -278,7 +278,9 @@ async fn a_newcomer_names_who_spends_again_in_the_hour_after_the_first_days_shar
         network.api(index).verify_ecash_ticket(&ticket(&first)).await.unwrap().verified.unwrap();
     }
 
-    network.clock.set(i64::from(last_day.plus_days(1).unwrap().timestamp()) + 1800);
+    let later = i64::from(last_day.plus_days(1).unwrap().timestamp()) + 1800;
+    network.clock.set(later);
+    network.chain.pass(later - NOON).await;
     // A signer cleans when it starts.
     network.stop_signer(1).await;
     network.start_signer(1).await;

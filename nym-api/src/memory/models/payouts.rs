@@ -105,8 +105,8 @@ impl Payouts {
                 if (proposal == 0 || state.is_first_decided) && self.rule_out(state, clock, date(0), Some(proposal)) {
                     terms.confirmed.insert([0; 48]);
                 }
-                let ticket =
-                    Recorded::in_model(date(0), own.record?.map(u64::from), own.is_restored || own.is_newcomer);
+                let predates_votes = own.is_restored || own.is_newcomer || own.erased_before.is_some();
+                let ticket = Recorded::in_model(date(0), own.record?.map(u64::from), predates_votes);
                 (terms.verdict(&[0; 48], &HashMap::from([([0; 48], ticket)])) == TicketVerdict::Payable)
                     .then_some(())?;
                 let (own, place) = (&mut state.honest[signer], usize::from(proposal));
