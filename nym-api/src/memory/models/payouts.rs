@@ -102,7 +102,9 @@ impl Payouts {
                 let own = state.honest[signer];
                 (proposal == 1 || !state.is_first_decided && !own.is_newcomer).then_some(())?;
                 let mut terms = Terms { proposal: Some(proposal.into()), today: Some(date(clock)), ..Terms::default() };
-                if (proposal == 0 || state.is_first_decided) && self.rule_out(state, clock, date(0), Some(proposal)) {
+                // It waits for the proposals that were open when it lost its votes. The second was, if its account has voted on it.
+                let is_settled = if proposal == 0 { !own.voted[1] } else { state.is_first_decided };
+                if is_settled && self.rule_out(state, clock, date(0), Some(proposal)) {
                     terms.confirmed.insert([0; 48]);
                 }
                 let predates_votes = own.is_restored || own.is_newcomer || own.erased_before.is_some();

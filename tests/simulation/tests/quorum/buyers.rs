@@ -37,8 +37,8 @@ pub struct Buyers {
     turns: [tokio::sync::Mutex<()>; 2],
     /// Ticketbooks that the customer still waits for, and those that it has.
     pub orders: Cell<(u64, u64)>,
-    /// The tickets that gateways have given bandwidth for.
-    pub served: RefCell<Vec<Vec<u8>>>,
+    /// The tickets that gateways have given bandwidth for, and when.
+    pub served: RefCell<Vec<(Vec<u8>, Duration)>>,
     /// Deposits that are not used before the end, each with its key, and with its request from then on.
     savings: RefCell<Vec<(u32, SigningKey, Option<Purchase>)>>,
 }
@@ -157,7 +157,7 @@ impl Buyers {
     pub async fn spend(&self, gateway: &Gateway) {
         let Some(payment) = self.payment(gateway.endpoint.identity.as_bytes()).await else { return };
         if is_served(gateway, &payment).await {
-            self.served.borrow_mut().push(payment.payment.serial_numbers()[0].to_vec());
+            self.served.borrow_mut().push((payment.payment.serial_numbers()[0].to_vec(), crate::system::now()));
         }
     }
 }

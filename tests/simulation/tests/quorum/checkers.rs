@@ -231,7 +231,14 @@ impl World {
     async fn check_alert(&mut self, place: usize) {
         let fault = &self.faults[place];
         let (number, kind) = match fault.cause {
-            None => return self.require_alert(self.observers(), &["SignerDoesNotHearTheChain"], "a halt"),
+            None => {
+                // To a signer that comes back during the halt, the last block is new.
+                let has_seen_it_begin = |signer: &&Signer| {
+                    self.findings.last_ends.get(&signer.host.name).is_none_or(|end| *end <= fault.since)
+                };
+                let witnesses = self.observers().filter(has_seen_it_begin);
+                return self.require_alert(witnesses, &["SignerDoesNotHearTheChain"], "a halt");
+            }
             Some((Target::Signer(number), kind)) => (number, kind),
             Some(_) => return,
         };
@@ -322,6 +329,15 @@ impl World {
         );
     }
 
+    /// How many of the tickets that were served by then are not paid.
+    pub fn unpaid_since(&self, time: Duration) -> usize {
+        let served = self.buyers.served.borrow();
+        served
+            .iter()
+            .filter(|(ticket, served_at)| *served_at <= time && !self.findings.paid.contains_key(ticket))
+            .count()
+    }
+
     async fn obstacles(&mut self) -> Vec<String> {
         self.check_safety().await;
         let (mut obstacles, epoch_id) = (self.buyers.resume().await, self.in_service().await.epoch_id);
@@ -343,8 +359,7 @@ impl World {
             );
         }
         obstacles.extend(self.buyers.use_savings().await);
-        let unpaid =
-            self.buyers.served.borrow().iter().filter(|ticket| !self.findings.paid.contains_key(*ticket)).count();
+        let unpaid = self.unpaid_since(now());
         obstacles.extend((unpaid > 0).then(|| format!("{unpaid} served tickets are not paid")));
         let interval =
             self.internet.chain.mixnet(self.admin.ecash.ledger().clone()).current_interval().await.unwrap().interval;

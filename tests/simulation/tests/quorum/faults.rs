@@ -155,6 +155,10 @@ impl World {
         }
         let name = host.name.clone();
         self.findings.last_ends.insert(name, now());
+        // Setting a balance makes a block.
+        if fault == Fault::EmptyAccount && self.is_halted() {
+            self.findings.quiet_since = now();
+        }
     }
 
     /// Whether one more signer may be without its records: up to the tolerated number together with the dishonest ones, or one more

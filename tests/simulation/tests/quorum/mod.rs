@@ -33,7 +33,7 @@ use std::process::Command;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use schedule::{DAY, Schedule};
+use schedule::{Action, DAY, Fault, Schedule, Target};
 use tracing_subscriber::fmt::format::Writer;
 
 use crate::system;
@@ -124,14 +124,18 @@ fn check(schedule: Schedule) -> String {
 
 #[test]
 fn three_members_keep_their_promises_and_a_seed_gives_the_same_events() {
-    let [first, again] = [(); 2].map(|()| check(Schedule::random(3, 4)));
+    let [first, again] = [(); 2].map(|()| check(Schedule::random(1, 4)));
     assert!(first.contains("passed: ") && !first.contains(" 0 paid"), "{first}");
     assert_eq!(first, again);
 }
 
 #[test]
 fn four_members_keep_their_promises() {
-    let events = check(Schedule::random(4, 8));
+    let mut schedule = Schedule::random(2, 8);
+    let outage = Action::Fault { target: Target::Signer(3), fault: Fault::Kill, seconds: 240 };
+    let work = [(0, Action::Spend { gateway: 0 }), (0, Action::CheatAsBuyer { signers: 255 })];
+    schedule.steps.splice(..0, work.into_iter().chain([(10, outage), (260, Action::Reshare)]));
+    let events = check(schedule);
     let counts = events.split("passed: ").nth(1).unwrap();
     assert!(!format!(" {counts}").contains(" 0 "), "a checker has had nothing to check: {counts}");
 }

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_io::runtime::set_simulator;
 use nyxd_client::dkg::contract::types::KeyGeneration;
 use nyxd_client::{QuorumContracts, SigningClient};
@@ -148,6 +149,20 @@ impl World {
         }
     }
 
+    /// The episodes are short, so a few faults in a row can fill all the days on which a ticket is payable. No promise covers that: faults
+    /// end before a night in which a served ticket would expire.
+    async fn spare_old_tickets(&mut self, night: u64) {
+        let payable = u64::from(PAYABLE_DAYS - 1) * DAY;
+        let expiring = system::now().saturating_sub(Duration::from_secs(payable - night));
+        for _ in 0..8 {
+            if self.unpaid_since(expiring) == 0 {
+                return;
+            }
+            self.end_faults(Duration::MAX).await;
+            self.pass(ROUND).await;
+        }
+    }
+
     async fn back_up(&mut self) {
         for place in 0..self.signers.len() {
             if self.is_unharmed(super::schedule::Target::Signer(place)) {
@@ -212,6 +227,7 @@ impl World {
             Action::Reshare => return self.begin_ceremony(false).await,
             Action::Reset => return self.begin_ceremony(true).await,
             Action::Night { seconds } => {
+                self.spare_old_tickets(seconds).await;
                 self.back_up().await;
                 self.skip(seconds).await;
                 if !self.is_halted() && rand::random::<u8>() < 64 {
