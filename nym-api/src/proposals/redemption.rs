@@ -12,6 +12,7 @@ use nym_api_requests::payouts::{Approval, MAX_BATCH};
 use super::{Agenda, Patience, Proposals};
 use crate::chain::{Matter, PayoutTerms, Proposal};
 use crate::error::{ApiError, ApiResult};
+use crate::memory::day_of;
 use crate::storage::{Batch, Obstacle, PAGE, Promise, Terms};
 
 /// Seconds in which an account's small batches are counted.
@@ -87,7 +88,9 @@ impl Proposals {
         // A promise that was forgotten, or that others gave before this signer's time, must not be given again.
         self.memory.confirm(&generation).await?;
         self.memory.memory_of(&generation).await?;
-        let (payee, today) = (payee.unwrap_or_else(|| account.clone()), Some(self.context.today().await?));
+        // Votes are erased once clock and chain have both passed a ticket's time, so none is given once either has.
+        let today = Some(day_of(self.memory.time_bounds().await?.latest())?);
+        let payee = payee.unwrap_or_else(|| account.clone());
         let mut terms = Terms { payee, provider, proposal: Some(proposal_id), today, ..Terms::default() };
         self.confirm_unpaid(&serials, &mut terms).await?;
         self.claim(Batch { proposal_id, account, serials }, terms).await?;

@@ -30,7 +30,7 @@ pub(crate) struct Recorded {
     is_paid: bool,
     is_proven: bool,
     is_revoked: bool,
-    /// Others may have voted for it in this signer's place, or this signer may have lost or erased its vote.
+    /// Others may have voted for it in this signer's place, or this signer may have forgotten its vote.
     predates_votes: bool,
     payee: Option<String>,
 }
@@ -160,8 +160,7 @@ pub(super) async fn recorded(
     let rows = sqlx::query(&format!(
         "{SERIALS} SELECT serial, substr(t.ticket_data, -84, 72), t.spending_date, t.redemption, r.state IS ?2,
             t.coin_index_proof, {IS_REVOKED},
-            COALESCE((SELECT t.spending_date <= votes_after OR t.spending_date < erased_before FROM own_memory), 0),
-            p.account, t.verified_at
+            COALESCE(t.spending_date <= (SELECT votes_after FROM own_memory), 0), p.account, t.verified_at
          FROM asked CROSS JOIN verified_tickets t ON t.serial_number = serial
          LEFT JOIN provider p ON p.id = t.provider_id LEFT JOIN redemption r ON r.proposal_id = t.redemption"
     ))

@@ -65,6 +65,10 @@ fn date(day: u8) -> EcashDay {
     day_of(time(day)).expect("it is a date of this century")
 }
 
+fn bounds(clock: u8, block: u8) -> TimeBounds {
+    TimeBounds::new(time(clock), Block { height: 0, time: time(block).unsigned_abs() })
+}
+
 impl Signer {
     fn is_complete_from(self, day: EcashDay, clock: u8) -> bool {
         complete_from(date(clock), self.is_restored.then_some(SPENT), None, self.erased_before) <= day
@@ -101,13 +105,14 @@ impl Payouts {
             Action::Vote { signer, clock, proposal } => {
                 let own = state.honest[signer];
                 (proposal == 1 || !state.is_first_decided && !own.is_newcomer).then_some(())?;
-                let mut terms = Terms { proposal: Some(proposal.into()), today: Some(date(clock)), ..Terms::default() };
+                let today = day_of(bounds(clock, state.today).latest()).ok();
+                let mut terms = Terms { proposal: Some(proposal.into()), today, ..Terms::default() };
                 // It waits for the proposals that were open when it lost its votes. The second was, if its account has voted on it.
                 let is_settled = if proposal == 0 { !own.voted[1] } else { state.is_first_decided };
                 if is_settled && self.rule_out(state, clock, date(0), Some(proposal)) {
                     terms.confirmed.insert([0; 48]);
                 }
-                let predates_votes = own.is_restored || own.is_newcomer || own.erased_before.is_some();
+                let predates_votes = own.is_restored || own.is_newcomer;
                 let ticket = Recorded::in_model(date(0), own.record?.map(u64::from), predates_votes);
                 (terms.verdict(&[0; 48], &HashMap::from([([0; 48], ticket)])) == TicketVerdict::Payable)
                     .then_some(())?;
@@ -117,7 +122,7 @@ impl Payouts {
                 state.paid[place] |= votes + self.dishonest >= self.threshold();
             }
             Action::Clean { signer, clock, block } => {
-                let now = TimeBounds::new(time(clock), Block { height: 0, time: time(block).unsigned_abs() });
+                let now = bounds(clock, block);
                 let (first, own) =
                     (first_kept_day(now, RETENTION_DAYS).filter(|first| *first > date(0))?, &mut state.honest[signer]);
                 (own.record, own.erased_before) = (None, Some(first));

@@ -62,6 +62,7 @@ fn one_schedule() {
     let given = std::env::var("NYM_SCHEDULE").ok().map(|text| serde_json::from_str(&text).unwrap());
     let schedule =
         given.unwrap_or_else(|| Schedule::random(setting("NYM_SEED").unwrap_or(1), setting("NYM_DAYS").unwrap_or(30)));
+    println!("NYM_SCHEDULE='{}'", serde_json::to_string(&schedule).unwrap());
     let stamp: fn(&mut Writer<'_>) -> std::fmt::Result =
         |line| write!(line, "{} {}", time(), NAME.try_with(|name| name.borrow().clone()).unwrap_or_default());
     let filter = tracing_subscriber::EnvFilter::try_from_default_env().unwrap_or_else(|_| "off".into());
@@ -107,8 +108,7 @@ fn report(schedule: Schedule, promise: &str) -> String {
     let seed = schedule.seed;
     let shrunk = schedule.shrink(|shorter| run(shorter, None).1.as_deref() == Some(promise));
     format!(
-        "seed {seed} breaks a promise: {promise}\nNYM_SCHEDULE='{}'\n{}",
-        serde_json::to_string(&shrunk).unwrap(),
+        "seed {seed} breaks a promise: {promise}\n{}",
         run(&shrunk, None).0
     )
 }
