@@ -44,7 +44,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "signer {{ $labels.instance }} cannot work: {{ $labels.cause }}"
-          what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; second_copy: stop one of the two processes"
+          what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; second_copy: stop this process, unless it is meant to take over"
       - alert: ClocksDiffer
         expr: nym_api_quorum_signers_other_time > 0
         for: 2m

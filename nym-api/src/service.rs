@@ -236,13 +236,13 @@ impl Service {
             let (ledger, ecash) = (chain.ledger().clone(), chain.contracts.ecash.clone());
             let generations =
                 Generations::open(&config.ecash_signer.storage_paths.ecash_key_path, &config.generations_file())?;
-            if let Some(folder) = ShareBackup::load(&config)?.folder {
-                generations.back_up_in(&folder);
-            }
             let configured = &config.node_status_api.storage_paths.database_path;
             let existing = if configured.exists() { configured.clone() } else { upstream::locate(configured).await };
             // Before the database is made.
             let identity = identity::open(&config.base.storage_paths, &existing)?;
+            if let Some(folder) = ShareBackup::load(&config)?.folder {
+                generations.back_up_in(&folder, bs58::encode(identity.verifying_key()).into_string());
+            }
             let node = network.map(|network| node::connect(&config, network)).transpose()?;
             let database =
                 &upstream::prepare(&config, upstream::Deposits { ecash: &ecash, node: node.as_ref() }).await?;

@@ -45,7 +45,7 @@ pub(super) async fn restore(instance: &Instance, backup: &Path, output: Format) 
     let config = instance::restore(backup, &folder).await?;
     warn_of_missing_keys(&config);
     give_to_folder_owner(&folder, started)?;
-    let advice = "the original instance must never run again";
+    let advice = "stop the original instance: of two copies that cannot reach each other, both would act";
     let (id, folder) = (&config.base.id, folder.to_string_lossy());
     output.print(format!("restored {id} to {folder}\n{advice}"), &json!({ "id": id, "folder": folder }));
     Ok(ExitCode::SUCCESS)
@@ -56,7 +56,7 @@ fn warn_of_missing_keys(copy: &Config) {
         tracing::warn!("the copy has no identity key: use an earlier backup, or `nym-api identity replace`");
     }
     if copy.ecash_signer.enabled && !copy.ecash_signer.storage_paths.ecash_key_path.exists() {
-        tracing::warn!("the copy has no key share: if this signer has completed a DKG, keep the earlier backups");
+        tracing::warn!("the copy has no key share: if this signer has completed a DKG, keep its share backup and the earlier backups");
     }
 }
 

@@ -89,6 +89,24 @@ async fn a_backup_from_before_a_resharing_restores_the_current_share() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_share_backup_of_another_signer_is_neither_read_nor_written() {
+    let (mut network, shared) = (DealtQuorum::start(2).await, tempfile::tempdir().unwrap());
+    let copy = || std::fs::read(shared.path().join("coconut.pem")).unwrap();
+    let mut copies = Vec::new();
+    for index in [1, 2] {
+        ShareBackup::store(&config(&network.folders[index - 1], index), shared.path()).unwrap();
+        with_database(&mut network, index, |_| {}).await;
+        copies.push(copy());
+    }
+    assert_eq!(copies[0], copies[1]);
+
+    network.stop_signer(2).await;
+    std::fs::remove_file(config(&network.folders[1], 2).ecash_signer.storage_paths.ecash_key_path).unwrap();
+    network.start_signer(2).await;
+    assert!(network.signer(2).generations().secret(network.epoch).is_none());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_second_process_does_not_start_in_the_same_folder() {
     let network = DealtQuorum::without_keys(1).await;
     let second = Service::start_over(
