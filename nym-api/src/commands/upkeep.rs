@@ -56,7 +56,9 @@ fn warn_of_missing_keys(copy: &Config) {
         tracing::warn!("the copy has no identity key: use an earlier backup, or `nym-api identity replace`");
     }
     if copy.ecash_signer.enabled && !copy.ecash_signer.storage_paths.ecash_key_path.exists() {
-        tracing::warn!("the copy has no key share: if this signer has completed a DKG, keep its share backup and the earlier backups");
+        tracing::warn!(
+            "the copy has no key share: if this signer has completed a DKG, keep its share backup and the earlier backups"
+        );
     }
 }
 

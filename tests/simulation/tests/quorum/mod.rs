@@ -107,10 +107,7 @@ fn run(schedule: &Schedule, worker: Option<usize>) -> (String, Option<String>) {
 fn report(schedule: Schedule, promise: &str) -> String {
     let seed = schedule.seed;
     let shrunk = schedule.shrink(|shorter| run(shorter, None).1.as_deref() == Some(promise));
-    format!(
-        "seed {seed} breaks a promise: {promise}\n{}",
-        run(&shrunk, None).0
-    )
+    format!("seed {seed} breaks a promise: {promise}\n{}", run(&shrunk, None).0)
 }
 
 fn check(schedule: Schedule) -> String {
