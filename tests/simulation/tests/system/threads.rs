@@ -54,13 +54,16 @@ pub(super) struct Thread {
 // SAFETY: only one simulated thread runs at a time, and no other thread uses `machine`.
 unsafe impl Sync for Thread {}
 
+/// When a wait ends, and its number among all waits.
+type TimeoutKey = (u64, u64);
+
 struct Queues {
     ready: VecDeque<&'static Thread>,
     /// Ready, on a machine that is paused.
     paused: Vec<&'static Thread>,
     /// With the address that each waits at, and its key in `timeouts`.
-    waiting: Vec<(usize, &'static Thread, Option<(u64, u64)>)>,
-    timeouts: BTreeMap<(u64, u64), &'static Thread>,
+    waiting: Vec<(usize, &'static Thread, Option<TimeoutKey>)>,
+    timeouts: BTreeMap<TimeoutKey, &'static Thread>,
     waits: u64,
 }
 
