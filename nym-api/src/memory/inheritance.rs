@@ -103,7 +103,9 @@ fn verdict(entries: &[DepositMemory], witnesses: Witnesses, is_final: bool) -> V
         if witnesses.rule_out(Tally { found, denied, unsure }, is_final) {
             return Some(false);
         }
-        (found + witnesses.needed > witnesses.signers).then_some(true)
+        // It stands once an honest signer holds it, and no answer that is still missing could rule it out.
+        let is_beyond_denial = entries.len() >= witnesses.signers || found + witnesses.needed > witnesses.signers;
+        (is_beyond_denial && found >= witnesses.honest).then_some(true)
     };
     // Whoever signed a request whose date has passed may have signed any: it denies none.
     let others = stands(past);
@@ -187,6 +189,14 @@ mod tests {
         ] {
             assert_eq!(of(&entries), expected, "{entries:?}");
         }
+    }
+
+    #[test]
+    fn one_of_three_signers_binds_a_deposit_once_nobody_else_can_deny_it() {
+        let of = |entries: &[DepositMemory]| verdict(entries, witnesses(3, 2), true);
+        assert_eq!(of(&[Request(A), Unused, Unknown]), Verdict::Request(A));
+        assert_eq!(of(&[Request(A), Unused]), Verdict::Undecided);
+        assert_eq!(of(&[Request(A), Unused, Unused]), Verdict::Unused);
     }
 
     proptest! {

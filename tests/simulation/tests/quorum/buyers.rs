@@ -100,6 +100,13 @@ impl Buyers {
         Ok(())
     }
 
+    /// Whether the request of an unfinished purchase is on its last day by then.
+    pub async fn has_request_expiring_by(&self, time: i64) -> bool {
+        let expires =
+            |purchase: &Purchase| !purchase.stage.is_missed() && i64::from(purchase.expiration.timestamp()) <= time;
+        self.direct.store.purchases().await.unwrap().iter().any(expires)
+    }
+
     /// Goes on with what is unfinished. Returns why something still is.
     pub async fn resume(&self) -> Vec<String> {
         let mut obstacles = Vec::new();

@@ -21,7 +21,7 @@ use super::faults::Ongoing;
 use super::host::Internet;
 use super::schedule::{Action, DAY, Schedule};
 use super::servers::{Gateway, Proxy, Signer};
-use crate::system;
+use crate::system::{self, START};
 
 /// Between two looks of the checkers, and two attempts of the buyers.
 const ROUND: Duration = Duration::from_secs(120);
@@ -149,13 +149,14 @@ impl World {
         }
     }
 
-    /// The episodes are short, so a few faults in a row can fill all the days on which a ticket is payable. No promise covers that: faults
-    /// end before a night in which a served ticket would expire.
-    async fn spare_old_tickets(&mut self, night: u64) {
+    /// The episodes are short, so a few faults in a row can fill all the days of a ticket or a request. No promise covers that: faults end
+    /// before a night in which a served ticket or an unfinished purchase would expire.
+    async fn prevent_expiry(&mut self, night: u64) {
         let payable = u64::from(PAYABLE_DAYS - 1) * DAY;
         let expiring = system::now().saturating_sub(Duration::from_secs(payable - night));
         for _ in 0..8 {
-            if self.unpaid_since(expiring) == 0 {
+            let morning = (START + system::now().as_secs() + night).cast_signed();
+            if self.unpaid_since(expiring) == 0 && !self.buyers.has_request_expiring_by(morning).await {
                 return;
             }
             self.end_faults(Duration::MAX).await;
@@ -227,7 +228,7 @@ impl World {
             Action::Reshare => return self.begin_ceremony(false).await,
             Action::Reset => return self.begin_ceremony(true).await,
             Action::Night { seconds } => {
-                self.spare_old_tickets(seconds).await;
+                self.prevent_expiry(seconds).await;
                 self.back_up().await;
                 self.skip(seconds).await;
                 if !self.is_halted() && rand::random::<u8>() < 64 {
