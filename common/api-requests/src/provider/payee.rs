@@ -21,6 +21,8 @@ use crate::{ClientError, ErrorCode, KeyGeneration, PayeeStatement, SignedMessage
 const RENEW_AFTER: i64 = 7 * 86_400;
 /// Seconds by which statements are backdated, so that one that the operator signs at the same moment wins.
 const BACKDATED: i64 = 3600;
+/// Seconds by which signers let a statement be dated ahead.
+const MAX_AHEAD: i64 = 600;
 /// Deadline for each signer.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -77,10 +79,14 @@ impl ProviderClient {
         let probe = PayeeStatement::sign(&self.identity, &chain_id, &own, 0);
         let (mut statements, answers) = self.held_statements(&probe, &chain_id, in_service).await;
         statements.extend(stored.iter().map(|record| record.statement.clone()));
+        // Signers refuse a statement that was signed while the clock was ahead, so it must not outrank its replacement.
+        let is_early = |statement: &PayeeStatement| statement.issued_at > now + MAX_AHEAD;
+        statements.retain(|statement| !is_early(statement));
         let latest = statements.into_iter().max_by_key(|statement| (statement.issued_at, statement.account.clone()));
 
         let setting = setting.map(ToString::to_string);
-        let stated = latest.as_ref().map(|statement| statement.account.as_str());
+        let refused = stored.as_ref().map(|record| &record.statement).filter(|statement| is_early(statement));
+        let stated = refused.or(latest.as_ref()).map(|statement| statement.account.as_str());
         let default = self.default_payee().await?;
         let (wanted, replaced) = choose(setting.as_deref(), &default, stored.as_ref(), stated);
         let account = if wanted == own || self.can_pay_others(probe, in_service).await? { &wanted } else { &own };
