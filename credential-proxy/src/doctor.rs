@@ -62,7 +62,7 @@ impl Proxy {
         let generation = self.generation().await?;
         let asking = generation.signers.iter().map(async |signer| {
             let status = NymApiClient::over(self.http.clone(), signer.api.clone()).signer_status().await;
-            status.is_ok_and(|status| status.body.has_signing_keys)
+            status.is_ok_and(|status| status.body.has_signing_keys && !status.body.signer_disabled)
         });
         let (ready, needed) =
             (join_all(asking).await.into_iter().filter(|is_ready| *is_ready).count(), generation.threshold);

@@ -207,7 +207,7 @@ impl Memory {
     /// Has the others confirm this database again, as after a start.
     pub(crate) async fn doubt_records(&self) {
         let records = self.storage.records().await.unwrap_or_default();
-        self.state.unconfirmed.lock().get_or_insert(AtStart { records, is_of_another: false });
+        self.state.unconfirmed.lock().get_or_insert(AtStart::new(records, false));
     }
 
     /// Others may have voted for tickets that were spent up to this day, if they voted in this signer's place until now.
@@ -267,8 +267,8 @@ impl Memory {
         let own = generation.own.as_ref().and_then(|own| generation.public.signer(own.index)?.identity);
         let own = own.unwrap_or_else(|| self.context.identity.verifying_key().to_bytes());
         let needed = self.confirming(generation);
-        let is_of_another = self.state.unconfirmed.lock().is_some_and(|at_start| at_start.is_of_another);
-        if is_of_another && needed > 0 {
+        let is_outdated = |at_start: &AtStart| at_start.is_outdated && needed > 0;
+        if self.state.unconfirmed.lock().as_ref().is_some_and(is_outdated) {
             self.lose_memory(generation, self.mark().await?).await?;
         }
         let mut asked = FuturesUnordered::new();
@@ -300,19 +300,30 @@ impl Memory {
                 self.lose_memory(generation, heard).await?;
             }
         }
-        if answers >= needed {
-            *self.state.unconfirmed.lock() = None;
-        }
+        self.state.unconfirmed.lock().take_if(|at_start| answers >= needed && !is_outdated(at_start));
         Ok(answers)
     }
 
     /// This database is older than what others heard of this signer, or may be.
     async fn lose_memory(&self, generation: &Generation, records: u64) -> ApiResult<()> {
+        let since = {
+            let mut unconfirmed = self.state.unconfirmed.lock();
+            let at_start = unconfirmed.get_or_insert(AtStart::new(records, true));
+            (at_start.records, at_start.is_outdated) = (records, true);
+            at_start.since
+        };
         // First by the clock alone: tickets are checked with the others also while the chain does not answer.
         let clock = self.context.now().await;
         *self.state.lost_at.lock() = Some(clock);
-        let now = self.time_bounds().await?.latest();
+        let bounds = self.time_bounds().await?;
+        let now = bounds.latest();
         *self.state.lost_at.lock() = Some(now);
+        // An earlier block can lack deposits and proposals of the lost records, which would then pass for new ones.
+        if bounds.earliest() < clock.saturating_sub_unsigned(since.elapsed().as_secs()) {
+            let reason = "this signer was restored, and waits for a block that is later than its start: try again in a \
+                          minute; if this lasts, its chain node is behind or its clock is ahead";
+            return Err(incomplete(reason.into()));
+        }
         let outlook = self.chain.outlook().await?;
         // The keys on this disk may be old as well: it may have signed with later ones.
         let epoch_id = outlook.in_service.unwrap_or(generation.epoch_id());
@@ -385,8 +396,7 @@ impl State {
             storage.kept_from_at_latest(day).await?;
         }
         let kept_from = storage.kept_from().await?;
-        let at_start =
-            AtStart { records: storage.records().await?, is_of_another: !storage.is_kept_under(identity).await? };
+        let at_start = AtStart::new(storage.records().await?, !storage.is_kept_under(identity).await?);
         let lost_at = storage.memories().await?.iter().filter_map(|memory| memory.lost_at).max();
         Ok(Self {
             outlook: tokio::sync::Mutex::default(),
@@ -445,8 +455,16 @@ struct Attempt {
 struct AtStart {
     /// Its mark.
     records: u64,
-    /// Whether it was kept under another identity key, so that others may know a higher mark by that.
-    is_of_another: bool,
+    /// Whether others know a higher mark, or may know one under an earlier identity key.
+    is_outdated: bool,
+    /// Whatever it lacks was recorded before this.
+    since: tokio::time::Instant,
+}
+
+impl AtStart {
+    fn new(records: u64, is_outdated: bool) -> Self {
+        Self { records, is_outdated, since: tokio::time::Instant::now() }
+    }
 }
 
 /// Who reads a page of former signers' deposits, and the last attempt.

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use futures::TryStreamExt as _;
 use nym_api_requests::KeyGenerationError;
 use nyxd_client::ClientError;
+use nyxd_client::internals::TimeBounds;
 use tokio::sync::Mutex;
 
 use super::KeyError;
@@ -114,9 +115,13 @@ impl KeyFollower {
         let noted = self.storage.ended_generations().await?;
         let mut ended = noted.clone();
         let known = self.context.generations.all();
-        let early = known.iter().filter(|generation| generation.public.is_usable_at(now.saturating_add(ABOUT_TIME)));
         // Only later keys in service show an end. A node that lags does not list the latest ones either.
-        ended.extend(early.map(|generation| generation.epoch_id()).filter(|epoch_id| *epoch_id < in_service));
+        for gone in known.iter().filter(|keys| keys.epoch_id() < in_service && !listed.contains(&keys.epoch_id())) {
+            let bounds = TimeBounds::read(self.chain.ledger().as_ref(), now).await.map_err(KeyGenerationError::from)?;
+            if gone.public.is_usable_at(bounds.latest().saturating_add(ABOUT_TIME)) {
+                ended.insert(gone.epoch_id());
+            }
+        }
         ended.retain(|epoch_id| !listed.contains(epoch_id));
         if ended == noted {
             return Ok(());

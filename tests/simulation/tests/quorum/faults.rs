@@ -186,7 +186,14 @@ impl World {
     pub async fn restore(&mut self, signer: usize, age: usize, loses_share_backup: bool) -> bool {
         let backups = &self.signers[signer].backups;
         let Some(backup) = backups.get(age).or(backups.last()).cloned() else { return false };
-        if signer < self.dishonest || !self.is_unharmed(Target::Signer(signer)) || !self.tolerates_loss_of(signer).await
+        let can_start = matches!(
+            self.fault_of(Target::Signer(signer)),
+            None | Some(Fault::Node(_) | Fault::ClockJump(_) | Fault::EmptyAccount | Fault::Partition)
+        );
+        if signer < self.dishonest
+            || self.signers[signer].is_dead
+            || !can_start
+            || !self.tolerates_loss_of(signer).await
         {
             return false;
         }
@@ -200,6 +207,11 @@ impl World {
         }
         self.signers[signer].host.start();
         self.findings.last_ends.insert(self.signers[signer].host.name.clone(), now());
+        // The new process has to notice its host's fault again.
+        self.faults
+            .iter_mut()
+            .filter(|fault| fault.cause.is_some_and(|(target, _)| target == Target::Signer(signer)))
+            .for_each(|fault| fault.is_checked = true);
         is_noticed
     }
 

@@ -33,7 +33,7 @@ use std::process::Command;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use schedule::{Action, DAY, Fault, Schedule, Target};
+use schedule::{Action, DAY, Fault, NodeFault, Schedule, Target};
 use tracing_subscriber::fmt::format::Writer;
 
 use crate::system;
@@ -135,6 +135,24 @@ fn four_members_keep_their_promises() {
     let events = check(schedule);
     let counts = events.split("passed: ").nth(1).unwrap();
     assert!(!format!(" {counts}").contains(" 0 "), "a checker has had nothing to check: {counts}");
+}
+
+#[test]
+fn a_gateway_is_paid_after_its_clock_was_ahead_at_a_payout() {
+    let jump = Action::Fault { target: Target::Gateway(0), fault: Fault::ClockJump(30 * 86_400), seconds: DAY + 200 };
+    let [first, second] = [0, 90].map(|seconds| (seconds, Action::Spend { gateway: 0 }));
+    let steps =
+        vec![first, second, (20, jump), (1, Action::Night { seconds: DAY }), (300, Action::Spend { gateway: 1 })];
+    check(Schedule { steps, ..Schedule::random(1, 4) });
+}
+
+#[test]
+fn a_signer_that_is_restored_beside_a_lagging_node_signs_no_deposit_twice() {
+    let lag = Action::Fault { target: Target::Signer(0), fault: Fault::Node(NodeFault::Lagging(29)), seconds: 20 };
+    let restore = Action::Restore { signer: 0, age: 0, loses_share_backup: false };
+    let cheat = Action::CheatAsBuyer { signers: 0b011 };
+    let steps = vec![(120, cheat), (45, lag), (0, restore), (60, cheat)];
+    check(Schedule { steps, ..Schedule::random(1, 4) });
 }
 
 /// `NYM_SEEDS` months from `NYM_SEED` on, one on each processor. The first failure is shrunk.
