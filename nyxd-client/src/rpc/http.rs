@@ -340,8 +340,20 @@ impl Pool {
 impl Client for HttpClient {
     async fn perform<R: SimpleRequest>(&self, request: R) -> Result<R::Output, Error> {
         let answer = self.ask(request.method(), request.into_json()).await;
-        R::Response::from_string(answer.map_err(|silence| Error::client_internal(silence.to_string()))?).map(Into::into)
+        let answer = answer.map_err(|silence| Error::client_internal(silence.to_string()))?;
+        let decoded = R::Response::from_string(&answer)
+            .or_else(|error| without_evidence(&answer).map_or(Err(error), R::Response::from_string));
+        decoded.map(Into::into)
     }
+}
+
+/// The answer without its block's evidence, if it has any. `tendermint` cannot decode what CometBFT 0.38 writes about an attack on a
+/// light client.
+fn without_evidence(answer: &[u8]) -> Option<Vec<u8>> {
+    let mut answer: serde_json::Value = serde_json::from_slice(answer).ok()?;
+    let evidence = answer.pointer_mut("/result/block/evidence/evidence")?.as_array_mut()?;
+    evidence.drain(..).next()?;
+    serde_json::to_vec(&answer).ok()
 }
 
 /// Whether a query asks for an earlier state on purpose.

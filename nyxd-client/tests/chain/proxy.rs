@@ -34,6 +34,8 @@ pub enum Fault {
     Refuse(u32),
     /// Returns a block without its transactions.
     EmptyBlock,
+    /// Returns a block with evidence of an attack on a light client, under the names that CometBFT 0.38 writes.
+    Evidence,
     /// Another program sends from the same account first.
     Overtake,
     /// Resolves [`Proxy::killed`] and never answers.
@@ -148,6 +150,11 @@ impl Proxy {
                     reply("result", json!({"code": code, "codespace": "sdk", "data": "", "log": "no", "hash": hash}));
             }
             Fault::EmptyBlock => *answer.pointer_mut("/result/block/data/txs")? = json!([]),
+            Fault::Evidence => {
+                let attack = json!({"ConflictingBlock": null, "CommonHeight": "1", "ByzantineValidators": [], "TotalVotingPower": "4"});
+                *answer.pointer_mut("/result/block/evidence/evidence")? =
+                    json!([{"type": "tendermint/LightClientAttackEvidence", "value": attack}]);
+            }
             _ => {}
         }
         Some(answer)

@@ -57,6 +57,15 @@ async fn messages_are_signed_again_only_after_a_block_shows_another_use_of_the_s
 }
 
 #[tokio::test]
+async fn a_block_with_evidence_is_readable() {
+    let chain = chain(Mining::Manual);
+    let proxy = Proxy::start(&chain.rpc_url()).await;
+    proxy.always([("block", Fault::Evidence)]);
+    let read = proxy.client(PATIENT).0.queries().block(None).await.unwrap();
+    assert_eq!(read.block, proxy.direct.queries().block(None).await.unwrap().block);
+}
+
+#[tokio::test]
 async fn identical_payments_with_the_same_sequence_and_height_differ_in_hash() {
     let chain = chain(Mining::Manual);
     let proxy = Proxy::start(&chain.rpc_url()).await;
