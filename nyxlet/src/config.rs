@@ -66,7 +66,7 @@ impl Default for Config {
     }
 }
 
-/// The largest wasm that can be uploaded, compressed or not. The default is wasmd's 819,200 bytes.
+/// The largest wasm that can be uploaded, compressed or not. The default is nyxd's 1,638,400 bytes.
 ///
 /// It is not stored in the home folder, and does not apply to code that is stored, loaded or forked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,6 +84,12 @@ impl WasmLimit {
     /// The limit in bytes.
     pub fn bytes(self) -> usize {
         self.0
+    }
+
+    /// By how much transactions may grow. With the default limit they keep their size, as on nyxd, where large code is compressed.
+    pub(crate) fn extra_bytes(self) -> usize {
+        const WASMD_LIMIT: usize = 800 * 1024;
+        if self == Self::default() { 0 } else { self.0.saturating_sub(WASMD_LIMIT) }
     }
 }
 

@@ -18,7 +18,6 @@ use crate::mnemonic::{DerivedAccount, MAX_ACCOUNTS, MnemonicError, derive_accoun
 use crate::rpc::{self, Faucet, RpcStartError};
 use crate::store::{Db, StoreError};
 use crate::wasm::Wasm;
-use crate::wasm::keeper::MAX_WASM;
 use crate::wasm::vm::engine::Engine;
 
 /// Why a chain does not start. Each text is one sentence that says what to do.
@@ -87,13 +86,13 @@ impl Nyxlet {
         Self::start_with_wasm_limit(config, WasmLimit::default())
     }
 
-    /// As [`Nyxlet::start`], with another limit for uploads. Above the default, the limits for a transaction and for a
-    /// request body grow with it.
+    /// As [`Nyxlet::start`], with another limit for uploads. Above wasmd's 819,200 bytes, the limits for a transaction and
+    /// for a request body grow with it.
     ///
     /// # Errors
     /// [`NyxletError`].
     pub fn start_with_wasm_limit(mut config: Config, wasm_limit: WasmLimit) -> Result<Handle, NyxletError> {
-        let extra_bytes = wasm_limit.bytes().saturating_sub(MAX_WASM);
+        let extra_bytes = wasm_limit.extra_bytes();
         // A simulation carries its transaction in hex.
         config.limits.body_bytes = config.limits.body_bytes.saturating_add(2 * extra_bytes);
         let mut loaded = config.load_state.as_deref().map(load_state).transpose()?;

@@ -20,7 +20,7 @@ use crate::gas::{GasError, GasKv};
 use crate::store::StoreKey;
 
 /// Largest wasm, in bytes, packed or not, unless the chain has another [`crate::WasmLimit`].
-pub const MAX_WASM: usize = 800 * 1024;
+pub const MAX_WASM: usize = 1600 * 1024;
 /// The state of the module behind its messages and queries.
 pub struct Keeper {
     /// The virtual machine.

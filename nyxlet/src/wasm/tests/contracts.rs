@@ -70,10 +70,10 @@ fn code_that_cannot_run_is_refused() {
     assert!(error.log.starts_with("Error calling the VM: Error during static Wasm validation: "), "{}", error.log);
     assert!(error.log.ends_with(": create wasm contract failed"), "{}", error.log);
 
-    let error = refused(gzip(&vec![0; 800 * 1024 + 1]));
+    let error = refused(gzip(&vec![0; 1600 * 1024 + 1]));
     assert_eq!(
         (error.code, error.log.as_str()),
-        (2, "uncompress wasm archive: max 819200 bytes: exceeds limit: create wasm contract failed")
+        (2, "uncompress wasm archive: max 1638400 bytes: exceeds limit: create wasm contract failed")
     );
     let mut broken = gzip(&puppet());
     broken.truncate(40);
@@ -82,8 +82,8 @@ fn code_that_cannot_run_is_refused() {
     let error = refused(Vec::new());
     assert_eq!((error.codespace.as_ref(), error.code), ("sdk", 18));
     assert_eq!(error.log, "code bytes is required: empty: invalid request");
-    let error = refused(vec![0; 800 * 1024 + 1]);
-    assert_eq!(error.log, "code bytes cannot be longer than 819200 bytes: exceeds limit: invalid request");
+    let error = refused(vec![0; 1600 * 1024 + 1]);
+    assert_eq!(error.log, "code bytes cannot be longer than 1638400 bytes: exceeds limit: invalid request");
 
     let memory = r#"(module (memory (export "memory") 513) (func (export "interface_version_8"))
         (func (export "allocate") (param i32) (result i32) i32.const 0) (func (export "deallocate") (param i32)))"#;
