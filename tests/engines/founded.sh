@@ -1,4 +1,4 @@
-# Founds a chain of three nyxd validators on loopback, with blocks of a second. Sourced after scripts/stages.sh.
+# Founds a chain of nyxd validators on loopback, with blocks of a second. Sourced after scripts/stages.sh.
 # shellcheck shell=bash
 : "${repo:?}" "${built:?}"
 
@@ -29,25 +29,26 @@ tx() {
     query tx "$hash" | jq 'if .code == 0 then empty else error(.raw_log) end'
 }
 
-# found FORMAT: accounts 0 to 2 are validators, 3 is a signer, 4 to 8 own nodes, and 9 deploys.
+# found FORMAT [four]: accounts 0 to 2 are validators, 3 is a signer, 4 to 8 own nodes, and 9 deploys. With `four`, 3 validates too.
 found() {
-    local at
+    local at validators=(0 1 2 ${2:+3}) fourth=()
+    [ -z "${2:-}" ] || fourth=(--validator "127.0.0.1:$(port 3 1)" --home v3)
     trap stop EXIT
-    mkdir "$folder/$1"
-    cd "$folder/$1" || exit
-    nym 9 network plan --name votes --validators 3 --signers 1 --nodes 5 --contracts "$repo/target/contracts" |
+    mkdir "$folder/$1${2:-}"
+    cd "$folder/$1${2:-}" || exit
+    nym 9 network plan --name votes --validators ${#validators[@]} --signers 1 --nodes 5 --contracts "$repo/target/contracts" |
         sed -e "s/^format = .*/format = $1/; s/^block_time = .*/block_time = \"1s\"/; s/^epoch = .*/epoch = \"20s\"/" \
             -e 's/^delay = .*/delay = "40s"/; s/^voting_period = "4days"/voting_period = "41s"/' >plan.toml
     join() { nym "$1" network join plan.toml --name "o$1" "${@:2}" >"$1.join" 2>/dev/null; }
-    for at in 0 1 2; do join $at --validator "127.0.0.1:$(port $at 1)" --home "v$at" --rpc "http://127.0.0.1:$(port $at 0)/"; done
-    join 3 --signer http://127.0.0.1:1/
+    for at in 0 1 2; do join "$at" --validator "127.0.0.1:$(port "$at" 1)" --home "v$at" --rpc "http://127.0.0.1:$(port "$at" 0)/"; done
+    join 3 --signer http://127.0.0.1:1/ "${fourth[@]}"
     for at in {4..8}; do join "$at" --node; done
-    for at in 0 1 2; do
+    for at in "${validators[@]}"; do
         nym 9 network genesis plan.toml ./*.join --contracts "$repo/target/contracts" --home "v$at" >/dev/null 2>&1
-        nyxd keys add "v$at" --recover --index $at --keyring-backend test --home keys <<<"$words" >/dev/null
-        sed -i -e "s/26657/$(port $at 0)/; s/0.0.0.0:26656/127.0.0.1:$(port $at 1)/; s/26660/$(port $at 3)/" \
+        nyxd keys add "v$at" --recover --index "$at" --keyring-backend test --home keys <<<"$words" >/dev/null
+        sed -i -e "s/26657/$(port "$at" 0)/; s/0.0.0.0:26656/127.0.0.1:$(port "$at" 1)/; s/26660/$(port "$at" 3)/" \
             -e 's/^addr_book_strict.*/addr_book_strict = false\nallow_duplicate_ip = true/' "v$at/config/config.toml"
-        setting $at app grpc.address "127.0.0.1:$(port $at 2)"
+        setting "$at" app grpc.address "127.0.0.1:$(port "$at" 2)"
         HOME=$folder "$binary" start --home "v$at" --log_no_color >"v$at.log" 2>&1 </dev/null &
         pids+=($!)
     done

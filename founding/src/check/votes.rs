@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use cosmrs::proto::cosmos::gov::v1 as gov;
-use cosmwasm_std::Decimal;
 use humantime::format_duration;
 use nyxd_client::internals::{ChainProposal, is_nyxlet, query_module};
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{ClientError, QueryClient};
+use semver::Version;
 
 use super::{Checked, Checker, Report};
 
 const REMEDY: &str = "the validators must change the voting rules (docs/validator.md, \"Change the voting rules\")";
+/// The first `nyxd` on which only Yes counts, and is compared with all bonded stake.
+const TWO_THIRDS_SINCE: Version = Version::new(0, 1, 3);
 
 impl Checker<'_> {
     /// `None` on `nyxlet`, which has no validators' votes.
@@ -23,7 +25,8 @@ impl Checker<'_> {
         let multisig: Multisig = self.contract("multisig");
         let delay = multisig.rules().await?.map_or(0, |rules| rules.delay_secs);
         let powers = self.chain.voting_powers(self.chain.height().await?).await?;
-        let mut report = judge(&params(&self.chain).await?, delay, &Vec::from_iter(powers.into_values()))?;
+        let version = self.chain.application().await?.version;
+        let mut report = judge(&version, &params(&self.chain).await?, delay, &Vec::from_iter(powers.into_values()))?;
         match ChainProposal::open(&self.chain).await {
             Ok(open) => report.warnings.extend(open.iter().map(ToString::to_string)),
             Err(error) => report.warnings.push(format!("the open votes cannot be read: {error}")),
@@ -49,29 +52,28 @@ fn shortest_period(params: &gov::Params) -> u64 {
     periods.into_iter().flatten().map(|period| period.seconds.unsigned_abs()).min().unwrap_or(0)
 }
 
-fn judge(params: &gov::Params, delay_secs: u64, powers: &[u64]) -> Checked {
-    let (mut report, quorum) = (Report::default(), params.quorum.parse::<Decimal>().unwrap_or_default());
-    let shortest = shortest_period(params);
+fn judge(version: &str, params: &gov::Params, delay_secs: u64, powers: &[u64]) -> Checked {
+    let (mut report, shortest) = (Report::default(), shortest_period(params));
     let [vote, delay] = [shortest, delay_secs].map(|seconds| format_duration(Duration::from_secs(seconds)));
     report.fail_if(
-        quorum < Decimal::permille(666),
-        format!("a vote counts with {quorum} of the stake, so a minority can replace the contracts while the others are absent"),
+        !Version::parse(version).is_ok_and(|version| version >= TWO_THIRDS_SINCE),
+        format!(
+            "on nyxd {} a No or an abstention helps a proposal, so half of the stake or less can replace the contracts: pass the \
+             upgrade v{TWO_THIRDS_SINCE} (docs/upgrade.md), and until then do not vote on what you oppose",
+            nym_input::quote(version)
+        ),
     );
     report.fail_if(
         shortest < delay_secs,
-        format!("a vote can end after {vote}, but stakers are promised {delay} to leave"),
+        format!("a vote can end after {vote}, but stakers are promised {delay} to leave: {REMEDY}"),
     );
-    let threshold = params.threshold.parse::<Decimal>().unwrap_or_default();
-    report
-        .fail_if(threshold < Decimal::permille(666), format!("a share of {threshold} of the votes passes a proposal"));
-    report.fail_if(!report.failures.is_empty(), REMEDY);
     let total: u128 = powers.iter().copied().map(u128::from).sum();
     let largest = u128::from(powers.iter().copied().max().unwrap_or(0));
     report.warn_if(
         3 * largest >= total,
         format!("one validator has {}% of the voting power, and can halt the chain", 100 * largest / total.max(1)),
     );
-    report.or(format!("two thirds of the stake must take part in a vote, which takes at least {vote}"))
+    report.or(format!("a vote needs Yes from more than two thirds of the stake, and takes at least {vote}"))
 }
 
 #[cfg(test)]
@@ -83,23 +85,22 @@ mod tests {
     const DAY: u64 = 86_400;
 
     #[test]
-    fn a_low_turnout_and_a_fast_vote_fail_and_a_large_validator_is_named() {
-        let judged = |quorum: &str, expedited_days: u64, powers: &[u64]| {
+    fn an_older_tally_and_a_fast_vote_fail_and_a_large_validator_is_named() {
+        let judged = |version: &str, expedited_days: u64, powers: &[u64]| {
             let period = |days: u64| Duration::from_secs(days * DAY).try_into().ok();
             let params = gov::Params {
-                quorum: quorum.to_owned(),
-                threshold: quorum.to_owned(),
                 voting_period: period(4),
                 expedited_voting_period: period(expedited_days),
                 ..Default::default()
             };
-            let report = judge(&params, 3 * DAY, powers).unwrap();
+            let report = judge(version, &params, 3 * DAY, powers).unwrap();
             (report.failures.join("; "), report.warnings.join("; "))
         };
-        assert_eq!(judged("0.666666666000000000", 3, &[10; 4]), (String::new(), String::new()));
-        assert!(judged("0.334000000000000000", 3, &[10; 4]).0.contains("0.334 of the stake"));
-        assert!(judged("0.5", 3, &[10; 4]).0.contains("0.5 of the votes"));
-        assert!(judged("0.667", 1, &[10; 4]).0.contains("after 1day"));
-        assert!(judged("0.667", 3, &[11, 10, 10]).1.contains("35%"));
+        assert_eq!(judged("0.1.3", 3, &[10; 4]), (String::new(), String::new()));
+        for older in ["0.1.2", ""] {
+            assert!(judged(older, 3, &[10; 4]).0.contains("pass the upgrade v0.1.3"));
+        }
+        assert!(judged("0.2.0", 1, &[10; 4]).0.contains("after 1day"));
+        assert!(judged("0.1.3", 3, &[11, 10, 10]).1.contains("35%"));
     }
 }
