@@ -63,6 +63,7 @@ pub async fn check(network: &Network, founding: Option<&Founding>) -> Result<Vec
         finding("governance", checker.governance().await),
         finding("threshold", checker.threshold().await),
         finding("reward pool", checker.solvency().await),
+        finding("payouts", checker.payouts().await),
         finding("epochs", checker.epochs().await),
         finding("roles", checker.roles().await),
         finding("signers", checker.signers().await),

@@ -38,6 +38,15 @@ pub mod internals {
     pub use crate::renewal::renewed;
     pub use crate::values::{EPOCH_SECS, MAX_PLACES, duration, share, weakness_of_threshold};
 
+    /// The transaction that deploys the contracts, whose code IDs follow the order of [`crate::CONTRACTS`] as in the genesis.
+    ///
+    /// # Errors
+    /// None for a verified founding.
+    pub fn deployment(founding: &crate::Founding) -> Result<Vec<nyxd_client::Any>, crate::FoundingError> {
+        let code_ids = crate::CONTRACTS.iter().map(|contract| contract.name).zip(1..).collect();
+        Ok(founding.deployment()?.at_once(&founding.deployer()?, &code_ids)?)
+    }
+
     /// What `nym-cli network` tells founders besides its results.
     pub mod advice {
         use std::time::SystemTime;

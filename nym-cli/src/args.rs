@@ -172,7 +172,7 @@ enum Mixnet {
     /// Any account may run this on a network with epoch approvals. With a sole rewarder it is refused: use `complete-exits`
     /// there.
     AdvanceEpoch,
-    /// Execute undelegations and unbondings that have waited for two epochs, or for a day. Any account may
+    /// Execute undelegations, pledge reductions and unbondings that have waited for two epochs, or for a day. Any account may
     CompleteExits {
         /// The staker whose requests to execute [default: your account]
         address: Option<String>,

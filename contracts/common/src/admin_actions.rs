@@ -1,6 +1,6 @@
 //! What an admin does because members voted for it.
 //!
-//! In the multisig a proposal that has passed never expires, and anybody can carry it out: one that everybody has
+//! In a stock multisig a proposal that has passed never expires, and anybody can carry it out: one that everybody has
 //! forgotten, or the second of two that were made for the same purpose. The message itself therefore tells until when it
 //! is taken, and how often its matter had been changed when it was proposed; after another change it is void.
 

@@ -18,6 +18,8 @@
 pub mod admin_actions;
 pub mod administration;
 mod build_information;
+#[cfg(feature = "internals")]
+mod daily_limit;
 pub mod handover;
 mod identity;
 mod migration;
@@ -35,3 +37,9 @@ pub use migration::{MigrationError, check_and_bump_contract_version, compare_con
 pub use paging::page_limit;
 pub use percent::{Percent, PercentError};
 pub use safe_bytes::{ContractSafeBytes, MalformedBase58};
+
+/// For this project's contracts alone. These items may change in any release.
+#[cfg(feature = "internals")]
+pub mod internals {
+    pub use crate::daily_limit::DailyLimit;
+}

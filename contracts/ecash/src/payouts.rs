@@ -2,6 +2,7 @@
 //! payments for tickets (§15.1).
 
 use cosmwasm_std::{Addr, BankMsg, DepsMut, Env, Event, MessageInfo, Response, StdResult, Storage, Timestamp, WasmMsg};
+use nym_contracts_common::internals::DailyLimit;
 use nym_contracts_common::quorum::{Proposed, is_alive, is_undecided, to_itself};
 
 use crate::constants::{COMMITMENT_LENGTH, PAYOUT_PROPOSAL_TITLE, REDEMPTION_PROPOSAL_TITLE, events};
@@ -15,7 +16,14 @@ use crate::state::{
     RedemptionRequest, TICKETS_PAID,
 };
 use crate::types::{Payment, Payout, ProposalId};
-use crate::worth::ensure_payable;
+use crate::worth::{deposits_left, ensure_payable};
+
+/// Leaves the members time to pause payouts if their servers are taken over.
+const PAYOUT_LIMIT: DailyLimit =
+    DailyLimit::new("payout_limit", "a day's payouts are limited to a quarter of the deposits, or to 10000 tickets");
+const DAYS_TO_PAY_ALL: u128 = 4;
+/// The largest batch that signers vote for, which a small network must be able to pay too.
+const MIN_DAILY_TICKETS: u128 = 10_000;
 
 /// What a payout may name besides its tickets.
 #[derive(Default)]
@@ -108,7 +116,7 @@ pub(crate) fn request_payout(
     {
         return Err(ContractError::PayoutPending { gateway, proposal_id: last });
     }
-    // Checked here only: signers keep the tickets of a passed proposal claimed, so refusing its payment would strand them.
+    // Checked here only: signers keep the tickets of a passed proposal claimed until it expires.
     let payee = terms.payee.as_deref().map(|payee| deps.api.addr_validate(payee)).transpose()?;
     ensure_may_be_paid(deps.as_ref(), payee.as_ref().unwrap_or(&gateway))?;
     let description = commitment_bs58.clone();
@@ -166,6 +174,9 @@ pub(crate) fn pay_for_tickets(
     // Of a request without a time nobody knows how cheap its tickets may have been.
     let amount =
         ensure_payable(deps.storage, n, payout.requested_at.unwrap_or(Timestamp::from_nanos(0)), terms.served_by)?;
+    let (paid, left) = (amount.amount.u128(), deposits_left(deps.storage)?.amount.u128());
+    let allowance = (left / DAYS_TO_PAY_ALL).max(paid.saturating_mul(MIN_DAILY_TICKETS) / u128::from(n));
+    PAYOUT_LIMIT.take(deps.storage, env.block.time, paid, allowance)?;
 
     let tickets_paid = TICKETS_PAID.may_load(deps.storage)?.unwrap_or_default();
     TICKETS_PAID.save(deps.storage, &(tickets_paid + u64::from(n)))?;

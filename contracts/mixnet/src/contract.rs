@@ -87,6 +87,7 @@ pub fn instantiate(
     PENDING_POOL_CHANGE.save(deps.storage, &PendingPoolChange::default())?;
     CUMULATIVE_EPOCH_WORK.save(deps.storage, &Decimal::zero())?;
     OWED.save(deps.storage, &Decimal::zero())?;
+    rewards::note_initial_emission(deps.storage)?;
     stakes::add_up(deps.storage)?;
     roles::initialise(deps.storage)?;
     versions::initialise(deps.storage, &env, msg.current_nym_node_version)?;
@@ -364,6 +365,7 @@ pub fn migrate(mut deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response,
         STATE.save(deps.storage, &state)?;
     }
     let response = migration::convert(deps.storage, &env)?;
+    rewards::note_initial_emission(deps.storage)?;
     directory::rebuild(deps.storage)?;
     Ok(response)
 }

@@ -1,4 +1,4 @@
-//! Undelegations and unbondings, which nobody can hold up (`docs/protocol/mixnet-contract.md` §3.7).
+//! Undelegations, pledge reductions and unbondings, which nobody can hold up (`docs/protocol/mixnet-contract.md` §3.7).
 //!
 //! They are accepted in every state, and each has a deadline after which anybody can execute it out of turn. Neither step reads
 //! the group, the rewarders or the rest of the queue.
@@ -57,7 +57,7 @@ pub(crate) fn is_unbonding_deferred(storage: &dyn Storage, node_id: NodeId) -> S
 #[inline(never)]
 pub(crate) fn complete(deps: DepsMut, env: &Env, event_id: EpochEventId) -> Result<Response, ContractError> {
     let storage = deps.storage;
-    let no_exit = || refusal("this event is no queued undelegation or unbonding");
+    let no_exit = || refusal("this event is no queued undelegation, pledge reduction or unbonding");
     let before = match EPOCH_EVENTS.may_load(storage, event_id)?.map(|event| event.kind) {
         Some(PendingEpochEventKind::Undelegate { owner, node_id, proxy }) => {
             let key = delegation_key(node_id, &owner, proxy.as_ref());
@@ -68,6 +68,7 @@ pub(crate) fn complete(deps: DepsMut, env: &Env, event_id: EpochEventId) -> Resu
             DELEGATING.may_load(storage, key)?
         }
         Some(PendingEpochEventKind::UnbondNymNode { node_id }) => pending_changes(storage, node_id)?.pledge_change,
+        Some(PendingEpochEventKind::NymNodeDecreasePledge { .. }) => None,
         // A partial undelegation.
         None if EXITS.has(storage, event_id) => None,
         _ => return Err(no_exit()),

@@ -19,7 +19,7 @@ use crate::nodes::ensure_bonded;
 use crate::payments::pay_or_keep;
 use crate::queue::{ensure_epoch_in_progress, next_epoch_event_id};
 use crate::state::{EXITS, MOVES, MOVES_BY_OWNER, REWARDING, STATE, UNDELEGATING, delegations};
-use crate::types::{EpochEventId, Matter, NodeId, Payment};
+use crate::types::{EpochEventId, Matter, NodeId, Payment, delegation_key};
 use crate::vesting::Party;
 use crate::{exits, funds, stakes};
 
@@ -75,7 +75,12 @@ pub(crate) fn execute(
     id: EpochEventId,
     response: &mut Response,
 ) -> StdResult<()> {
-    let Some(queued) = take(storage, id)? else { return Ok(()) };
+    let Some(mut queued) = take(storage, id)? else { return Ok(()) };
+    // The owner has since requested this stake back. It is paid now: if it stayed, the owner could cancel that request later, and
+    // so choose between two nodes after the draw.
+    if UNDELEGATING.has(storage, delegation_key(queued.node_id, &queued.owner, None)) {
+        queued.to_node_id = None;
+    }
     let name = if queued.to_node_id.is_some() { events::REDELEGATION } else { events::PARTIAL_UNDELEGATION };
     if let Err(error) = try_execute(storage, env, name, &queued, response) {
         let event = dropped(name, queued.created_at, &error).add_attribute(attributes::DELEGATOR, queued.owner);
@@ -184,10 +189,6 @@ fn try_execute(
 
     let (mut paid, mut arrival) = (principal + reward, None);
     if let Some(target) = queued.to_node_id {
-        // The owner has since requested all of this stake back.
-        if let Some(pending_event_id) = UNDELEGATING.may_load(storage, old.key())? {
-            return Err(ContractError::PendingUndelegation { node_id, address: party.owner, pending_event_id });
-        }
         let moved = coin(if queued.amount.is_some() { principal } else { paid });
         paid -= moved.amount;
         event = event.add_attribute(attributes::AMOUNT, moved.to_string());

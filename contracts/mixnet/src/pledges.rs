@@ -8,10 +8,11 @@ use crate::nodes::{bond_of, ensure_allowed_costs, ensure_no_pledge_change, pendi
 use crate::queue::{ensure_epoch_in_progress, push_epoch_event, replace_interval_event};
 use crate::state::{PENDING_CHANGES, STATE, TOTALS};
 use crate::types::{
-    ContractState, NodeCostParams, NodeId, NymNodeBond, PendingEpochEventKind, PendingIntervalEventKind,
+    ContractState, ContractStateParams, EpochEventId, NodeCostParams, NodeId, NymNodeBond, PendingEpochEventKind,
+    PendingIntervalEventKind,
 };
 use crate::vesting::Party;
-use crate::{funds, payments};
+use crate::{exits, funds, payments};
 
 /// The most bonded nodes: a monitor's report holds no more.
 pub(crate) const MAX_BONDS: u32 = 10_000;
@@ -29,20 +30,29 @@ pub(crate) fn minimum_pledge(storage: &dyn Storage, state: &ContractState) -> St
     Ok(Coin::new(base.amount.saturating_mul((1_u32 << doublings).into()), &base.denom))
 }
 
+/// Answers `get_state_params`, with the minimum pledge that applies now.
+pub(crate) fn current_params(storage: &dyn Storage) -> StdResult<ContractStateParams> {
+    let mut state = STATE.load(storage)?;
+    state.params.operators_params.minimum_pledge = minimum_pledge(storage, &state)?;
+    Ok(state.params)
+}
+
 /// Queues an addition to the sender's pledge.
 #[inline(never)]
 pub(crate) fn pledge_more(deps: DepsMut, env: &Env, party: &Party) -> Result<Response, ContractError> {
+    ensure_epoch_in_progress(deps.storage)?;
     let bond = changeable_bond(deps.storage, party)?;
     let amount = funds::pledge_increase(&party.funds, &bond.original_pledge.denom)?;
     let node_id = bond.node_id;
     payments::receive(deps.storage, amount.amount)?;
     let kind = PendingEpochEventKind::NymNodePledgeMore { node_id, amount: amount.clone() };
-    queue_pledge_change(deps.storage, env, node_id, kind)?;
+    let id = push_epoch_event(deps.storage, env, kind)?;
+    note_pledge_change(deps.storage, node_id, id)?;
     let event = pending_event(events::PENDING_PLEDGE_INCREASE, node_id, &amount);
     Ok(Response::new().add_event(party.report(event, node_id, &amount, Uint128::zero())))
 }
 
-/// Queues a reduction of the sender's pledge.
+/// Queues a reduction of the sender's pledge, which is an exit.
 #[inline(never)]
 pub(crate) fn decrease_pledge(
     deps: DepsMut,
@@ -62,7 +72,8 @@ pub(crate) fn decrease_pledge(
     }
     let node_id = bond.node_id;
     let kind = PendingEpochEventKind::NymNodeDecreasePledge { node_id, decrease_by: decrease_by.clone() };
-    queue_pledge_change(deps.storage, env, node_id, kind)?;
+    let id = exits::push(deps.storage, env, kind)?;
+    note_pledge_change(deps.storage, node_id, id)?;
     Ok(Response::new().add_event(pending_event(events::PENDING_PLEDGE_DECREASE, node_id, &decrease_by)))
 }
 
@@ -94,21 +105,15 @@ pub(crate) fn update_cost_params(
 
 /// The sender's node, whose pledge may be changed now.
 fn changeable_bond(storage: &dyn Storage, party: &Party) -> Result<NymNodeBond, ContractError> {
-    ensure_epoch_in_progress(storage)?;
     let bond = bond_of(storage, party)?;
     bond.ensure_not_unbonding()?;
     ensure_no_pledge_change(storage, bond.node_id)?;
     Ok(bond)
 }
 
-fn queue_pledge_change(
-    storage: &mut dyn Storage,
-    env: &Env,
-    node_id: NodeId,
-    kind: PendingEpochEventKind,
-) -> StdResult<()> {
+fn note_pledge_change(storage: &mut dyn Storage, node_id: NodeId, id: EpochEventId) -> StdResult<()> {
     let mut changes = pending_changes(storage, node_id)?;
-    changes.pledge_change = Some(push_epoch_event(storage, env, kind)?);
+    changes.pledge_change = Some(id);
     PENDING_CHANGES.save(storage, node_id, &changes)
 }
 

@@ -28,7 +28,7 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         }
         QueryMsg::GetCW2ContractVersion {} => to_json_binary(&cw2::get_contract_version(storage)?),
         QueryMsg::GetRewardingValidatorAddress {} => to_json_binary(&STATE.load(storage)?.rewarding_validator_address),
-        QueryMsg::GetStateParams {} => to_json_binary(&STATE.load(storage)?.params),
+        QueryMsg::GetStateParams {} => to_json_binary(&crate::pledges::current_params(storage)?),
         QueryMsg::GetState {} => to_json_binary(&STATE.load(storage)?),
         QueryMsg::GetCurrentNymNodeVersion {} => to_json_binary(&settings::current_version(storage)?),
         QueryMsg::GetNymNodeVersionHistory { limit, start_after } => {

@@ -41,7 +41,10 @@ pub(crate) fn take_epoch_event(
 ) -> StdResult<Option<PendingEpochEventData>> {
     let Some(event) = EPOCH_EVENTS.may_load(storage, id)? else { return Ok(None) };
     EPOCH_EVENTS.remove(storage, id);
-    if let PendingEpochEventKind::Undelegate { .. } | PendingEpochEventKind::UnbondNymNode { .. } = event.kind {
+    if let PendingEpochEventKind::Undelegate { .. }
+    | PendingEpochEventKind::UnbondNymNode { .. }
+    | PendingEpochEventKind::NymNodeDecreasePledge { .. } = event.kind
+    {
         EXITS.remove(storage, id);
     }
     Ok(Some(event))

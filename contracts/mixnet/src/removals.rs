@@ -3,6 +3,7 @@
 
 use cosmwasm_std::{DepsMut, Env, MessageInfo, Order, Response, StdResult, Storage, Timestamp};
 use nym_contracts_common::admin_actions::{ADMIN_ACTION_SECS, StaleAction};
+use nym_contracts_common::internals::DailyLimit;
 use nym_contracts_common::page_limit;
 use nym_contracts_common::quorum::{Proposed, propose, to_itself};
 use serde::{Deserialize, Serialize};
@@ -13,12 +14,17 @@ use crate::error::ContractError;
 use crate::execution;
 use crate::nodes::queue_unbonding;
 use crate::queue::ensure_epoch_in_progress;
-use crate::state::{ADMIN, DELEGATING, MULTISIG, UNBONDING, UNDELEGATING, bonds, delegations};
+use crate::state::{ADMIN, DELEGATING, MULTISIG, REWARDING, TOTALS, UNBONDING, UNDELEGATING, bonds, delegations};
 use crate::types::NodeId;
 use crate::vesting::Party;
 
 /// Delegations that one message returns: by default, and at most.
 const RETURNED_AT_ONCE: (u32, u32) = (30, 100);
+
+/// A removal has no delay, so without a limit the quorum could keep only its own nodes within an epoch.
+const REMOVAL_LIMIT: DailyLimit =
+    DailyLimit::new("removal_limit", "a day's removals are limited to 5% of the stake, or to one node");
+const DAYS_TO_REMOVE_ALL: u128 = 20;
 
 /// Says whose members may vote nodes out.
 #[inline(never)]
@@ -72,7 +78,7 @@ pub(crate) fn propose_node_removal(
     Ok(Response::new().add_message(propose(&multisig, proposed)?))
 }
 
-/// Removes a node as was voted. What has passed never expires in the multisig, and would hang over the node for ever.
+/// Removes a node as was voted. In an older multisig what has passed never expires, and would hang over the node for ever.
 #[inline(never)]
 pub(crate) fn carry_out_node_removal(
     mut deps: DepsMut,
@@ -114,12 +120,19 @@ pub(crate) fn remove_nym_node(
 fn remove(storage: &mut dyn Storage, env: &Env, node_id: NodeId) -> Result<Response, ContractError> {
     ensure_epoch_in_progress(storage)?;
     let bond = bonds().may_load(storage, node_id)?.ok_or(ContractError::NymNodeBondNotFound { node_id })?;
-    if UNBONDING.has(storage, node_id) {
+    let is_operators_request = UNBONDING.has(storage, node_id);
+    if !is_operators_request {
+        bond.ensure_not_unbonding()?;
+    }
+    let (node, all) = (REWARDING.load(storage, node_id)?, TOTALS.load(storage)?);
+    let [stake, total] = [(node.operator, node.delegates), (all.operators, all.delegates)]
+        .map(|(own, delegated)| own.saturating_add(delegated).to_uint_floor().u128());
+    REMOVAL_LIMIT.take(storage, env.block.time, stake, stake.max(total / DAYS_TO_REMOVE_ALL))?;
+    if is_operators_request {
         // Nor can they stay by asking to leave, and taking that back at the end of each epoch.
         UNBONDING.remove(storage, node_id);
         return Ok(Response::new());
     }
-    bond.ensure_not_unbonding()?;
     queue_unbonding(storage, env, bond)
 }
 

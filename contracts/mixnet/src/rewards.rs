@@ -11,5 +11,5 @@ pub use formula::{
     ArithmeticError, RewardDistribution, WorkFactors, decimal, epoch_reward_budget, stake_saturation_point,
     work_factors,
 };
-pub(crate) use funding::{fix_funding, funded_params};
+pub(crate) use funding::{fix_funding, funded_params, note_initial_emission};
 pub(crate) use messages::{reward_node, withdraw_delegator_reward, withdraw_operator_reward};

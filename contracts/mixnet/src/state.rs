@@ -58,7 +58,7 @@ pub const LAST_EXECUTED_EPOCH_EVENT: Item<EpochEventId> = Item::new("lee");
 pub const LAST_EXECUTED_INTERVAL_EVENT: Item<IntervalEventId> = Item::new("lie");
 /// Requests that wait for the end of the epoch.
 pub const EPOCH_EVENTS: Map<EpochEventId, PendingEpochEventData> = Map::new("pee");
-/// The times of those among them that are undelegations or unbondings.
+/// The times of those among them that are exits.
 pub(crate) const EXITS: Map<EpochEventId, QueuedExit> = Map::new("exits");
 /// The first of them that was made during the current transition, which ends without executing it.
 pub(crate) const FIRST_DEFERRED_EVENT: Item<EpochEventId> = Item::new("first_deferred_event");
@@ -87,6 +87,10 @@ pub const REWARDING_PARAMS: Item<RewardingParams> = Item::new("rparams");
 pub const PENDING_POOL_CHANGE: Item<PendingPoolChange> = Item::new("prp");
 /// During a transition: the epoch's funded budget, and the limit for `removed` of [`PENDING_POOL_CHANGE`].
 pub(crate) const EPOCH_FUNDING: Item<(Decimal, Decimal)> = Item::new("epoch_funding");
+/// The reward budget per second, in base units, with which the contract was instantiated or first migrated to this rule.
+pub(crate) const INITIAL_EMISSION: Item<Decimal> = Item::new("initial_emission");
+/// The end of the last epoch that was paid, in Unix seconds.
+pub(crate) const REWARDED_UNTIL: Item<u64> = Item::new("rewarded_until");
 /// Sum of the work that has been rewarded in this epoch.
 pub const CUMULATIVE_EPOCH_WORK: Item<Decimal> = Item::new("cumulative_epoch_work");
 /// Stake and rewards by node.

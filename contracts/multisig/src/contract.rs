@@ -4,6 +4,7 @@
 use cosmwasm_std::entry_point;
 use cosmwasm_std::{Binary, Deps, DepsMut, Env, MessageInfo, Response, StdResult, to_json_binary};
 use cw_utils::nonpayable;
+use cw3::Vote;
 use cw3_flex_multisig::msg::InstantiateMsg as StockInstantiateMsg;
 use cw3_flex_multisig::state::CONFIG as STOCK_CONFIG;
 use cw3_flex_multisig::{ContractError as StockError, contract as stock};
@@ -12,9 +13,9 @@ use nym_contracts_common::{check_and_bump_contract_version, store_build_informat
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
 use crate::error::{GovernanceError, MultisigError};
 use crate::msg::{AnyExecuteMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg, SudoMsg};
-use crate::propose::propose;
-use crate::state::{CONFIG, Config, MIXNET};
-use crate::{governance, keys};
+use crate::propose::{calls_only, propose};
+use crate::state::{CONFIG, Config, EXPIRY_SINCE, MIXNET, PROPOSALS};
+use crate::{execution, governance, keys};
 
 /// Sets the group, the contracts that may propose, and the voting rules.
 ///
@@ -40,6 +41,7 @@ pub fn instantiate(
     cw2::set_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     let config = Config::new(STOCK_CONFIG.load(deps.storage)?, ecash, dkg);
     CONFIG.save(deps.storage, &config)?;
+    EXPIRY_SINCE.save(deps.storage, &0)?;
     store_build_information(deps.storage, env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))?;
     admit_mixnet(deps, msg.mixnet_contract_address.as_deref())?;
     Ok(response)
@@ -61,7 +63,11 @@ pub fn execute_any(
     match msg {
         AnyExecuteMsg::Propose { title, description, msgs, latest } => {
             let delay = governance::delay_of_admin_action(deps.storage, &env, &msgs)?;
+            let is_to_itself = calls_only(&info.sender, &msgs);
             let response = propose(deps.branch(), &env, &info, title, description, msgs, latest)?;
+            if !is_to_itself {
+                return Err(GovernanceError::NotToItself);
+            }
             if let Some(delay) = delay {
                 governance::schedule_latest(deps, &env, delay)?;
             }
@@ -69,15 +75,20 @@ pub fn execute_any(
         }
         AnyExecuteMsg::Vote { proposal_id, vote } => {
             let info = MessageInfo { sender: keys::voter(deps.as_ref(), info.sender, proposal_id)?, ..info };
-            let response = execute(deps.branch(), env.clone(), info, ExecuteMsg::Vote { proposal_id, vote })?;
+            let response = cast(deps.branch(), &env, info, proposal_id, vote)?;
             governance::note_if_passed(deps, &env, proposal_id)?;
             Ok(response)
         }
         AnyExecuteMsg::Execute { proposal_id } => {
-            let last = governance::before_execution(deps.as_ref(), &env, proposal_id)?;
+            let last = execution::before_execution(deps.as_ref(), &env, proposal_id)?;
             Ok(execute(deps, env, info, ExecuteMsg::Execute { proposal_id })?.add_messages(last))
         }
-        AnyExecuteMsg::Close { proposal_id } => Ok(execute(deps, env, info, ExecuteMsg::Close { proposal_id })?),
+        AnyExecuteMsg::Close { proposal_id } => {
+            match execution::close_if_lapsed(deps.branch(), &env, &info.sender, proposal_id)? {
+                Some(closed) => Ok(closed),
+                None => Ok(execute(deps, env, info, ExecuteMsg::Close { proposal_id })?),
+            }
+        }
         AnyExecuteMsg::MemberChangedHook(hook) => Ok(execute(deps, env, info, ExecuteMsg::MemberChangedHook(hook))?),
         AnyExecuteMsg::ProposeGovernance { description, msgs } => {
             let member = keys::governor(deps.as_ref(), info.sender)?;
@@ -91,6 +102,25 @@ pub fn execute_any(
         AnyExecuteMsg::SetGovernanceKey { member, key } => keys::set(deps, &env, info.sender, &member, key.as_deref()),
         AnyExecuteMsg::SetRpcEndpoints { urls } => governance::set_rpc_endpoints(deps, &env, &info.sender, &urls),
     }
+}
+
+/// Records a ballot. An abstention stays out of the tally, where cw3 would let it lower the threshold.
+#[inline(never)]
+fn cast(
+    mut deps: DepsMut,
+    env: &Env,
+    info: MessageInfo,
+    proposal_id: u64,
+    vote: Vote,
+) -> Result<Response, MultisigError> {
+    let unchanged = (vote == Vote::Abstain).then(|| PROPOSALS.load(deps.storage, proposal_id)).transpose()?;
+    let mut response = execute(deps.branch(), env.clone(), info, ExecuteMsg::Vote { proposal_id, vote })?;
+    if let Some(proposal) = unchanged {
+        PROPOSALS.save(deps.storage, proposal_id, &proposal)?;
+        response.attributes.retain(|attribute| attribute.key != "status");
+        response = response.add_attribute("status", format!("{:?}", proposal.status));
+    }
+    Ok(response)
 }
 
 /// Executes a message of the chain's governance.
@@ -153,9 +183,12 @@ pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> StdResult<Binary> {
 /// # Errors
 /// When it is another contract or a newer version, or an address is not one.
 #[cfg_attr(feature = "entry-points", entry_point)]
-pub fn migrate(deps: DepsMut, _env: Env, msg: MigrateMsg) -> Result<Response, MultisigError> {
+pub fn migrate(deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response, MultisigError> {
     check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     store_build_information(deps.storage, env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))?;
+    if !EXPIRY_SINCE.exists(deps.storage) {
+        EXPIRY_SINCE.save(deps.storage, &env.block.time.seconds())?;
+    }
     let mut config = CONFIG.load(deps.storage)?;
     config.coconut_bandwidth_addr = deps.api.addr_validate(&msg.coconut_bandwidth_address)?;
     config.coconut_dkg_addr = deps.api.addr_validate(&msg.coconut_dkg_address)?;

@@ -68,13 +68,13 @@ pub enum GovernanceError {
     /// A period is out of range.
     #[error("the voting period is 60 seconds to 30 days, and the delay at most 30 days")]
     Period,
-    /// The proposal is over, or is no governance proposal.
-    #[error("only a governance proposal that is open or has passed can be cancelled")]
+    /// The proposal is over.
+    #[error("only a proposal that is open or has passed can be cancelled")]
     NotCancellable,
     /// No proposal could pass any more.
     #[error("the group could not reach the threshold any more")]
     Ungovernable,
-    /// An undelegation or unbonding from before the end of the delay is still queued.
+    /// An exit from before the end of the delay is still queued.
     #[error(
         "stakers who asked to leave during the delay are still waiting: try again after an epoch has ended, or send 'complete_exit' for them"
     )]
@@ -102,6 +102,9 @@ pub enum GovernanceError {
     /// The list of RPC endpoints is unusable.
     #[error("name 1 to 8 different endpoints, each an http or https URL of at most 200 bytes")]
     Endpoints,
+    /// A contract has proposed something else than a call of itself.
+    #[error("a contract can propose only one message to itself, without coins")]
+    NotToItself,
 }
 
 impl From<StdError> for GovernanceError {

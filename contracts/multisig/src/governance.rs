@@ -2,20 +2,19 @@
 
 use cosmwasm_schema::cw_serde;
 use cosmwasm_std::{
-    Addr, BankMsg, CosmosMsg, Deps, DepsMut, Env, Order, Response, StdResult, Storage, WasmMsg, from_json, to_json_vec,
+    Addr, BankMsg, CosmosMsg, Deps, DepsMut, Env, Response, StdResult, Storage, WasmMsg, from_json, to_json_vec,
 };
 use cw_utils::{Expiration, Threshold};
 use cw3::{Proposal, Status, Votes};
-use cw3_flex_multisig::ContractError as StockError;
-use nym_contracts_common::quorum::{MAX_DESCRIPTION_LENGTH, is_alive, to_itself};
+use nym_contracts_common::quorum::{MAX_DESCRIPTION_LENGTH, is_alive};
 
 use crate::constants::GOVERNANCE_PROPOSAL_TITLE;
 use crate::error::{GovernanceError, MultisigError};
-use crate::msg::AnyExecuteMsg;
+use crate::execution::uptime;
 use crate::propose::open;
 use crate::state::{
-    BALLOTS, CONFIG, Config, LAST_SCHEDULED, MIXNET, PASSED_AT, PROPOSAL_COUNT, PROPOSALS, RPC_ENDPOINTS, RULES, Rules,
-    SCHEDULES, Schedule,
+    CONFIG, Config, LAST_SCHEDULED, PASSED_AT, PROPOSAL_COUNT, PROPOSALS, RPC_ENDPOINTS, RULES, Rules, SCHEDULES,
+    Schedule,
 };
 
 const MOST_MESSAGES: usize = 16;
@@ -23,15 +22,6 @@ const MOST_BYTES: usize = 8192;
 /// Clients use no more.
 const MAX_ENDPOINTS: usize = 8;
 const MAX_URL_BYTES: usize = 200;
-/// How long a proposal waits for exits after its delay. Anybody can complete them within a day, unless the mixnet contract has a
-/// fault, and the proposal may be its repair.
-const MAX_EXIT_WAIT_SECS: u64 = 3 * 86_400;
-/// A proposal needs one block for each of these periods in its delay: half of what a chain with blocks of five seconds makes.
-const SECS_PER_BLOCK: u64 = 10;
-/// Of a longer delay, only so much counts for that. The proposal must still be executable in the week after it.
-const MAX_COUNTED_DELAY_SECS: u64 = 3 * 86_400;
-/// What the first epoch after a halt adds to the mixnet contract's uptime.
-const UPTIME_ERROR_SECS: u64 = 3600;
 
 /// The messages of other contracts that are treated specially. All others wait out the delay.
 #[cw_serde]
@@ -53,17 +43,6 @@ enum Known {
 #[cw_serde]
 enum AdminAction<Action> {
     CarryOutAdminAction { action: Action },
-}
-
-#[cw_serde]
-enum MixnetQuery {
-    GetOldestExit {},
-    GetUptime {},
-}
-
-#[cw_serde]
-struct QueuedExit {
-    requested_at: u64,
 }
 
 #[inline(never)]
@@ -177,84 +156,6 @@ pub(crate) fn note_if_passed(deps: DepsMut, env: &Env, id: u64) -> StdResult<()>
     }
 }
 
-/// Refuses a governance proposal that cannot be executed now. Returns the message that has to follow its own.
-#[inline(never)]
-pub(crate) fn before_execution(deps: Deps, env: &Env, id: u64) -> Result<Option<WasmMsg>, GovernanceError> {
-    let Some(mut schedule) = SCHEDULES.may_load(deps.storage, id)? else { return Ok(None) };
-    let proposal = PROPOSALS.load(deps.storage, id)?;
-    if let Expiration::AtTime(end) = proposal.expires {
-        // With a quorum threshold, a proposal can pass by the end of its voting period.
-        schedule.passed_at.get_or_insert(end.seconds());
-    }
-    let window = schedule.window().filter(|_| proposal.current_status(&env.block) == Status::Passed);
-    let (from, until) = window.ok_or(MultisigError::Stock(StockError::WrongExecuteStatus {}))?;
-    let now = env.block.time.seconds();
-    if now < from {
-        return Err(GovernanceError::TooEarly { from });
-    }
-    if now > until {
-        return Err(GovernanceError::TooLate { until });
-    }
-    let waits_for_exits = schedule.delay_secs > 0 && now < from.saturating_add(MAX_EXIT_WAIT_SECS);
-    if waits_for_exits && oldest_exit(deps)?.is_some_and(|exit| exit.requested_at <= from) {
-        return Err(GovernanceError::ExitsWaiting);
-    }
-    ensure_chain_ran(deps, env, id, &proposal, schedule.delay_secs)?;
-    if !passes_today(deps, env, id, proposal)? {
-        return Err(GovernanceError::VotesOutdated);
-    }
-    Ok(Some(to_itself(env, &AnyExecuteMsg::EnsureGovernable {})?))
-}
-
-/// Stakers cannot leave while the chain is halted, so it must have run for half of the delay. Either epochs or blocks show that:
-/// epochs alone would let a fault in the mixnet contract block its own repair, and blocks alone would end governance on a slow chain.
-#[inline(never)]
-fn ensure_chain_ran(
-    deps: Deps,
-    env: &Env,
-    id: u64,
-    proposal: &Proposal,
-    delay_secs: u64,
-) -> Result<(), GovernanceError> {
-    let (height, before) = PASSED_AT.may_load(deps.storage, id)?.unwrap_or((proposal.start_height, None));
-    let delay_secs = delay_secs.min(MAX_COUNTED_DELAY_SECS);
-    let blocks = (height + delay_secs / SECS_PER_BLOCK).saturating_sub(env.block.height);
-    if blocks == 0
-        || !MIXNET.exists(deps.storage)
-        || before
-            .zip(uptime(deps)?)
-            .is_some_and(|(before, now)| now.saturating_sub(before) >= delay_secs / 2 + UPTIME_ERROR_SECS)
-    {
-        return Ok(());
-    }
-    Err(GovernanceError::ChainHalted { blocks })
-}
-
-fn uptime(deps: Deps) -> StdResult<Option<u64>> {
-    let Some(mixnet) = MIXNET.may_load(deps.storage)? else { return Ok(None) };
-    Ok(deps.querier.query_wasm_smart(mixnet, &MixnetQuery::GetUptime {}).ok())
-}
-
-/// A mixnet contract that does not answer has older code or a fault, and the proposal may be its migration.
-#[inline(never)]
-fn oldest_exit(deps: Deps) -> StdResult<Option<QueuedExit>> {
-    let Some(mixnet) = MIXNET.may_load(deps.storage)? else { return Ok(None) };
-    Ok(deps.querier.query_wasm_smart(mixnet, &MixnetQuery::GetOldestExit {}).unwrap_or(None))
-}
-
-/// Votes count by the weights at the proposal's start, so members who were removed since could otherwise still decide.
-#[inline(never)]
-fn passes_today(deps: Deps, env: &Env, id: u64, proposal: Proposal) -> StdResult<bool> {
-    let Config { group_addr: group, threshold, .. } = CONFIG.load(deps.storage)?;
-    let mut votes = Votes::yes(0);
-    for ballot in BALLOTS.prefix(id).range(deps.storage, None, None, Order::Ascending) {
-        let (voter, ballot): (Addr, _) = ballot?;
-        votes.add_vote(ballot.vote, group.is_voting_member(&deps.querier, &voter, None)?.unwrap_or(0));
-    }
-    let total_weight = group.total_weight(&deps.querier)?;
-    Ok(votes.yes > 0 && Proposal { votes, threshold, total_weight, ..proposal }.is_passed(&env.block))
-}
-
 #[inline(never)]
 pub(crate) fn update_rules(
     deps: DepsMut,
@@ -321,7 +222,7 @@ pub(crate) fn cancel(deps: DepsMut, env: &Env, sender: &Addr, id: u64) -> Result
         return Err(GovernanceError::NeedsVote);
     }
     let proposal = PROPOSALS.may_load(deps.storage, id)?;
-    let proposal = proposal.filter(|proposal| is_alive(proposal.status) && SCHEDULES.has(deps.storage, id));
+    let proposal = proposal.filter(|proposal| is_alive(proposal.status));
     let proposal = proposal.ok_or(GovernanceError::NotCancellable)?;
     PROPOSALS.save(deps.storage, id, &Proposal { status: Status::Rejected, ..proposal })?;
     Ok(Response::new().add_attribute("action", "cancel").add_attribute("cancelled", id.to_string()))

@@ -25,6 +25,7 @@
 pub mod constants;
 pub mod contract;
 pub mod error;
+mod execution;
 mod governance;
 mod keys;
 pub mod msg;

@@ -49,13 +49,13 @@ pub struct MigrateMsg {
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the fields are cw3's, or explained with their message")]
 pub enum AnyExecuteMsg {
-    /// Open a proposal. Only the ecash, DKG and mixnet contracts may send it.
+    /// Open a proposal of one message to the sender. Only the ecash, DKG and mixnet contracts may send it.
     Propose { title: String, description: String, msgs: Vec<CosmosMsg>, latest: Option<Expiration> },
-    /// Vote once on a proposal.
+    /// Vote once on a proposal. An abstention counts like no vote at all.
     Vote { proposal_id: u64, vote: Vote },
     /// Send the messages of a proposal that has passed, after its delay if it has one.
     Execute { proposal_id: u64 },
-    /// Close a proposal that has expired.
+    /// Reject a proposal whose voting period is over, and that has failed, is too old or has lost its votes.
     Close { proposal_id: u64 },
     /// The group's hook, which does nothing.
     MemberChangedHook(MemberChangedHookMsg),
@@ -63,7 +63,7 @@ pub enum AnyExecuteMsg {
     ProposeGovernance { description: String, msgs: Vec<CosmosMsg> },
     /// Change the given rules for new proposals. Only the multisig itself or its wasm admin.
     UpdateRules { voting_period_secs: Option<u64>, delay_secs: Option<u64>, threshold: Option<Threshold> },
-    /// Reject a governance proposal that has not been executed. Only the multisig itself.
+    /// Reject a proposal that has not been executed. Only the multisig itself.
     Cancel { proposal_id: u64 },
     /// Fail unless the group can reach the threshold. It follows the messages of every governance proposal.
     EnsureGovernable {},

@@ -4,7 +4,7 @@
 
 use std::cmp::Ordering;
 
-use cosmwasm_std::{BlockInfo, CosmosMsg, DepsMut, Env, MessageInfo, Response, StdResult, Storage};
+use cosmwasm_std::{Addr, BlockInfo, CosmosMsg, DepsMut, Env, MessageInfo, Response, StdResult, Storage, WasmMsg};
 use cw_utils::{Duration, Expiration};
 use cw3::{Ballot, Proposal, Status, Vote, Votes};
 use cw3_fixed_multisig::state::{BALLOTS, PROPOSALS, next_id};
@@ -55,6 +55,13 @@ pub(crate) fn propose(
         deposit: config.proposal_deposit,
     };
     Ok(open(deps.storage, &env.block, proposal)?.add_messages(take_deposit))
+}
+
+/// Whether the messages are one call of this contract, without coins. A contract's proposal has no delay, so it must reach nothing
+/// else that the multisig administers.
+pub(crate) fn calls_only(contract: &Addr, msgs: &[CosmosMsg]) -> bool {
+    matches!(msgs, [CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, funds, .. })]
+        if contract_addr == contract.as_str() && funds.is_empty())
 }
 
 /// Stores a new proposal, whose only vote so far is its proposer's yes.

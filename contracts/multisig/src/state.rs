@@ -63,6 +63,8 @@ pub const RULES: Item<Rules> = Item::new("governance_rules");
 pub const SCHEDULES: Map<u64, Schedule> = Map::new("governance_schedules");
 /// When each delayed proposal passed: the height, and the mixnet contract's `get_uptime` if that answered.
 pub(crate) const PASSED_AT: Map<u64, (u64, Option<u64>)> = Map::new("governance_passed_at");
+/// The Unix time from which contracts' proposals expire. One that had passed under older code has its week from then on.
+pub(crate) const EXPIRY_SINCE: Item<u64> = Item::new("expiry_since");
 /// The latest governance proposal. Each [`Schedule`] names the one before.
 pub const LAST_SCHEDULED: Item<u64> = Item::new("governance_last");
 /// By member, the account that casts its manual votes. An entry outlasts the membership.

@@ -9,7 +9,7 @@ use nym_mixnet_contract::msg::{ExecuteMsg as MixnetMsg, OnBehalf};
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, PACKAGE_NAME};
 use crate::error::ContractError;
 use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
-use crate::state::{ADMIN, DENOM, MIXNET};
+use crate::state::{ADMIN, DENOM, LAST_ACCOUNT, MIXNET};
 use crate::tracking::Returned;
 use crate::{accounts, events, queries, staking, tracking};
 
@@ -173,10 +173,15 @@ fn track(deps: DepsMut, env: &Env, info: &MessageInfo, msg: ExecuteMsg) -> Resul
     tracking::returned(deps, info, &owner, &amount, what, event)
 }
 
-/// Names another mixnet contract. What the old one holds comes back only while it is named.
+/// Completes a deployment. Later the address is fixed, because it receives the accounts' stakes and reports their return.
 fn update_mixnet(deps: DepsMut, info: &MessageInfo, address: &str) -> Result<Response, ContractError> {
     ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
-    MIXNET.save(deps.storage, &deps.api.addr_validate(address)?)?;
+    let (old, new) = (MIXNET.load(deps.storage)?, deps.api.addr_validate(address)?);
+    if new != old && LAST_ACCOUNT.exists(deps.storage) && deps.querier.query_wasm_contract_info(old).is_ok() {
+        let reason = "this contract has accounts, so only new code can give it another mixnet contract";
+        return Err(StdError::generic_err(reason).into());
+    }
+    MIXNET.save(deps.storage, &new)?;
     Ok(Response::new())
 }
 

@@ -1,8 +1,8 @@
 //! What the mixnet contract says of stakes that it has given back (`docs/protocol/quorum-contracts.md` §7.5).
 //!
-//! For an account that there is, nothing here fails but for another denomination: the coins have come.
+//! For an account that there is, nothing here fails but for coins that are missing or of another denomination.
 
-use cosmwasm_std::{Coin, DepsMut, Env, Event, MessageInfo, Order, Response, StdResult, Storage, Uint128};
+use cosmwasm_std::{Coin, DepsMut, Env, Event, MessageInfo, Order, Response, StdError, StdResult, Storage, Uint128};
 use nym_mixnet_contract::types::NodeId;
 
 use crate::accounts::{self, ensure_some};
@@ -33,6 +33,9 @@ pub(crate) fn returned(
     let account = tracked(&deps, info, owner)?;
     let (id, storage) = (account.storage_key, deps.storage);
     ensure_some(storage, amount)?;
+    if info.funds != std::slice::from_ref(amount) {
+        return Err(StdError::generic_err(format!("{amount} must come with this message")).into());
+    }
     match what {
         Returned::Reward => {}
         Returned::Delegation { mix_id } => {

@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use cosmrs::proto::cosmos::tx::v1beta1::{TxBody, TxRaw};
 use cosmrs::proto::traits::Message;
-use cw_utils::ThresholdResponse;
+use cw_utils::{Expiration, ThresholdResponse};
 use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
 use nyxd_client::dkg::Dkg;
+use nyxd_client::ecash::Ecash;
+use nyxd_client::ecash::contract::types::ProposalKind;
 use nyxd_client::group::Group;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{PendingIntervalEventKind, Role};
@@ -26,6 +28,7 @@ use crate::values::weakness_of_votes;
 
 const OPTIONAL: [&str; 3] = ["monitors", "names", "services"];
 const LEAST_SIGNER_BALANCE: u128 = 10 * TOKEN;
+const MAX_LISTED_PAYOUTS: usize = 20;
 
 impl Checker<'_> {
     pub(super) fn contract<M>(&self, name: &str) -> Contract<M> {
@@ -191,6 +194,35 @@ impl Checker<'_> {
         report.or(format!("{} NYM and all stakes are covered", solvency.reward_pool.amount.u128() / TOKEN))
     }
 
+    pub(super) async fn payouts(&self) -> Checked {
+        let (mut report, waiting) = (Report::default(), self.waiting_payouts().await?);
+        report.warn_if(
+            !waiting.is_empty(),
+            format!(
+                "the proposals {waiting:?} have passed and are not executed: `nym-cli quorum execute ID` says why, and `nym-cli \
+                 quorum propose cancel ID` stops a false one"
+            ),
+        );
+        report.or("none has passed and stayed unexecuted")
+    }
+
+    /// The oldest payouts that have passed and outlasted their voting period. Signers execute one within seconds.
+    async fn waiting_payouts(&self) -> Result<Vec<u64>, ClientError> {
+        let (ecash, multisig): (Ecash, Multisig) = (self.contract("ecash"), self.contract("multisig"));
+        let listed = ecash.open_proposals(&[ProposalKind::Payout]).try_filter(|open| std::future::ready(open.passed));
+        let passed: Vec<_> = match listed.take(MAX_LISTED_PAYOUTS).try_collect().await {
+            Err(error) if error.is_unknown_message() => Vec::new(),
+            passed => passed?,
+        };
+        let (now, mut waiting) = (self.chain.latest_block().await?.time, Vec::new());
+        for id in passed.into_iter().map(|open| open.proposal_id) {
+            if matches!(multisig.proposal(id).await?.expires, Expiration::AtTime(end) if end.seconds() <= now) {
+                waiting.push(id);
+            }
+        }
+        Ok(waiting)
+    }
+
     pub(super) async fn epochs(&self) -> Checked {
         let (mut report, mixnet): (_, Mixnet) = (Report::default(), self.contract("mixnet"));
         let is_group =
@@ -234,7 +266,10 @@ impl Checker<'_> {
         let shares: Vec<_> = shares.into_iter().filter(|share| share.verified).collect();
         for member in group.members().try_collect::<Vec<_>>().await? {
             let has_share = shares.iter().any(|share| share.owner.as_str() == member.addr);
-            report.warn_if(!has_share, format!("{} has no key share: `nym-cli quorum propose ceremony`", member.addr));
+            report.warn_if(
+                !has_share,
+                format!("{} has no key share, and begins a resharing once its nym-api runs", member.addr),
+            );
             let balance = self.chain.balance(&self.chain.address(&member.addr)?, DENOM).await?;
             report.warn_if(
                 balance.amount.u128() < LEAST_SIGNER_BALANCE,
@@ -272,7 +307,7 @@ async fn ping(address: &str) -> Result<(), String> {
     answer.await.map(drop).map_err(|error| format!("{} does not answer: {}", redacted(&base), innermost(&error)))
 }
 
-/// The fewest votes that can pass a proposal if nobody abstains, and the number of members.
+/// The fewest votes that can pass a proposal, and the number of members.
 fn fewest_votes(rule: &ThresholdResponse) -> (u64, u64) {
     match *rule {
         ThresholdResponse::AbsoluteCount { weight, total_weight } => (weight, total_weight),

@@ -45,7 +45,7 @@ impl Deployed {
         let own = admin.address();
         let deploy = async |file: &str, message: Value| {
             let (code_id, _) = admin.upload(&std::fs::read(folder.join(file)).unwrap(), "").await.unwrap();
-            let new = Instantiation { code_id, label: file.to_owned(), admin: None, funds: vec![] };
+            let new = Instantiation { code_id, label: file.to_owned(), admin: Some(own.clone()), funds: vec![] };
             admin.instantiate(&new, &message, "").await.unwrap().0
         };
         let vesting =

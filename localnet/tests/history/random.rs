@@ -192,27 +192,19 @@ async fn prepare(deployed: &Deployed) {
     }
 }
 
-/// If payments `fail`, the vesting contract refuses them until the epoch has ended.
+/// If payments `fail`, the vesting contract has other code until the epoch has ended, which refuses them.
 async fn end_epoch(deployed: &Deployed, fail: bool) {
-    let (admin, mixnet) = (&deployed.admin, deployed.mixnet.address());
-    let link = async |address| {
-        drop(
-            admin
-                .execute(
-                    deployed.vesting.address(),
-                    &json!({"update_mixnet_address": {"address": address}}),
-                    vec![],
-                    "",
-                )
-                .await,
-        )
-    };
+    let (admin, mixnet, vesting) = (&deployed.admin, deployed.mixnet.address(), deployed.vesting.address());
+    let own_code = admin.queries().contract_info(vesting).await.unwrap().code_id;
     if fail {
-        link(admin.address()).await;
+        let probe =
+            std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/../target/contracts/foreign/probe.wasm")).unwrap();
+        let (other_code, _) = admin.upload(&probe, "").await.unwrap();
+        admin.migrate(vesting, other_code, &json!({"steps": []}), "").await.unwrap();
     }
     deployed.end_epoch().await;
     if fail {
-        link(mixnet).await;
+        admin.migrate(vesting, own_code, &json!({}), "").await.unwrap();
         for user in &deployed.users {
             drop(admin.execute(mixnet, &json!({"withdraw_unpaid": {"owner": user.address()}}), vec![], "").await);
         }

@@ -116,6 +116,18 @@ impl QuorumChain {
         Ok(self.read(proposal).await?.map(|proposal| (proposal, terms)))
     }
 
+    /// Executes a proposal that has passed. If the chain refuses, closes it, which succeeds only if it has lapsed.
+    pub(crate) async fn conclude(&self, id: u64) {
+        let multisig = &self.contracts.multisig;
+        let Err(error) = multisig.execute_proposal(id).await else { return };
+        if error.is_refusal() && multisig.close_proposal(id).await.is_ok() {
+            tracing::info!(proposal = id, %error, "closed a passed proposal that can no longer be executed");
+        } else {
+            // Another signer may have been faster. A payout also waits for a pause, the daily limit or more deposits.
+            tracing::debug!(proposal = id, %error, "a passed proposal was not executed");
+        }
+    }
+
     /// The total weight of the members who can vote on a proposal.
     pub(crate) async fn voting_weight(&self, id: u64) -> Result<usize, ClientError> {
         let (ThresholdResponse::AbsoluteCount { total_weight, .. }

@@ -31,10 +31,7 @@ impl Proposals {
             }
             if proposal.passed {
                 executed += 1;
-                if let Err(error) = self.chain.contracts.multisig.execute_proposal(proposal.id).await {
-                    // Another signer may have been faster.
-                    tracing::debug!(proposal = proposal.id, %error, "a passed proposal was not executed");
-                }
+                self.chain.conclude(proposal.id).await;
                 continue;
             }
             if !proposal.open || proposal.voted {

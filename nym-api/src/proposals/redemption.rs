@@ -120,8 +120,8 @@ impl Proposals {
         }
     }
 
-    /// Reads a proposal, and marks its tickets as paid or frees them if it has ended. One that has passed can be executed at
-    /// any time, and of one that the chain does not tell about nothing is known.
+    /// Reads a proposal, and marks its tickets as paid or frees them if it has ended. One that has passed can be executed until
+    /// it is closed, and of one that the chain does not tell about nothing is known.
     pub(super) async fn record_outcome(&self, proposal_id: u64) -> ApiResult<Option<Proposal>> {
         let Some(proposal) = self.chain.proposal(proposal_id).await? else { return Ok(None) };
         if proposal.executed {
@@ -141,7 +141,7 @@ impl Proposals {
             let page = self.storage.promises(promise, *after).await?;
             *after = next_page(&page);
             for id in page {
-                self.record_outcome(id).await?;
+                self.follow(id).await?;
             }
         }
         Ok(())
@@ -178,11 +178,8 @@ impl Proposals {
     }
 
     async fn follow(&self, proposal_id: u64) -> ApiResult<()> {
-        if self.record_outcome(proposal_id).await?.is_some_and(|proposal| proposal.passed)
-            && let Err(error) = self.chain.contracts.multisig.execute_proposal(proposal_id).await
-        {
-            // Another signer may have been faster, or the deposits do not cover it now.
-            tracing::debug!(proposal = proposal_id, %error, "a passed payment was not executed");
+        if self.record_outcome(proposal_id).await?.is_some_and(|proposal| proposal.passed) {
+            self.chain.conclude(proposal_id).await;
         }
         Ok(())
     }

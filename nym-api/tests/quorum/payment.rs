@@ -279,21 +279,14 @@ async fn a_batch_that_missed_its_vote_is_paid_by_the_next_one() {
     eventually("the payment", async || network.chain.paid(GATEWAY).await == 3).await;
 }
 
-/// What has passed can be executed at any time, however long ago it was.
+/// What has passed can be executed for a week.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tickets_of_a_passed_payment_are_in_no_other() {
     let network = DealtQuorum::start(3).await;
     let spent = spent(&network, 2).await;
     present(&network, &spent).await;
     let passed = payout(&network, &serials(&spent), GATEWAY).await;
-    // Others are paid for all tickets that were ever bought.
-    let all = EcashMsg::RequestPayout { commitment_bs58: commitment(&[]), number_of_tickets: 50 };
-    let paid = network.chain.with(move |quorum| {
-        let gateway = quorum.engine.account("another gateway", &[]);
-        let proposal = proposal_in(&quorum.ecash_takes(&gateway, &all, &[]));
-        quorum.pass(proposal)
-    });
-    paid.await;
+    exhaust_deposits(&network).await;
     for index in network.running() {
         assert_eq!(asked(&network, index, &passed).await, Ok(true));
     }
@@ -307,6 +300,40 @@ async fn tickets_of_a_passed_payment_are_in_no_other() {
     assert_eq!(network.chain.paid(GATEWAY).await, 0);
     network.deposit().await;
     eventually("the payment", async || network.chain.paid(GATEWAY).await == 2).await;
+}
+
+/// Nobody but the signers closes the first proposal.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tickets_of_a_payment_that_has_lapsed_are_paid_by_the_next() {
+    let network = DealtQuorum::start(3).await;
+    let spent = spent(&network, 2).await;
+    present(&network, &spent).await;
+    let lapsing = payout(&network, &serials(&spent), GATEWAY).await;
+    exhaust_deposits(&network).await;
+    for index in network.running() {
+        assert_eq!(asked(&network, index, &lapsing).await, Ok(true));
+    }
+    eventually("enough votes", async || network.chain.status(lapsing.proposal_id).await == Status::Passed).await;
+    network.clock.set(NOON + 8 * 24 * HOUR);
+    network.chain.pass(8 * 24 * HOUR).await;
+    eventually("its end", async || network.chain.status(lapsing.proposal_id).await == Status::Rejected).await;
+    network.deposit().await;
+    let second = payout(&network, &serials(&spent), GATEWAY).await;
+    for index in network.running() {
+        assert_eq!(asked(&network, index, &second).await, Ok(true), "signer {index}");
+    }
+    eventually("the payment", async || network.chain.paid(GATEWAY).await == 2).await;
+}
+
+/// Others are paid for all tickets of the one ticketbook that was bought.
+async fn exhaust_deposits(network: &DealtQuorum) {
+    let all = EcashMsg::RequestPayout { commitment_bs58: commitment(&[]), number_of_tickets: 50 };
+    let paid = network.chain.with(move |quorum| {
+        let gateway = quorum.engine.account("another gateway", &[]);
+        let proposal = proposal_in(&quorum.ecash_takes(&gateway, &all, &[]));
+        quorum.pass(proposal)
+    });
+    paid.await;
 }
 
 /// Two proposals for the same ten thousand tickets, at once at one signer.

@@ -1,4 +1,4 @@
-//! Undelegations and unbondings that no epoch has executed in time.
+//! Undelegations, pledge reductions and unbondings that no epoch has executed in time.
 
 use futures::TryStreamExt;
 use nym_mixnet_contract::msg::StakeMsg;
@@ -50,7 +50,8 @@ async fn queued(mixnet: &Mixnet<SigningClient>, staker: Option<&AccountId>) -> R
             PendingEpochEventKind::Undelegate { owner, .. } => {
                 staker.is_none_or(|staker| owner.as_str() == staker.as_ref())
             }
-            PendingEpochEventKind::UnbondNymNode { node_id } => staker.is_none() || node == Some(node_id),
+            PendingEpochEventKind::UnbondNymNode { node_id }
+            | PendingEpochEventKind::NymNodeDecreasePledge { node_id, .. } => staker.is_none() || node == Some(node_id),
             _ => false,
         };
         exits.extend(is_wanted.then_some(queued.id));

@@ -96,6 +96,8 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         payout_terms::served_tickets_keep_their_worth,
         payout_terms::no_date_earns_more_than_a_ticket_cost,
         payout_terms::no_recent_fall_is_forgotten,
+        payout_terms::a_payout_lapses_after_a_week_or_with_its_voters,
+        payout_terms::a_payout_above_the_daily_limit_waits,
         payout_terms::only_owners_of_nodes_are_paid,
         sweeps::only_what_no_ticket_can_claim_is_swept,
         sweeps::the_quorum_decides_where_it_goes,

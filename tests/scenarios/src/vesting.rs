@@ -8,6 +8,7 @@ mod nodes;
 mod payments;
 
 pub use deployment::Vesting;
+pub use payments::a_refused_message_stops_no_epoch;
 
 use crate::{Engine, Scenario};
 
@@ -29,7 +30,7 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         nodes::a_bonded_node,
         nodes::old_forms_of_bonding,
         nodes::who_may_act,
-        payments::a_refused_message_stops_no_epoch,
+        payments::the_link_is_fixed_and_returns_bring_their_coins,
         payments::a_replaced_contract_takes_its_stakes_back,
     ]
 }

@@ -10,7 +10,7 @@ use crate::types::{BlockHeight, EpochEventId, NodeId};
 #[cw_serde]
 #[non_exhaustive]
 pub enum StakeMsg {
-    /// Execute a queued undelegation or unbonding whose deadline has passed. Anyone may send it, in every state.
+    /// Execute a queued undelegation, pledge reduction or unbonding whose deadline has passed. Anyone may send it, in every state.
     CompleteExit {
         /// Its ID in `get_pending_epoch_events` or `get_pending_moves`.
         event_id: EpochEventId,
@@ -44,7 +44,7 @@ pub enum StakeMsg {
 #[derive(QueryResponses)]
 #[non_exhaustive]
 pub enum StakeQuery {
-    /// The undelegation or unbonding that has waited longest.
+    /// The exit that has waited longest.
     #[returns(Option<QueuedExit>)]
     GetOldestExit {},
     /// The queued `undelegate_part` and `redelegate` requests, which `get_pending_epoch_events` leaves out.
@@ -62,7 +62,7 @@ pub enum StakeQuery {
     GetUptime {},
 }
 
-/// A queued undelegation or unbonding.
+/// A queued undelegation, pledge reduction or unbonding.
 #[cw_serde]
 #[non_exhaustive]
 pub struct QueuedExit {

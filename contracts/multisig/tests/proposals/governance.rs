@@ -261,3 +261,44 @@ fn the_validators_restore_a_quorum_that_cannot_vote() {
     quorum.vote_as(&cold, id).unwrap();
     quorum.run(id).unwrap();
 }
+
+#[test]
+fn an_abstention_is_recorded_and_helps_nobody() {
+    let mut quorum = VotingGroup::governing();
+    let proposal_id = quorum.submit(0, vec![quorum.removal(&[])]).unwrap();
+    for signer in [1, 2] {
+        quorum
+            .send(&quorum.signers[signer].clone(), &AnyExecuteMsg::Vote { proposal_id, vote: Vote::Abstain })
+            .unwrap();
+    }
+    let VoteListResponse { votes } = quorum.query(&QueryMsg::ListVotes { proposal_id, start_after: None, limit: None });
+    assert_eq!(votes.iter().filter(|ballot| ballot.vote == Vote::Abstain).count(), 2);
+    assert_eq!(quorum.proposal().status, Status::Open);
+}
+
+#[test]
+fn a_contract_proposes_only_one_call_of_itself() {
+    let mut quorum = VotingGroup::governing();
+    let (ecash, own) = (quorum.ecash.clone(), call(&quorum.ecash, &Empty {}));
+    let paid = WasmMsg::Execute { contract_addr: ecash.to_string(), msg: b"{}".into(), funds: coins(1, "unym") };
+    for msgs in
+        [vec![], vec![own.clone(), own], vec![paid.into()], vec![quorum.migration()], vec![quorum.removal(&[0])]]
+    {
+        let propose = AnyExecuteMsg::Propose { title: String::new(), description: String::new(), msgs, latest: None };
+        assert_eq!(quorum.send(&ecash, &propose), Err(GovernanceError::NotToItself));
+    }
+}
+
+#[test]
+fn what_passed_under_older_code_has_a_week_from_the_first_migration() {
+    let mut quorum = VotingGroup::governing();
+    let id = quorum.proposed_by_contract("pay_for_tickets");
+    [0, 1].into_iter().for_each(|signer| quorum.second(signer, id));
+    quorum.app.contract_storage_mut(&quorum.multisig).remove(b"expiry_since");
+    let migrated = quorum.wait(100 * DAY);
+    for _ in 0..2 {
+        quorum.app.execute(quorum.multisig.clone(), quorum.migration()).unwrap();
+        quorum.wait(4 * DAY);
+    }
+    assert_eq!(quorum.run(id), Err(GovernanceError::TooLate { until: migrated + 7 * DAY }));
+}

@@ -46,7 +46,7 @@ pub enum ExecuteMsg {
         /// The new cap. What is staked already stays.
         cap: PledgeCap,
     },
-    /// Name another mixnet contract. Admin only.
+    /// Name the mixnet contract. Admin only. Refused once there are accounts and a contract is named.
     UpdateMixnetAddress {
         /// Its address.
         address: String,

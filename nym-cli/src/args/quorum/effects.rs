@@ -4,8 +4,8 @@
 use cosmwasm_std::{Coin, CosmosMsg, Decimal, WasmMsg, coin};
 use cw_utils::ThresholdResponse;
 use futures::TryStreamExt;
-use nym_founding::addresses_of;
 use nym_founding::internals::{EPOCH_SECS, MAX_PLACES, advice, shortest_vote, weakness_of_threshold};
+use nym_founding::{Addresses, addresses_of, migrate_message};
 use nym_mixnet_contract::types::{Interval, PendingIntervalEventKind, RewardedSetParams, RewardingParams};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Ledger, QueryClient, QuorumContracts};
@@ -76,6 +76,9 @@ impl Effects {
         let (network, mut effects) = (session.network()?, Self::default());
         let (addresses, quorum) = (addresses_of(&network)?, QuorumContracts::of(&network, session.queries()?)?);
         for message in messages {
+            if let CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, msg, .. }) = message {
+                effects.on_migration(&addresses, contract_addr, &parsed(msg).unwrap_or_default());
+            }
             let CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, .. }) = message else { continue };
             let Some(message) = parsed(msg) else {
                 effects.doubts.push("a message cannot be read in only one way, so its effect is not shown".to_owned());
@@ -107,6 +110,18 @@ impl Effects {
     pub(super) fn lines(&self) -> Vec<String> {
         let warnings = self.harms.iter().chain(&self.doubts).map(|warning| format!("WARNING: {warning}"));
         self.changes.iter().cloned().chain(warnings).map(|line| nym_input::escape(&line).into_owned()).collect()
+    }
+
+    /// A migration can point a contract at others without any new code.
+    fn on_migration(&mut self, addresses: &Addresses, contract: &str, message: &Value) {
+        let Some((name, _)) = addresses.iter().find(|(_, address)| address.as_ref() == contract) else { return };
+        for (key, expected) in migrate_message(name, addresses).as_object().into_iter().flatten() {
+            if let (Some(named), Some(expected)) = (message[key].as_str(), expected.as_str())
+                && named != expected
+            {
+                self.doubts.push(format!("{key} is {named:?}, but this network's contract is {expected}"));
+            }
+        }
     }
 
     async fn on_mixnet(
@@ -178,6 +193,9 @@ impl Effects {
             if let Some(seconds) = field(update, key) {
                 self.change(name, period(seconds), period(now));
             }
+        }
+        if field::<u64>(update, "/delay_secs").is_some_and(|delay| delay < now.delay_secs) {
+            self.doubts.push("stakers would have less time to leave before the contracts' code is replaced".to_owned());
         }
         if let Some(delay) = field::<u64>(update, "/delay_secs")
             && let Some(vote) = shortest_vote(quorum.multisig.ledger()).await.filter(|vote| *vote < delay)

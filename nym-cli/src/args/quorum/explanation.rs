@@ -56,6 +56,7 @@ pub(super) struct Explanation {
     effects: Vec<String>,
     yes: Vec<String>,
     no: Vec<String>,
+    abstain: Vec<String>,
     schedule: Option<Schedule>,
     standing: String,
     /// Why the multisig would not execute it now, although its time has come.
@@ -81,6 +82,7 @@ impl Explanation {
             actions: actions(session, &proposal.msgs).await?,
             yes: voters(|vote| vote == Vote::Yes),
             no: voters(|vote| matches!(vote, Vote::No | Vote::Veto)),
+            abstain: voters(|vote| vote == Vote::Abstain),
             schedule,
             proposal,
         })
@@ -104,7 +106,8 @@ impl std::fmt::Display for Explanation {
             writeln!(f, "the proposer says: {}", escape(&proposal.description))?;
         }
         let list = |voters: &[String]| if voters.is_empty() { "nobody".to_owned() } else { voters.join(", ") };
-        write!(f, "yes: {}\nno: {}", list(yes), list(no))
+        write!(f, "yes: {}\nno: {}", list(yes), list(no))?;
+        if self.abstain.is_empty() { Ok(()) } else { write!(f, "\nabstain: {}", list(&self.abstain)) }
     }
 }
 

@@ -4,12 +4,23 @@ use cosmwasm_std::Decimal;
 use engines::engine::OnChain;
 use engines::local::Local;
 use nym_contract_scenarios::mixnet::{self, Mixnet};
+use nym_contract_scenarios::{Contract, Engine, vesting};
 
 use crate::contract_scenarios::{on_nyxlet, planting};
 
 #[test]
 fn an_insolvent_mixnet_contract_keeps_failed_payments() {
     mixnet::a_payment_that_fails_is_kept(&mut on_nyxlet(), planting::lose);
+}
+
+#[test]
+fn a_vesting_contract_that_refuses_payments_stops_no_epoch() {
+    vesting::a_refused_message_stops_no_epoch(&mut on_nyxlet(), |vesting, link| {
+        let Mixnet { engine, admin, .. } = &mut vesting.mixnet;
+        planting::plant(engine, admin, &vesting.contract, &[(b"mix".to_vec(), format!("\"{link}\"").into())].into());
+        let code = engine.store(Contract::Vesting);
+        engine.migrate(admin, &vesting.contract, code, b"{}").unwrap();
+    });
 }
 
 /// Epochs advance without rewards until the deficit is paid in. Node 1 must be bonded.

@@ -13,7 +13,7 @@ use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
 use nym_contract_scenarios::vesting::Vesting;
 use nym_contract_scenarios::{Contract, Engine, Refusal, samples};
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
-use nyxd_client::mixnet::contract::msg::ExecuteMsg;
+use nyxd_client::mixnet::contract::msg::{ExecuteMsg, StakeMsg};
 use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
 use serde_json::{Map, Value, json};
 
@@ -37,6 +37,8 @@ const CONTRACTS: [(&str, &str); 9] = [
 /// Questions whose answers name the build or the block.
 const CHANGING: [&str; 2] = ["contract_version", "get_epoch_transition"];
 const STAKE: u128 = 100_000_000_000;
+/// Its recording also has a payout that has passed, and queued moves of stake, which earlier releases do not know.
+const WITH_MOVES: &str = "2ca1e1be";
 
 #[test]
 fn contracts_released_as_ccd6d9b_migrate_and_pay_out() {
@@ -69,6 +71,26 @@ fn contracts_released_as_5f2fba63_migrate_and_pay_out() {
 #[test]
 fn contracts_released_as_7ca8ec3a_migrate_and_pay_out() {
     assert_all_contracts_migrate_and_pay_out("7ca8ec3a");
+}
+
+#[test]
+fn an_old_passed_payout_and_queued_moves_survive_the_migration() {
+    let mut release = load(WITH_MOVES);
+    release["time"] = (release["time"].as_u64().unwrap() + 30 * 86_400).into();
+    // Some of them depend on the time.
+    release["contracts"].as_object_mut().unwrap().values_mut().for_each(|contract| contract["answers"] = json!({}));
+    let mut engine = migrated(&release);
+    let [gateway, mover, operator] = ["gateway", "mover", "operator 3"].map(|name| engine.account(name, &[]));
+    let execution = json!({"execute": {"proposal_id": release["payout"]}}).to_string();
+    engine.execute(&mover, &address_of(&release, "multisig"), execution.as_bytes(), &[]).unwrap();
+    assert_eq!(engine.balance(&gateway, "unym"), PRICE);
+
+    let mut mixnet = mixnet_of(&mut engine, &release);
+    mixnet.turn(&[]);
+    let stakes = [1, 3].map(|node_id| mixnet.delegator_reward(&mover, node_id).amount_staked.unwrap());
+    assert_eq!(stakes, [nym(STAKE / 2), nym(STAKE / 4)]);
+    assert_eq!([&mover, &operator].map(|owner| mixnet.balance(owner)), [STAKE / 4, STAKE / 5]);
+    assert_eq!(mixnet.checked_totals().nodes, 2);
 }
 
 fn assert_all_contracts_migrate_and_pay_out(commit: &str) {
@@ -244,6 +266,10 @@ fn record(wasm: &Path) -> Value {
         EcashMsg::RequestPayout { commitment_bs58: key, number_of_tickets: 50 },
     );
     let payout = proposal_in(&quorum.ecash_takes(&gateway, &request, &[]));
+    let has_moves = wasm.ends_with(WITH_MOVES);
+    if has_moves {
+        quorum.vote(payout, serde_json::from_value(json!("yes")).unwrap());
+    }
     let mut addresses = vec![quorum.group, quorum.multisig, quorum.dkg, quorum.ecash];
 
     let has_all_contracts = wasm.join("vesting_contract.wasm").exists();
@@ -267,6 +293,9 @@ fn record(wasm: &Path) -> Value {
     mixnet.begin();
     mixnet.reward(1, "1", "0.01");
     mixnet.finish(&[1]);
+    if has_moves {
+        queue_moves(&mut mixnet);
+    }
     mixnet.takes(&user, &ExecuteMsg::Undelegate { node_id: 1 }, &[]);
     if has_all_contracts {
         addresses.push(monitors_with_an_agent(&mut engine, &user));
@@ -284,6 +313,17 @@ fn record(wasm: &Path) -> Value {
         .map(|((name, _), address)| (name, snapshot(&mut engine, name, address, &user)))
         .collect();
     json!({"time": engine.block_time(), "height": engine.block_height(), "payout": payout, "contracts": contracts})
+}
+
+fn queue_moves(mixnet: &mut Mixnet<'_, OnChain<Local>>) {
+    let (operator, node_id) = mixnet.bond(3, STAKE, usual_costs());
+    let mover = mixnet.delegate("mover", node_id, STAKE);
+    mixnet.turn(&[1]);
+    let redelegation = StakeMsg::Redelegate { node_id, to_node_id: 1, amount: Some(nym(STAKE / 2)) };
+    for message in [redelegation, StakeMsg::UndelegatePart { node_id, amount: nym(STAKE / 4) }] {
+        mixnet.execute_stake(&mover, &message).unwrap();
+    }
+    mixnet.takes(&operator, &ExecuteMsg::DecreasePledge { decrease_by: nym(STAKE / 5) }, &[]);
 }
 
 fn monitors_with_an_agent(engine: &mut OnChain<Local>, user: &Addr) -> Addr {

@@ -15,12 +15,17 @@ const CHANGE: &str = r#"{"update_key_validity":{"epochs":5}}"#;
 const NOT_YET: &str = "can be completed in";
 
 impl<E: Engine> Mixnet<'_, E> {
-    /// The queued undelegations and unbondings.
+    /// The queued undelegations, pledge reductions and unbondings.
     pub fn exits(&mut self) -> Vec<EpochEventId> {
         let question = QueryMsg::GetPendingEpochEvents { limit: Some(100), start_after: None };
         let queued = self.ask::<PendingEpochEventsResponse>(&question).events.into_iter();
         let is_exit = |kind: &PendingEpochEventKind| {
-            matches!(kind, PendingEpochEventKind::Undelegate { .. } | PendingEpochEventKind::UnbondNymNode { .. })
+            matches!(
+                kind,
+                PendingEpochEventKind::Undelegate { .. }
+                    | PendingEpochEventKind::UnbondNymNode { .. }
+                    | PendingEpochEventKind::NymNodeDecreasePledge { .. }
+            )
         };
         queued.filter(|queued| is_exit(&queued.event.kind)).map(|queued| queued.id).collect()
     }
@@ -95,6 +100,17 @@ pub(super) fn requested_in_a_transition_they_wait_for_the_next<E: Engine>(engine
     mixnet.turn(&[]);
     assert_eq!(stakers.map(|staker| mixnet.balance(&staker)), [0, STAKE]);
     assert_eq!(mixnet.ask_json(r#"{"get_oldest_exit":{}}"#), "null");
+}
+
+pub(super) fn a_pledge_reduction_is_one<E: Engine>(engine: &mut E) {
+    let mut mixnet = Mixnet::deploy(engine);
+    let (operator, _) = mixnet.bond(1, PLEDGE + STAKE, usual_costs());
+    mixnet.begin();
+    mixnet.takes(&operator, &ExecuteMsg::DecreasePledge { decrease_by: nym(STAKE) }, &[]);
+    mixnet.finish(&[]);
+    assert!(mixnet.ask_json(r#"{"get_oldest_exit":{}}"#).starts_with(r#"{"event_id":1,"#));
+    mixnet.complete_exits_after(2 * HOUR);
+    assert_eq!((mixnet.balance(&operator), mixnet.ask_json(r#"{"get_oldest_exit":{}}"#).as_str()), (STAKE, "null"));
 }
 
 /// With coins that were still queued when it stopped. The transition can be finished afterwards.

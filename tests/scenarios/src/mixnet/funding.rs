@@ -1,7 +1,7 @@
 //! Rewards never come out of stakes (`docs/protocol/mixnet-contract.md` §9.10).
 
 use cosmwasm_std::{Addr, Decimal};
-use nym_mixnet_contract::msg::{EstimatedNodeRewardResponse, ExecuteMsg, QueryMsg};
+use nym_mixnet_contract::msg::{EstimatedNodeRewardResponse, ExecuteMsg, MigrateMsg, QueryMsg};
 use nym_mixnet_contract::types::{IntervalRewardingParamsUpdate, NodeId, RewardedSetParams};
 
 use super::deployment::{Mixnet, dec, nym, percent, usual_costs};
@@ -28,8 +28,21 @@ pub(super) fn an_unfunded_pool_pays_nothing<E: Engine>(engine: &mut E) {
     assert_eq!((mixnet.balance(&operators[0]), mixnet.balance(&alice)), (STAKE, STAKE));
 }
 
+pub(super) fn no_setting_pays_more_than_a_hundredth_a_day<E: Engine>(engine: &mut E) {
+    let mut mixnet = Mixnet::deploy(engine);
+    equal_nodes(&mut mixnet, 5);
+    promise_everything(&mut mixnet);
+    // A migration does not take the new settings for the initial ones.
+    mixnet.migrate(&MigrateMsg::default()).expect("it is the same code");
+    mixnet.begin();
+    assert_eq!(reward(&mut mixnet, 1, "0.2").to_uint_floor().u128(), 250_000_000_000_000 / 100 / 24 / 5);
+}
+
 pub(super) fn a_pool_set_above_the_balance_takes_no_stake<E: Engine>(engine: &mut E) {
-    let mut mixnet = Mixnet::deploy_with(engine, |message| message.epochs_in_interval = 1);
+    let mut mixnet = Mixnet::deploy_with(engine, |message| {
+        message.epochs_in_interval = 1;
+        message.initial_rewarding_params.interval_pool_emission = percent("1");
+    });
     let operators = equal_nodes(&mut mixnet, 5);
     let alice = mixnet.delegate("alice", 1, STAKE);
     promise_everything(&mut mixnet);

@@ -139,7 +139,7 @@ pub(super) fn stake_stays_if_its_target_leaves<E: Engine>(engine: &mut E) {
     assert_eq!(mixnet.holdings(&alice), [0, STAKE, 0]);
 }
 
-/// Also if it is requested during the transition that executes the redelegation.
+/// Also if it is requested during the transition that executes the redelegation. Cancelling it then brings nothing back to the node.
 pub(super) fn a_later_undelegation_returns_everything<E: Engine>(engine: &mut E) {
     let (mut mixnet, _, alice) = staked(engine);
     let bob = mixnet.delegate("bob", 1, STAKE);
@@ -152,7 +152,7 @@ pub(super) fn a_later_undelegation_returns_everything<E: Engine>(engine: &mut E)
     mixnet.begin();
     mixnet.takes(&bob, &ExecuteMsg::Undelegate { node_id: 1 }, &[]);
     mixnet.finish(&[]);
-    assert_eq!([&alice, &bob].map(|owner| mixnet.holdings(owner)), [[STAKE, 0, 0], [0, STAKE, 0]]);
+    assert_eq!([&alice, &bob].map(|owner| mixnet.holdings(owner)), [[STAKE, 0, 0], [7, STAKE - 7, 0]]);
     mixnet.turn(&[]);
     assert_eq!(mixnet.holdings(&bob), [STAKE, 0, 0]);
 }

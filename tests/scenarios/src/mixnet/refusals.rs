@@ -158,7 +158,6 @@ pub(super) fn of_operators<E: Engine>(engine: &mut E) {
     let frozen = "the next epoch is being prepared";
     for (message, funds) in [
         (ExecuteMsg::PledgeMore {}, &[nym(1)][..]),
-        (decrease(nym(1)), &[]),
         (ExecuteMsg::UpdateCostParams { new_costs: new_costs.clone() }, &[]),
         (ExecuteMsg::Delegate { node_id }, &[nym(1)]),
     ] {

@@ -1,9 +1,10 @@
 //! Payouts after a fall of the price, and payouts that are restricted to bonded nodes.
 
 use cosmwasm_std::{Addr, Timestamp};
-use cw3::Vote;
+use cw3::{Status, Vote};
 use nym_ecash_contract::constants::{MAX_RECENT_FALLS, TICKET_LIFE_SECS};
 use nym_ecash_contract::msg::{ExecuteMsg as EcashMsg, PayeeMsg, PayoutMsg};
+use nym_multisig_contract::msg::ExecuteMsg as MultisigMsg;
 
 use super::deployment::{PRICE, QuorumDeployment, proposal_in};
 use super::deposits::{deposit_for, set_price};
@@ -74,21 +75,20 @@ pub(super) fn no_date_earns_more_than_a_ticket_cost<E: Engine>(engine: &mut E) {
     let mut quorum = QuorumDeployment::deploy(engine, 3);
     buy(&mut quorum, 4);
     let (ecash, gateway) = (quorum.ecash.clone(), quorum.engine.account("gateway", &[]));
-    // Requested while tickets are cheap, and executed after a fall from a higher price.
+    // Requested while tickets are cheap, and held back until after a fall from a higher price.
     let cheap = change_price(&mut quorum, 2 * PRICE);
     let held_back = proposal_in(&quorum.takes(&gateway, &ecash, &dated(1, None, cheap), &[]));
     quorum.vote(held_back, Vote::Yes);
     quorum.engine.advance_time(37 * DAY);
     change_price(&mut quorum, PRICE);
-    quorum.try_execute(held_back).expect("it has passed");
-    assert_eq!(quorum.engine.balance(&gateway, "unym"), PRICE);
+    quorum.try_execute(held_back).expect_err("it has expired");
 
     // A price that was in force for a short time before it fell has not raised the worth of any ticket.
     change_price(&mut quorum, 4 * PRICE);
     let dear = change_price(&mut quorum, PRICE / 2);
     let proposal = proposal_in(&quorum.takes(&gateway, &ecash, &dated(2, None, dear), &[]));
     quorum.pass(proposal);
-    assert_eq!(quorum.engine.balance(&gateway, "unym"), 2 * PRICE);
+    assert_eq!(quorum.engine.balance(&gateway, "unym"), PRICE);
 }
 
 pub(super) fn no_recent_fall_is_forgotten<E: Engine>(engine: &mut E) {
@@ -100,6 +100,50 @@ pub(super) fn no_recent_fall_is_forgotten<E: Engine>(engine: &mut E) {
     quorum.ecash_refuses(&admin, &another, &[], "it can fall again from");
     quorum.engine.advance_time(TICKET_LIFE_SECS + HOUR);
     quorum.ecash_takes(&admin, &another, &[]);
+}
+
+/// Its tickets can then be requested again.
+pub(super) fn a_payout_lapses_after_a_week_or_with_its_voters<E: Engine>(engine: &mut E) {
+    let mut quorum = QuorumDeployment::deploy(engine, 3);
+    buy(&mut quorum, 2);
+    let (gateway, multisig) = (quorum.engine.account("gateway", &[]), quorum.multisig.clone());
+    let close = |proposal_id| MultisigMsg::Close { proposal_id };
+    let old = proposal_in(&quorum.ecash_takes(&gateway, &request(1, 50), &[]));
+    quorum.vote(old, Vote::Yes);
+    quorum.engine.advance_time(7 * DAY);
+    quorum.refuses(&gateway, &multisig, &close(old), &[], "Cannot close completed or passed");
+    quorum.end_votes();
+    assert!(quorum.try_execute(old).is_err_and(|refusal| refusal.contains("could be executed until")));
+    quorum.takes(&gateway, &multisig, &close(old), &[]);
+
+    let orphan = proposal_in(&quorum.ecash_takes(&gateway, &request(1, 50), &[]));
+    quorum.vote(orphan, Vote::Yes);
+    let voter = quorum.signers[0].clone();
+    quorum.update_members(&[], &[&voter]);
+    assert!(quorum.try_execute(orphan).is_err_and(|refusal| refusal.contains("today's members")));
+    quorum.refuses(&gateway, &multisig, &close(orphan), &[], "Cannot close completed or passed");
+    quorum.end_votes();
+    quorum.takes(&gateway, &multisig, &close(orphan), &[]);
+    quorum.update_members(&[(&voter, 1)], &[]);
+    assert_eq!([old, orphan].map(|id| quorum.status(id)), [Status::Rejected; 2]);
+    let last = proposal_in(&quorum.ecash_takes(&gateway, &request(1, 50), &[]));
+    quorum.pass(last);
+    assert_eq!(quorum.engine.balance(&gateway, "unym"), PRICE);
+}
+
+pub(super) fn a_payout_above_the_daily_limit_waits<E: Engine>(engine: &mut E) {
+    let mut quorum = QuorumDeployment::deploy(engine, 1);
+    buy(&mut quorum, 210);
+    let gateway = quorum.engine.account("gateway", &[]);
+    let full = proposal_in(&quorum.ecash_takes(&gateway, &request(1, 10_000), &[]));
+    quorum.pass(full);
+    let more = proposal_in(&quorum.ecash_takes(&gateway, &request(2, 500), &[]));
+    quorum.vote(more, Vote::Yes);
+    quorum.engine.advance_time(HOUR);
+    assert!(quorum.try_execute(more).is_err_and(|refusal| refusal.contains("or to 10000 tickets: try again from")));
+    quorum.engine.advance_time(HOUR / 4);
+    quorum.try_execute(more).expect("500 tickets take 72 minutes");
+    assert_eq!(quorum.engine.balance(&gateway, "unym"), 210 * PRICE);
 }
 
 pub(super) fn only_owners_of_nodes_are_paid<E: Engine>(engine: &mut E) {

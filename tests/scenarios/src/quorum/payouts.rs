@@ -206,11 +206,12 @@ pub(super) fn old_tickets_are_worth_what_they_cost<E: Engine>(engine: &mut E) {
         quorum.ecash_takes(&bob, &deposit_for(number), &[nym(2 * PRICE)]);
     }
     let worth = |quorum: &mut QuorumDeployment<E>| pool(quorum).paid_per_ticketbook;
+    quorum.engine.advance_time(33 * DAY);
     assert_eq!(worth(&mut quorum), nym(PRICE));
     // It was asked for while tickets were cheap, and nobody carries it out until they are not.
     let cheap = proposal_in(&quorum.ecash_takes(&speculator, &request(3, 50), &[]));
     quorum.vote(cheap, Vote::Yes);
-    quorum.engine.advance_time(36 * DAY + 1);
+    quorum.engine.advance_time(3 * DAY + 1);
     assert_eq!(worth(&mut quorum), nym(2 * PRICE));
     let dear = proposal_in(&quorum.ecash_takes(&gateway, &request(4, 50), &[]));
     quorum.pass(dear);
@@ -223,7 +224,7 @@ pub(super) fn old_tickets_are_worth_what_they_cost<E: Engine>(engine: &mut E) {
     set_price(&mut quorum, PRICE);
     set_price(&mut quorum, 2 * PRICE);
     quorum.vote(early, Vote::Yes);
-    quorum.engine.advance_time(36 * DAY + 1);
+    quorum.engine.advance_time(6 * DAY);
     quorum.try_execute(early).expect("it has passed");
     assert_eq!(quorum.engine.balance(&speculator, "unym"), 12 * PRICE);
 }

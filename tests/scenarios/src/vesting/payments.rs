@@ -1,5 +1,6 @@
 //! Payments that the vesting contract does not take.
 
+use cosmwasm_std::Addr;
 use nym_mixnet_contract::msg::{ExecuteMsg as MixnetMsg, QueryMsg as MixnetQuery, UnpaidResponse};
 use nym_vesting_contract::msg::ExecuteMsg;
 
@@ -9,7 +10,8 @@ use crate::Engine;
 use crate::mixnet::{attributes_of, nym};
 
 /// The epoch goes on, the coins stay where they are, and the account gets them once both contracts understand each other.
-pub(super) fn a_refused_message_stops_no_epoch<E: Engine>(engine: &mut E) {
+/// `link` stores another address of the mixnet contract, as other code could.
+pub fn a_refused_message_stops_no_epoch<E: Engine>(engine: &mut E, link: impl Fn(&mut Vesting<'_, E>, &Addr)) {
     let mut vesting = Vesting::deploy(engine);
     let (_, mix_id) = vesting.mixnet.bond(1, 100_000_000, costs());
     let (owner, admin) = (vesting.create("owner", 1000), vesting.mixnet.admin.clone());
@@ -18,7 +20,7 @@ pub(super) fn a_refused_message_stops_no_epoch<E: Engine>(engine: &mut E) {
     vesting.mixnet.turn(&[]);
     vesting.takes(&owner, &ExecuteMsg::UndelegateFromMixnode { mix_id, on_behalf_of: None });
     // By mistake the vesting contract listens to somebody else.
-    vesting.takes(&admin, &ExecuteMsg::UpdateMixnetAddress { address: admin.to_string() });
+    link(&mut vesting, &admin);
     vesting.mixnet.begin();
     let reconciled = vesting.mixnet.reconcile();
     vesting.mixnet.assign_all(&[]);
@@ -36,13 +38,29 @@ pub(super) fn a_refused_message_stops_no_epoch<E: Engine>(engine: &mut E) {
     vesting.mixnet.refuses(&anyone, &pay, &[], "");
     assert_eq!((vesting.mixnet.ask::<UnpaidResponse>(&unpaid).amounts.len(), vesting.mixnet.balance(&owner)), (1, 0));
 
-    let address = vesting.mixnet.contract.to_string();
-    vesting.takes(&admin, &ExecuteMsg::UpdateMixnetAddress { address });
+    let mixnet = vesting.mixnet.contract.clone();
+    link(&mut vesting, &mixnet);
     vesting.refuses(&owner, &delegate(100), &[], "something could not be paid back");
     vesting.mixnet.takes(&anyone, &pay, &[]);
     vesting.mixnet.refuses(&anyone, &pay, &[], "no unpaid funds for");
     assert_eq!((vesting.mixnet.balance(&contract), vesting.standing(&owner)[2]), (1000, 0));
     vesting.takes(&owner, &delegate(100));
+}
+
+pub(super) fn the_link_is_fixed_and_returns_bring_their_coins<E: Engine>(engine: &mut E) {
+    let mut vesting = Vesting::deploy(engine);
+    let (admin, mixnet) = (vesting.mixnet.admin.clone(), vesting.mixnet.contract.clone());
+    let link = |address: &Addr| ExecuteMsg::UpdateMixnetAddress { address: address.to_string() };
+    vesting.takes(&admin, &link(&admin));
+    let owner = vesting.create("owner", 1000);
+    let reward = ExecuteMsg::TrackReward { amount: nym(2), address: owner.to_string() };
+    for funds in [vec![], vec![nym(1)]] {
+        vesting.refuses(&admin, &reward, &funds, "2unym must come with this message");
+    }
+    for _ in 0..2 {
+        vesting.takes(&admin, &link(&mixnet));
+    }
+    vesting.refuses(&admin, &link(&admin), &[], "only new code");
 }
 
 /// Its stakes come back to it, and it makes no new ones.

@@ -14,8 +14,6 @@ const PLEDGE: u128 = 100_000_000;
 
 /// Numbers of findings, and the scenarios that cover them. Those run with all other scenarios, on every engine.
 const SCENARIOS: &[(u8, &str)] = &[
-    // A failing event blocks no epoch.
-    (1, "payments::a_refused_message_stops_no_epoch"),
     // Keys of owner and proxy do not collide.
     (6, "delegations::two_delegations_of_one_owner"),
     // The owner controls a bond made by proxy.
@@ -41,6 +39,14 @@ fn the_scenarios_that_cover_findings_exist() {
     for (finding, name) in SCENARIOS {
         assert!(names.contains(name), "finding {finding} has lost its scenario {name}");
     }
+}
+
+/// Finding 1: a failing event blocks no epoch.
+#[test]
+fn a_vesting_contract_that_refuses_payments_stops_no_epoch() {
+    vesting::a_refused_message_stops_no_epoch(&mut MultiTest::default(), |vesting, mixnet| {
+        vesting.mixnet.engine.set_raw(&vesting.contract, b"mix", &serde_json::to_vec(mixnet).unwrap());
+    });
 }
 
 /// Both contracts, node 1 with its operator, and the owner of a vesting account.

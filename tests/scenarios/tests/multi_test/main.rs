@@ -12,6 +12,7 @@ mod machine;
 mod migration;
 mod owed;
 mod payments;
+mod powers;
 mod schemas;
 mod together;
 mod upstream;
@@ -42,6 +43,7 @@ fn the_minimum_pledge_rises_until_the_list_of_nodes_is_full() {
     for (number, (nodes, factor)) in (1..).zip([(4_999, 1), (5_000, 2), (5_399, 2), (5_400, 4), (9_999, 8192)]) {
         with_nodes(&mut mixnet, nodes);
         let (minimum, owner) = (factor * 100_000_000, mixnet.account("short", factor * 100_000_000));
+        assert!(mixnet.ask_json(r#"{"get_state_params":{}}"#).contains(&format!(r#""amount":"{minimum}""#)));
         let (bond, pledge) = mixnet.bond_message(&owner, number, minimum - 1, mixnet::usual_costs());
         mixnet.refuses(&owner, &bond, &[pledge], &format!("at least {minimum}unym"));
         let (operator, _) = mixnet.bond(number, minimum, mixnet::usual_costs());

@@ -242,8 +242,8 @@ impl<'e> World<'e> {
 
     pub fn deaf(&mut self, deaf: bool) {
         let (admin, mixnet) = (self.vesting.mixnet.admin.clone(), self.vesting.mixnet.contract.clone());
-        let address = if deaf { admin.to_string() } else { mixnet.to_string() };
-        self.vesting.takes(&admin, &ExecuteMsg::UpdateMixnetAddress { address });
+        let address = serde_json::to_vec(if deaf { &admin } else { &mixnet }).unwrap();
+        self.vesting.mixnet.engine.set_raw(&self.vesting.contract, b"mix", &address);
     }
 
     /// Everybody leaves, and waits until everything is vested.
