@@ -20,23 +20,34 @@ impl DailyLimit {
         Self { key, refusal }
     }
 
-    /// Takes `amount` from a day's `allowance`.
+    /// Takes `amount` from a day's `allowance`, which it may exceed by `overdraft`. Amounts up to that size therefore become
+    /// possible at the same time, and small ones cannot keep a large one waiting.
     ///
     /// # Errors
     /// When too little is left. The message says from when there is enough.
     #[inline(never)]
-    pub fn take(&self, storage: &mut dyn Storage, now: Timestamp, amount: u128, allowance: u128) -> StdResult<()> {
+    pub fn take(
+        &self,
+        storage: &mut dyn Storage,
+        now: Timestamp,
+        amount: u128,
+        allowance: u128,
+        overdraft: u128,
+    ) -> StdResult<()> {
         let (full_at, now): (Item<u64>, u64) = (Item::new(self.key), now.seconds());
-        let cost = amount.saturating_mul(DAY_SECS.into()).div_ceil(allowance.max(1));
-        let Some(cost) = u64::try_from(cost).ok().filter(|cost| *cost <= DAY_SECS) else {
+        let seconds = |amount: u128| {
+            let seconds = amount.saturating_mul(DAY_SECS.into()).div_ceil(allowance.max(1));
+            u64::try_from(seconds).ok().filter(|seconds| *seconds <= DAY_SECS)
+        };
+        let Some((cost, needed)) = seconds(amount).zip(seconds(amount.saturating_sub(overdraft))) else {
             return Err(StdError::generic_err(format!("{}, and this alone is more", self.refusal)));
         };
-        let next = full_at.may_load(storage)?.unwrap_or(0).max(now) + cost;
-        if next > now + DAY_SECS {
-            let from = next - DAY_SECS;
+        let start = full_at.may_load(storage)?.unwrap_or(0).max(now);
+        if start + needed > now + DAY_SECS {
+            let from = start + needed - DAY_SECS;
             return Err(StdError::generic_err(format!("{}: try again from {from} (Unix time) on", self.refusal)));
         }
-        full_at.save(storage, &next)
+        full_at.save(storage, &(start + cost))
     }
 }
 
@@ -51,7 +62,7 @@ mod tests {
         let (limit, mut storage) = (DailyLimit::new("limit", "24 a day"), MockStorage::new());
         let mut take = |hour: u64, amount| {
             limit
-                .take(&mut storage, Timestamp::from_seconds(hour * 3600), amount, 24)
+                .take(&mut storage, Timestamp::from_seconds(hour * 3600), amount, 24, 0)
                 .map_err(|error| error.to_string())
         };
         assert_eq!([take(0, 20), take(0, 4)], [Ok(()), Ok(())]);

@@ -23,7 +23,7 @@ const PAYOUT_LIMIT: DailyLimit =
     DailyLimit::new("payout_limit", "a day's payouts are limited to a quarter of the deposits, or to 10000 tickets");
 const DAYS_TO_PAY_ALL: u128 = 4;
 /// The largest batch that signers vote for, which a small network must be able to pay too.
-const MIN_DAILY_TICKETS: u128 = 10_000;
+const MAX_BATCH_TICKETS: u128 = 10_000;
 
 /// What a payout may name besides its tickets.
 #[derive(Default)]
@@ -175,8 +175,8 @@ pub(crate) fn pay_for_tickets(
     let amount =
         ensure_payable(deps.storage, n, payout.requested_at.unwrap_or(Timestamp::from_nanos(0)), terms.served_by)?;
     let (paid, left) = (amount.amount.u128(), deposits_left(deps.storage)?.amount.u128());
-    let allowance = (left / DAYS_TO_PAY_ALL).max(paid.saturating_mul(MIN_DAILY_TICKETS) / u128::from(n));
-    PAYOUT_LIMIT.take(deps.storage, env.block.time, paid, allowance)?;
+    let batch = paid.saturating_mul(MAX_BATCH_TICKETS) / u128::from(n);
+    PAYOUT_LIMIT.take(deps.storage, env.block.time, paid, batch.max(left / DAYS_TO_PAY_ALL), batch)?;
 
     let tickets_paid = TICKETS_PAID.may_load(deps.storage)?.unwrap_or_default();
     TICKETS_PAID.save(deps.storage, &(tickets_paid + u64::from(n)))?;

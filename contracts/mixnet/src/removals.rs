@@ -127,7 +127,7 @@ fn remove(storage: &mut dyn Storage, env: &Env, node_id: NodeId) -> Result<Respo
     let (node, all) = (REWARDING.load(storage, node_id)?, TOTALS.load(storage)?);
     let [stake, total] = [(node.operator, node.delegates), (all.operators, all.delegates)]
         .map(|(own, delegated)| own.saturating_add(delegated).to_uint_floor().u128());
-    REMOVAL_LIMIT.take(storage, env.block.time, stake, stake.max(total / DAYS_TO_REMOVE_ALL))?;
+    REMOVAL_LIMIT.take(storage, env.block.time, stake, stake.max(total / DAYS_TO_REMOVE_ALL), 0)?;
     if is_operators_request {
         // Nor can they stay by asking to leave, and taking that back at the end of each epoch.
         UNBONDING.remove(storage, node_id);

@@ -133,17 +133,21 @@ pub(super) fn a_payout_lapses_after_a_week_or_with_its_voters<E: Engine>(engine:
 
 pub(super) fn a_payout_above_the_daily_limit_waits<E: Engine>(engine: &mut E) {
     let mut quorum = QuorumDeployment::deploy(engine, 1);
-    buy(&mut quorum, 210);
+    buy(&mut quorum, 205);
+    buy(&mut quorum, 205);
     let gateway = quorum.engine.account("gateway", &[]);
     let full = proposal_in(&quorum.ecash_takes(&gateway, &request(1, 10_000), &[]));
     quorum.pass(full);
-    let more = proposal_in(&quorum.ecash_takes(&gateway, &request(2, 500), &[]));
+    let overdraft = proposal_in(&quorum.ecash_takes(&gateway, &request(2, 500), &[]));
+    quorum.pass(overdraft);
+    // The largest batch waits no longer than the smallest would.
+    let more = proposal_in(&quorum.ecash_takes(&gateway, &request(3, 10_000), &[]));
     quorum.vote(more, Vote::Yes);
     quorum.engine.advance_time(HOUR);
     assert!(quorum.try_execute(more).is_err_and(|refusal| refusal.contains("or to 10000 tickets: try again from")));
     quorum.engine.advance_time(HOUR / 4);
     quorum.try_execute(more).expect("500 tickets take 72 minutes");
-    assert_eq!(quorum.engine.balance(&gateway, "unym"), 210 * PRICE);
+    assert_eq!(quorum.engine.balance(&gateway, "unym"), 410 * PRICE);
 }
 
 pub(super) fn only_owners_of_nodes_are_paid<E: Engine>(engine: &mut E) {

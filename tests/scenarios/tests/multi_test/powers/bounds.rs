@@ -122,16 +122,15 @@ impl Bounds {
             self.first.deposits = self.first.deposits.max(last.deposits);
             // A higher price raises the worth of 10,000 tickets, but only after five weeks.
             let is_early = now < self.began + 36 * DAY;
-            let allowance =
-                if is_early || !governs { (self.first.deposits / 4).max(200 * PRICE) } else { self.first.deposits };
-            ensure_rate(&self.payouts, allowance, "deposits")?;
+            let batch = if is_early || !governs { 200 * PRICE } else { self.first.deposits };
+            ensure_rate(&self.payouts, batch.max(self.first.deposits / 4), batch, "deposits")?;
         }
 
         if let removed @ 1.. = last.staying.saturating_sub(facts.staying) {
             ensure(governs, || "a node was removed".to_owned())?;
             // Each has more than 5% of the stake.
             self.removals.push((now, removed));
-            ensure_rate(&self.removals, 1, "nodes")?;
+            ensure_rate(&self.removals, 1, 0, "nodes")?;
         }
 
         self.rewards += last.reward_pool.saturating_sub(facts.reward_pool);
@@ -169,12 +168,12 @@ impl Bounds {
     }
 }
 
-/// One allowance can be taken at once, and one more for each day.
-fn ensure_rate(events: &[(u64, u128)], allowance: u128, what: &str) -> Verdict {
+/// One allowance and the overdraft can be taken at once, and one more for each day.
+fn ensure_rate(events: &[(u64, u128)], allowance: u128, overdraft: u128, what: &str) -> Verdict {
     let (now, mut taken) = (events[events.len() - 1].0, 0);
     events.iter().rev().try_for_each(|(time, amount)| {
         taken += amount;
-        let allowed = allowance * u128::from(DAY + now - time) / u128::from(DAY);
+        let allowed = overdraft + allowance * u128::from(DAY + now - time) / u128::from(DAY);
         ensure(taken <= allowed, || {
             format!("{what}: {taken} were taken within {} s, not at most {allowed}", now - time)
         })
