@@ -161,6 +161,13 @@ groups:
         annotations:
           summary: "{{ $value }} votes of {{ $labels.instance }} are decided and not on the chain"
           what_to_do: "providers are not paid without them, and a proposal lives an hour: check its balance and its node"
+      - alert: PayoutsWaiting
+        expr: max(nym_api_payouts_waiting) > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} payouts have passed and are not executed"
+          what_to_do: "unless payouts are paused, the daily limit is used up or false payouts were passed: nym-cli network check lists them, and docs/governance.md says how to stop them"
       - alert: AccusationsPileUp
         expr: nym_api_accusations_waiting > 100
         for: 1h

@@ -241,6 +241,8 @@ tests:
         values: "0x10 60+60x30"
       - series: 'nym_api_votes_waiting{instance="one"}'
         values: "3x10 6x30"
+      - series: 'nym_api_payouts_waiting{instance="one"}'
+        values: "1x5 0x4 2x30"
       - series: 'nym_api_accusations_waiting{instance="one"}'
         values: "99x40"
     alert_rule_test:
@@ -314,6 +316,14 @@ tests:
             exp_annotations:
               summary: "6 votes of one are decided and not on the chain"
               what_to_do: "providers are not paid without them, and a proposal lives an hour: check its balance and its node"
+      - { eval_time: 20m, alertname: PayoutsWaiting, exp_alerts: [] }
+      - eval_time: 30m
+        alertname: PayoutsWaiting
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: "2 payouts have passed and are not executed"
+              what_to_do: "unless payouts are paused, the daily limit is used up or false payouts were passed: nym-cli network check lists them, and docs/governance.md says how to stop them"
       - eval_time: 40m
         alertname: AccusationsPileUp
         exp_alerts: []

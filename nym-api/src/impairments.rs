@@ -30,7 +30,9 @@ impl Impairment {
             Self::ClockBehind => ("clock", "its clock is behind the chain's: set the clock"),
             Self::NodeSilent => ("node_silent", "its RPC node does not answer"),
             Self::NodeBehind => ("node_behind", "its RPC node is far behind the network's"),
-            Self::SecondCopy => ("second_copy", "another process acts as this signer: stop one of the two"),
+            Self::SecondCopy => {
+                ("second_copy", "another process acts as this signer: stop this one, unless it is meant to take over")
+            }
         }
     }
 }

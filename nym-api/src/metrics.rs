@@ -66,6 +66,7 @@ pub struct Metrics {
     pub(crate) impaired: IntGaugeVec,
     pub(crate) members_without_share: IntGauge,
     pub(crate) share_backed_up: IntGauge,
+    pub(crate) waiting_payouts: IntGauge,
     pub(crate) history: crate::history::Gauges,
     pub(crate) solvency: crate::solvency::Gauges,
     pub(crate) availability: crate::availability::Gauges,
@@ -306,6 +307,10 @@ impl Metrics {
             share_backed_up: register(
                 &registry,
                 IntGauge::new("nym_api_share_backed_up", "1 if the share backup has every key share of this signer"),
+            ),
+            waiting_payouts: register(
+                &registry,
+                IntGauge::new("nym_api_payouts_waiting", "payouts that have passed and are not executed"),
             ),
             history: crate::history::Gauges::new(&registry),
             solvency: crate::solvency::Gauges::new(&registry),

@@ -39,7 +39,8 @@ impl Vitals {
     /// Looks until the end.
     pub(crate) async fn watch(self, every: Duration, shutdown: Shutdown) {
         let mut seen = Seen { block_time: i64::MIN, at: Instant::now(), is_poor: false };
-        let addresses = self.chain.ledger().sender().into_iter().chain([self.chain.contracts.dkg.address()]);
+        let contracts = [self.chain.contracts.dkg.address(), self.chain.contracts.multisig.address()];
+        let addresses = self.chain.ledger().sender().into_iter().chain(contracts);
         let mut changes = self.chain.watcher.changes(addresses);
         loop {
             self.look_at_files().await;
@@ -108,6 +109,10 @@ impl Vitals {
             self.gauges().failed_ceremony.set(generations.retry.is_some().into());
         } else {
             changes.retry();
+        }
+        match self.chain.waiting_payouts().await {
+            Ok(count) => self.metrics.waiting_payouts.set(gauge(count)),
+            Err(_) => changes.retry(),
         }
         let Some(minimum) = self.minimum_balance else { return };
         self.gauges().minimum_balance.set(gauge(minimum));

@@ -142,6 +142,15 @@ impl QuorumChain {
         Ok(self.contracts.multisig.latest_proposals().try_next().await?.map_or(0, |proposal| proposal.id))
     }
 
+    /// How many payouts have passed and are not executed, whoever voted for them. Upstream's contract lists none.
+    pub(crate) async fn waiting_payouts(&self) -> Result<usize, ClientError> {
+        let listed = self.contracts.ecash.open_proposals(&[ProposalKind::Payout]).take(PROPOSALS);
+        match listed.try_fold(0, |count, proposal| std::future::ready(Ok(count + usize::from(proposal.passed)))).await {
+            Err(error) if error.is_unknown_message() => Ok(0),
+            counted => counted,
+        }
+    }
+
     /// Whether a payout proposal up to the id `last`, other than `except`, is undecided.
     pub(crate) async fn has_open_payout(&self, last: u64, except: Option<u64>) -> Result<bool, ClientError> {
         let mut listed = self.contracts.ecash.open_proposals(&[ProposalKind::Payout]);

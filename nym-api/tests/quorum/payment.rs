@@ -298,8 +298,11 @@ async fn tickets_of_a_passed_payment_are_in_no_other() {
         assert_eq!(asked(&network, index, &second).await, Err(ErrorCode::Redemption));
     }
     assert_eq!(network.chain.paid(GATEWAY).await, 0);
+    let reports =
+        |count| network.signer(1).metrics().render().contains(&format!("\nnym_api_payouts_waiting {count}\n"));
+    eventually("the gauge", async || reports(1)).await;
     network.deposit().await;
-    eventually("the payment", async || network.chain.paid(GATEWAY).await == 2).await;
+    eventually("the payment", async || network.chain.paid(GATEWAY).await == 2 && reports(0)).await;
 }
 
 /// Nobody but the signers closes the first proposal.
