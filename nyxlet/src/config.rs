@@ -70,7 +70,11 @@ impl Default for Config {
 ///
 /// It is not stored in the home folder, and does not apply to code that is stored, loaded or forked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct WasmLimit(usize);
+pub struct WasmLimit {
+    bytes: usize,
+    /// By how much transactions may grow. With the default limit they keep their size, as on nyxd, where large code is compressed.
+    pub(crate) extra_bytes: usize,
+}
 
 impl WasmLimit {
     /// The highest limit, in bytes: 3 MiB.
@@ -78,24 +82,19 @@ impl WasmLimit {
 
     /// A limit of so many bytes; `None` for 0 and above [`Self::HIGHEST`].
     pub fn new(bytes: usize) -> Option<Self> {
-        (1..=Self::HIGHEST).contains(&bytes).then_some(Self(bytes))
+        const WASMD_LIMIT: usize = 800 * 1024;
+        (1..=Self::HIGHEST).contains(&bytes).then_some(Self { bytes, extra_bytes: bytes.saturating_sub(WASMD_LIMIT) })
     }
 
     /// The limit in bytes.
     pub fn bytes(self) -> usize {
-        self.0
-    }
-
-    /// By how much transactions may grow. With the default limit they keep their size, as on nyxd, where large code is compressed.
-    pub(crate) fn extra_bytes(self) -> usize {
-        const WASMD_LIMIT: usize = 800 * 1024;
-        if self == Self::default() { 0 } else { self.0.saturating_sub(WASMD_LIMIT) }
+        self.bytes
     }
 }
 
 impl Default for WasmLimit {
     fn default() -> Self {
-        Self(MAX_WASM)
+        Self { bytes: MAX_WASM, extra_bytes: 0 }
     }
 }
 

@@ -92,7 +92,7 @@ impl Nyxlet {
     /// # Errors
     /// [`NyxletError`].
     pub fn start_with_wasm_limit(mut config: Config, wasm_limit: WasmLimit) -> Result<Handle, NyxletError> {
-        let extra_bytes = wasm_limit.extra_bytes();
+        let extra_bytes = wasm_limit.extra_bytes;
         // A simulation carries its transaction in hex.
         config.limits.body_bytes = config.limits.body_bytes.saturating_add(2 * extra_bytes);
         let mut loaded = config.load_state.as_deref().map(load_state).transpose()?;

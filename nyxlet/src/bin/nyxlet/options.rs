@@ -90,9 +90,10 @@ pub struct Options {
     /// Maximum number of concurrent connections, websockets included. Keep it below `ulimit -n`.
     #[arg(long, value_name = "COUNT", default_value_t = RpcLimits::default().connections, value_parser = parse_connections)]
     max_connections: usize,
-    /// Maximum size of an uploaded contract, compressed or not. The default is nyxd's.
-    #[arg(long, value_name = "BYTES", default_value = "1638400", value_parser = parse_wasm_limit)]
-    pub max_wasm_size: WasmLimit,
+    /// Maximum size of an uploaded contract, compressed or not. Above 819200, transactions may grow with it [default: 1638400, as
+    /// in nyxd, with transactions of the usual size].
+    #[arg(long, value_name = "BYTES", value_parser = parse_wasm_limit)]
+    pub max_wasm_size: Option<WasmLimit>,
     /// Time of a new chain's first block, in RFC 3339 [default: now]. With --no-mining, later blocks follow it at the
     /// interval passed to nyxlet_mine.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
