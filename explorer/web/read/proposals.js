@@ -21,7 +21,7 @@ const MEANINGS = new Map(Object.entries({
   "mixnet undelegate_part": "return a part of a delegation, and its rewards, at the end of the epoch",
   "mixnet redelegate": "move stake to another node at the end of the epoch; without an amount, all of it with its rewards",
   "mixnet cancel_move": "cancel a queued redelegation or partial undelegation",
-  "mixnet complete_exit": "execute an overdue undelegation or unbonding",
+  "mixnet complete_exit": "execute an overdue undelegation, pledge reduction or unbonding",
 }));
 const DEEPEST = 12;
 

@@ -67,7 +67,7 @@ export function claimAll(claimable) {
 export function undelegate({ node_id, free }, inPart) {
   const amount = input({ inputmode: "decimal" });
   offer(`Undelegate from node ${node_id}`, () => (amount.value ? { undelegate_part: { node_id, amount: coinIn(amount) } } : { undelegate: { node_id } }), [
-    h("p", "The stake and its rewards are returned when this epoch ends. Queued redelegations from this node do not take place if you undelegate everything, unless you cancel that again."),
+    h("p", "The stake and its rewards are returned when this epoch ends. If you undelegate everything, queued redelegations from this node pay their amounts back to you instead."),
     inPart && partField(amount, free),
   ]);
 }

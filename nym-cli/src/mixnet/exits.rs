@@ -25,7 +25,7 @@ pub(crate) async fn complete(mixnet: &Mixnet<SigningClient>, staker: Option<&Acc
     let Some(last) = completed.last() else {
         let whose = staker.map_or_else(String::new, |staker| format!(" of {staker}"));
         let (what, hint) = (
-            format!("a queued undelegation or unbonding{whose}"),
+            format!("a queued undelegation, pledge reduction or unbonding{whose}"),
             "`nym-cli mixnet query pending-events` lists the queue",
         );
         return Err(refusal.map_or(CliError::NotFound { what, hint }, Into::into));
@@ -34,7 +34,11 @@ pub(crate) async fn complete(mixnet: &Mixnet<SigningClient>, staker: Option<&Acc
         say("the contract has refused some requests: run this again to see when they can be completed");
     }
     Ok(Done::new(
-        format!("completed {} of {} queued undelegations and unbondings", completed.len(), queued.len()),
+        format!(
+            "completed {} of {} queued undelegations, pledge reductions and unbondings",
+            completed.len(),
+            queued.len()
+        ),
         last,
     ))
 }

@@ -20,7 +20,7 @@ pub enum BatchStatus {
     NotRequested,
     /// This proposal takes votes.
     Open(u64),
-    /// This proposal has passed and can be executed at any time.
+    /// This proposal has passed and can be executed until it lapses.
     Passed(u64),
     /// It is paid.
     Paid(Payment),

@@ -99,7 +99,7 @@ async fn stakers_claim_at_once_and_leave_a_network_whose_rewarder_has_stopped() 
         0,
         "unbonds at the end of the epoch, which is only now beginning",
     );
-    world.types(0, "mixnet complete-exits", 10, "a queued undelegation or unbonding");
+    world.types(0, "mixnet complete-exits", 10, "a queued undelegation, pledge reduction or unbonding");
     world.types(2, "mixnet complete-exits", 6, "can be completed in 7");
     world.chain.chain().warp(Moment::By(Duration::from_secs(7200))).await.unwrap();
     stake("list", 0, "`nym-cli mixnet complete-exits`");
