@@ -4,7 +4,7 @@
 
 # block TITLE: the manual's block whose first line is "# TITLE".
 block() {
-    awk -v title="# $1" '{ sub(/^   /, "") } $0 == title { on = 1; next } /^```/ { on = 0 } on' "${manual:-docs}"/*.md | grep . ||
+    awk -v title="# $1" '{ sub(/^   /, "") } $0 == title { on = 1; next } /^```/ { on = 0 } on' "${manual:-docs}"/{,*/}*.md | grep . ||
         fail "the manual has no block '$1'"
 }
 
