@@ -24,6 +24,7 @@ tests:
             exp_annotations:
               summary: "signer one cannot work: disk"
               what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; second_copy: stop this process, unless it is meant to take over"
+              runbook: "docs/troubleshooting.md#a-signer-is-down-or-cannot-work"
       - eval_time: 8m
         alertname: ClocksDiffer
         exp_alerts:
@@ -31,6 +32,7 @@ tests:
             exp_annotations:
               summary: "2 of the signers have another time than one"
               what_to_do: "its log names them; if it names all others, set this machine's clock"
+              runbook: "docs/troubleshooting.md#a-signer-is-down-or-cannot-work"
       - eval_time: 11m
         alertname: MembersWithoutShare
         exp_alerts:
@@ -38,6 +40,7 @@ tests:
             exp_annotations:
               summary: "1 of the members hold no share of the key, which therefore tolerates fewer losses"
               what_to_do: "nym-api dkg status names them: bring them back, and they begin a resharing by themselves"
+              runbook: "docs/troubleshooting.md#a-key-share-or-a-record-is-missing"
   - interval: 1m
     input_series:
       - series: 'nym_api_conflicting_deposits_total{instance="one"}'
@@ -54,6 +57,7 @@ tests:
             exp_annotations:
               summary: "one and other signers have signed different requests for several deposits"
               what_to_do: "dishonest signers may be doubling deposits: compare the signers' logs, and consider nym-cli quorum propose pause-payouts"
+              runbook: "docs/troubleshooting.md#tickets-or-deposits-are-abused"
       - eval_time: 25m
         alertname: ChainProposalOpen
         exp_alerts:
@@ -61,6 +65,7 @@ tests:
             exp_annotations:
               summary: "the validators are voting on a proposal, which can replace any contract"
               what_to_do: "nym-cli quorum proposals lists it; if it is unexpected, warn the validators and the stakers"
+              runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
   - interval: 1m
     input_series:
       - series: 'nym_api_epoch_overdue_seconds{instance="one"}'
@@ -86,6 +91,7 @@ tests:
             exp_annotations:
               summary: "the epoch should have ended more than ten minutes ago"
               what_to_do: "any rewarder can turn it: nym-api doctor and their logs say why none does"
+              runbook: "docs/troubleshooting.md#epochs-are-late-or-unpaid"
       - eval_time: 9m
         alertname: EpochTurnedWrongly
         exp_alerts: []
@@ -96,6 +102,7 @@ tests:
             exp_annotations:
               summary: "n1cheat has paid or chosen wrongly"
               what_to_do: "the log names the epoch, nym-api epoch --verify shows it to anybody; have the group's admin remove that member"
+              runbook: "docs/troubleshooting.md#an-epoch-or-a-monitor-is-disputed"
       - eval_time: 9m
         alertname: EpochInDoubt
         exp_alerts: []
@@ -106,6 +113,7 @@ tests:
             exp_annotations:
               summary: "an epoch of n1silent is unproven"
               what_to_do: "compare /v1/epochs/N/audit of several members; unless that member is down, ask it why"
+              runbook: "docs/troubleshooting.md#an-epoch-or-a-monitor-is-disputed"
       - eval_time: 9m
         alertname: EpochsNotAudited
         exp_alerts: []
@@ -116,6 +124,7 @@ tests:
             exp_annotations:
               summary: "one cannot audit epochs"
               what_to_do: "its node of the chain has to index transactions"
+              runbook: "docs/troubleshooting.md#an-epoch-or-a-monitor-is-disputed"
       - eval_time: 9m
         alertname: RewarderFails
         exp_alerts: []
@@ -126,6 +135,7 @@ tests:
             exp_annotations:
               summary: "one fails to turn epochs"
               what_to_do: "check its balance, its disk and its node; the others take its turns meanwhile"
+              runbook: "docs/troubleshooting.md#epochs-are-late-or-unpaid"
   - interval: 1m
     input_series:
       - series: 'up{job="nym-api", instance="one"}'
@@ -147,6 +157,7 @@ tests:
             exp_annotations:
               summary: "signer four does not answer"
               what_to_do: "read its log (journalctl -u nym-api) and restart it; the quorum issues as long as the threshold of signers answers"
+              runbook: "docs/troubleshooting.md#a-signer-is-down-or-cannot-work"
   # One signer of four is scraped. At minute 20 another signer, an RPC node and a validator are lost; at minute 30 a third
   # signer stops signing. `pair` is a signer of a healthy quorum that needs both its members.
   - interval: 1m
@@ -176,6 +187,7 @@ tests:
             exp_annotations:
               summary: "1 of the signers do not answer one"
               what_to_do: "its log names them: tell their operators; if it names this signer, check the proxy and the certificate"
+              runbook: "docs/troubleshooting.md#other-signers-are-missing"
       - eval_time: 22m
         alertname: QuorumAtItsThreshold
         exp_alerts:
@@ -183,6 +195,7 @@ tests:
             exp_annotations:
               summary: "one sees only 3 signers sign: one more failure stops issuance"
               what_to_do: "bring the missing signers back before anything else"
+              runbook: "docs/troubleshooting.md#other-signers-are-missing"
       - eval_time: 22m
         alertname: RpcNodesMissing
         exp_alerts:
@@ -190,6 +203,7 @@ tests:
             exp_annotations:
               summary: "1 of the RPC nodes are down or behind, as seen by one"
               what_to_do: "its log names them: restart your own, or tell their operators"
+              runbook: "docs/troubleshooting.md#an-rpc-node-fails-or-lies"
       - eval_time: 22m
         alertname: ValidatorsAbsent
         exp_alerts:
@@ -197,6 +211,7 @@ tests:
             exp_annotations:
               summary: "one sees blocks without the votes of over a fifth of the validators"
               what_to_do: "tell their operators: the chain halts without a third of the voting power"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - { eval_time: 29m, alertname: QuorumBelowThreshold, exp_alerts: [] }
       - eval_time: 32m
         alertname: QuorumBelowThreshold
@@ -205,6 +220,7 @@ tests:
             exp_annotations:
               summary: "one sees only 2 signers sign: too few for a ticketbook"
               what_to_do: "check this machine's connection, then bring the missing signers back"
+              runbook: "docs/troubleshooting.md#other-signers-are-missing"
       - { eval_time: 44m, alertname: SignersServeDifferentKeys, exp_alerts: [] }
       - eval_time: 45m
         alertname: SignersServeDifferentKeys
@@ -213,6 +229,7 @@ tests:
             exp_annotations:
               summary: "1 of the signers answer one but do not sign with its key"
               what_to_do: "its log names them, each with the reason; their operators get the cause as an alert"
+              runbook: "docs/troubleshooting.md#other-signers-are-missing"
       - eval_time: 55m
         alertname: MonitorCannotBuyTickets
         exp_alerts:
@@ -220,6 +237,7 @@ tests:
             exp_annotations:
               summary: "the monitor of one needs tickets and gets none"
               what_to_do: "nym-api doctor and its log say why: the daily limit, the balance or the quorum"
+              runbook: "docs/troubleshooting.md#nodes-are-not-measured"
   # What would stop a signer is told before it does.
   - interval: 1m
     input_series:
@@ -256,6 +274,7 @@ tests:
             exp_annotations:
               summary: "the account of poor holds 150 base units, less than twice what it should"
               what_to_do: "send it some: without money the signer neither votes nor takes part in key generations"
+              runbook: "docs/troubleshooting.md#a-signer-lacks-money-or-disk-space"
       - eval_time: 10m
         alertname: DiskNearlyFull
         exp_alerts: []
@@ -266,6 +285,7 @@ tests:
             exp_annotations:
               summary: "4.657GiB are free where full keeps its database"
               what_to_do: "make room: a signer that cannot write refuses tickets and ticketbooks"
+              runbook: "docs/troubleshooting.md#a-signer-lacks-money-or-disk-space"
       - eval_time: 12m
         alertname: SignerDoesNotHearTheChain
         exp_alerts: []
@@ -276,6 +296,7 @@ tests:
             exp_annotations:
               summary: "deaf has heard of no new block for 10m 0s"
               what_to_do: "see whether its node runs, has peers and keeps up; until then it signs no ticketbook"
+              runbook: "docs/troubleshooting.md#a-signer-is-down-or-cannot-work"
       - eval_time: 19m
         alertname: NodesDisagree
         exp_alerts: []
@@ -286,6 +307,7 @@ tests:
             exp_annotations:
               summary: "the two nodes that deceived asks say different things of the chain"
               what_to_do: "its log says about what; compare both with a third and replace the one that lies"
+              runbook: "docs/troubleshooting.md#an-rpc-node-fails-or-lies"
       - eval_time: 10m
         alertname: KeyGenerationFailed
         exp_alerts: []
@@ -296,6 +318,7 @@ tests:
             exp_annotations:
               summary: "a key generation has failed and will be repeated"
               what_to_do: "nym-api dkg status says why; get the signers that it misses to run, nym-api doctor helps each"
+              runbook: "docs/troubleshooting.md#a-key-share-or-a-record-is-missing"
       - eval_time: 20m
         alertname: KeyGenerationWaits
         exp_alerts: []
@@ -306,6 +329,7 @@ tests:
             exp_annotations:
               summary: "a key generation should have gone on 20m 0s ago"
               what_to_do: "any signer moves it on: see in their logs why none can, most likely for want of money"
+              runbook: "docs/troubleshooting.md#a-key-share-or-a-record-is-missing"
       - eval_time: 10m
         alertname: VotesPileUp
         exp_alerts: []
@@ -316,6 +340,7 @@ tests:
             exp_annotations:
               summary: "6 votes of one are decided and not on the chain"
               what_to_do: "providers are not paid without them, and a proposal lives an hour: check its balance and its node"
+              runbook: "docs/troubleshooting.md#a-signer-lacks-money-or-disk-space"
       - { eval_time: 20m, alertname: PayoutsWaiting, exp_alerts: [] }
       - eval_time: 30m
         alertname: PayoutsWaiting
@@ -324,6 +349,7 @@ tests:
             exp_annotations:
               summary: "2 payouts have passed and are not executed"
               what_to_do: "unless payouts are paused, the daily limit is used up or false payouts were passed: nym-cli network check lists them, and docs/governance.md says how to stop them"
+              runbook: "docs/troubleshooting.md#payouts-have-passed-and-wait"
       - eval_time: 40m
         alertname: AccusationsPileUp
         exp_alerts: []
@@ -347,6 +373,7 @@ tests:
             exp_annotations:
               summary: "ill signs no reports that count"
               what_to_do: "nym-api doctor says why; most often outgoing connections are blocked"
+              runbook: "docs/troubleshooting.md#nodes-are-not-measured"
       - eval_time: 3h
         alertname: MonitorNamed
         exp_alerts:
@@ -354,6 +381,7 @@ tests:
             exp_annotations:
               summary: "ill holds something against a monitor"
               what_to_do: "/v1/scores/findings names it; compare with other members before it is removed"
+              runbook: "docs/troubleshooting.md#an-epoch-or-a-monitor-is-disputed"
       - eval_time: 3h
         alertname: FewMonitors
         exp_alerts:
@@ -361,6 +389,7 @@ tests:
             exp_annotations:
               summary: "fewer than three monitors count at ill"
               what_to_do: "one member can decide scores now: ask the others to run with --enable-monitor"
+              runbook: "docs/troubleshooting.md#nodes-are-not-measured"
       - eval_time: 3h
         alertname: ValidatorsUnpaid
         exp_alerts:
@@ -368,6 +397,7 @@ tests:
             exp_annotations:
               summary: "ill does not pay validators and signers"
               what_to_do: "its log and nym-api doctor say why; what is owed is paid later"
+              runbook: "docs/troubleshooting.md#a-signer-lacks-money-or-disk-space"
   # Ten minutes each: a small but funded pool, a shortfall, funds running out, a deficit.
   - interval: 1m
     input_series:
@@ -384,6 +414,7 @@ tests:
             exp_annotations:
               summary: "the mixnet contract holds less than its reward pool"
               what_to_do: "nym-api doctor names the amount; the admin sends it to the contract, or lowers reward_pool"
+              runbook: "docs/troubleshooting.md#the-mixnet-contract-lacks-funds"
       - { eval_time: 19m, alertname: RewardsRunningOut, exp_alerts: [] }
       - eval_time: 29m
         alertname: RewardsRunningOut
@@ -392,6 +423,7 @@ tests:
             exp_annotations:
               summary: "the mixnet contract has funds for fewer than 72 full epoch budgets"
               what_to_do: "fund the reward pool: rewards that are reduced for lack of funds are not paid later"
+              runbook: "docs/troubleshooting.md#the-mixnet-contract-lacks-funds"
       - { eval_time: 29m, alertname: StakesNotCovered, exp_alerts: [] }
       - eval_time: 39m
         alertname: StakesNotCovered
@@ -400,6 +432,7 @@ tests:
             exp_annotations:
               summary: "the mixnet contract owes more than it holds"
               what_to_do: "migrate it if it is outdated, and send it the amount that nym-api doctor names; until then not every stake can be returned"
+              runbook: "docs/troubleshooting.md#the-mixnet-contract-lacks-funds"
   # One member loses its chain node; from minute 10 to 19 two epochs are unpaid.
   - interval: 1m
     input_series:
@@ -418,6 +451,7 @@ tests:
             exp_annotations:
               summary: "cut serves a topology that the chain has not confirmed for ten minutes"
               what_to_do: "nym-api doctor checks its node of the chain; clients turn to other servers when the epoch changes"
+              runbook: "docs/troubleshooting.md#an-rpc-node-fails-or-lies"
       - { eval_time: 14m, alertname: EpochsUnpaid, exp_alerts: [] }
       - eval_time: 15m
         alertname: EpochsUnpaid
@@ -426,6 +460,7 @@ tests:
             exp_annotations:
               summary: "epochs have ended without enough approvals, 2 so far: roles stay and rewards wait"
               what_to_do: "bring back the members that are down, or read in their logs why they object; at most 168 epochs are paid later"
+              runbook: "docs/troubleshooting.md#epochs-are-late-or-unpaid"
       - { eval_time: 20m, alertname: EpochsUnpaid, exp_alerts: [] }
       - { eval_time: 19m, alertname: DescriptionsUnapproved, exp_alerts: [] }
       - eval_time: 21m
@@ -435,6 +470,7 @@ tests:
             exp_annotations:
               summary: "this epoch has no approved node descriptions, or this API lacks them: a list server could give each client other keys"
               what_to_do: "check that two thirds of the rewarders run this release, and reach each other and the nodes"
+              runbook: "docs/troubleshooting.md#epochs-are-late-or-unpaid"
   - interval: 1m
     input_series:
       - { series: 'nym_api_history_last_difference_timestamp_seconds{instance="a"}', values: "0x9 600x20" }
@@ -448,6 +484,7 @@ tests:
             exp_annotations:
               summary: "the history of a has differed from the chain within the last day"
               what_to_do: "its log names the differences; rebuild it from another RPC node, and report a bug if they remain"
+              runbook: "docs/troubleshooting.md#the-history-is-wrong-or-stalled"
       - { eval_time: 9m, alertname: HistoryStalled, exp_alerts: [] }
       - eval_time: 26m
         alertname: HistoryStalled
@@ -456,3 +493,4 @@ tests:
             exp_annotations:
               summary: "a cannot update its history"
               what_to_do: "its log says whether the RPC node or the database fails"
+              runbook: "docs/troubleshooting.md#the-history-is-wrong-or-stalled"

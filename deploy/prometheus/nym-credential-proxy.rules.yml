@@ -8,6 +8,7 @@ groups:
         annotations:
           summary: the credential proxy does not answer
           what_to_do: Read `journalctl -u nym-credential-proxy`, and check the token in prometheus.yml.
+          runbook: "docs/troubleshooting.md#a-credential-proxy-does-not-sell"
       - alert: CredentialProxyCannotBuy
         expr: nym_credential_proxy_shortage == 1
         for: 5m
@@ -15,6 +16,7 @@ groups:
         annotations:
           summary: the credential proxy cannot buy deposits
           what_to_do: Run the proxy's doctor. Its wallet is empty, its daily limit is reached, or the chain is unreachable.
+          runbook: "docs/troubleshooting.md#a-credential-proxy-does-not-sell"
       - alert: CredentialProxyTransfersSuspended
         expr: nym_credential_proxy_transfers_suspended == 1
         for: 5m
@@ -22,6 +24,7 @@ groups:
         annotations:
           summary: the credential proxy offers no credit for transfers
           what_to_do: Run the proxy's doctor. Its RPC endpoints fail, the quorum has no keys, or its folder belongs to another network.
+          runbook: "docs/troubleshooting.md#a-credential-proxy-does-not-sell"
       - alert: CredentialProxyOrdersWait
         expr: nym_credential_proxy_orders_pending > 0 and delta(nym_credential_proxy_orders_issued[15m]) <= 0
         for: 15m
@@ -29,3 +32,4 @@ groups:
         annotations:
           summary: orders wait, and none is signed
           what_to_do: Run the proxy's doctor, which says whether enough signers answer.
+          runbook: "docs/troubleshooting.md#a-credential-proxy-does-not-sell"

@@ -32,6 +32,7 @@ tests:
             exp_annotations:
               summary: "node dead does not answer"
               what_to_do: "journalctl -u nym-node says why; a node that delivers nothing loses its role and its delegators"
+              runbook: "docs/troubleshooting.md#a-node-is-down-or-gets-no-traffic"
       - eval_time: 20m
         alertname: NodeNotListed
         exp_alerts: []
@@ -42,6 +43,7 @@ tests:
             exp_annotations:
               summary: "nobody finds node lost"
               what_to_do: "nym-node doctor names the cause: bond, address, port or clock"
+              runbook: "docs/troubleshooting.md#a-node-is-down-or-gets-no-traffic"
       - eval_time: 30m
         alertname: NodeWithoutPackets
         exp_alerts: []
@@ -52,6 +54,7 @@ tests:
             exp_annotations:
               summary: "node closed has a role, and no packet has come in half an hour"
               what_to_do: "see whether a firewall closes its port for packets (1789)"
+              runbook: "docs/troubleshooting.md#a-node-is-down-or-gets-no-traffic"
   - interval: 1m
     input_series:
       - series: 'nym_node_payouts_delayed{instance="unpaid"}'
@@ -91,6 +94,7 @@ tests:
             exp_annotations:
               summary: "the ticket payouts of gateway unpaid are delayed"
               what_to_do: "nym-node earnings names the cause"
+              runbook: "docs/troubleshooting.md#tickets-are-not-paid"
       - eval_time: 30m
         alertname: TicketsUnpaid
         exp_alerts: []
@@ -101,6 +105,7 @@ tests:
             exp_annotations:
               summary: "gateway unpaid has tickets that have been unpaid for three days"
               what_to_do: "nym-node earnings names the cause; tickets are lost after 14 days"
+              runbook: "docs/troubleshooting.md#tickets-are-not-paid"
       - eval_time: 9m
         alertname: TicketsLost
         exp_alerts: []
@@ -111,6 +116,7 @@ tests:
             exp_annotations:
               summary: "gateway unpaid has served tickets that will never be paid"
               what_to_do: "nym-node earnings shows how many and why"
+              runbook: "docs/troubleshooting.md#tickets-are-not-paid"
       - eval_time: 20m
         alertname: FeeBalanceLow
         exp_alerts: []
@@ -121,6 +127,7 @@ tests:
             exp_annotations:
               summary: "gateway unpaid has less than 1 NYM for the fees of its payouts"
               what_to_do: "send a few NYM to the fee account that nym-node earnings shows"
+              runbook: "docs/troubleshooting.md#tickets-are-not-paid"
   - interval: 1m
     input_series:
       - { series: 'nym_node_replay_filters_full{instance="flooded"}', values: "0 0 1" }
@@ -133,6 +140,7 @@ tests:
             exp_annotations:
               summary: "node flooded has a full replay filter, and drops a growing share of new packets"
               what_to_do: "limit the address that floods the mix port; the filter is replaced at the next key rotation"
+              runbook: "docs/troubleshooting.md#a-node-drops-packets-or-clients"
   # A healthy node's view is up to ten minutes old.
   - interval: 1m
     input_series:
@@ -147,3 +155,4 @@ tests:
             exp_annotations:
               summary: "the chain has not confirmed the topology of node cut for an hour"
               what_to_do: "nym-node doctor checks its chain endpoints; until they answer it uses the last verified list of nodes"
+              runbook: "docs/troubleshooting.md#an-rpc-node-fails-or-lies"

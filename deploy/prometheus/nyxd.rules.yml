@@ -10,6 +10,7 @@ groups:
         annotations:
           summary: "nyxd {{ $labels.instance }} does not answer"
           what_to_do: "journalctl -u nyxd says why; never start a second validator with the same key"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - alert: ChainHalted
         expr: changes(cometbft_consensus_height{job="nyxd"}[90s]) == 0 and on (instance) up{job="nyxd"} == 1
         for: 1m
@@ -17,6 +18,7 @@ groups:
         annotations:
           summary: "no new block on {{ $labels.instance }}"
           what_to_do: "if other nodes advance, this one is cut off or still syncing; otherwise over two thirds of the voting power have to run"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - alert: ValidatorsMissing
         expr: cometbft_consensus_missing_validators_power{job="nyxd"} / cometbft_consensus_validators_power{job="nyxd"} > 0.2
         for: 90s
@@ -24,6 +26,7 @@ groups:
         annotations:
           summary: "a fifth of the voting power does not sign"
           what_to_do: "at a third the chain halts"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - alert: ValidatorMissesBlocks
         expr: delta(cometbft_consensus_validator_missed_blocks{job="nyxd"}[2m]) > 5
         for: 1m
@@ -31,6 +34,7 @@ groups:
         annotations:
           summary: "validator {{ $labels.instance }} misses blocks"
           what_to_do: "check its clock, peers, load and signer before it is jailed"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - alert: ValidatorNotSigning
         # A jailed validator has left the set, so it misses no blocks.
         expr: cometbft_consensus_height{job="nyxd"} - on (instance) group_right cometbft_consensus_validator_last_signed_height{job="nyxd"} > 20
@@ -39,6 +43,7 @@ groups:
         annotations:
           summary: "validator {{ $labels.instance }} has signed none of the last {{ $value }} blocks"
           what_to_do: "if it is jailed, remove the cause and unjail it (docs/validator.md)"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - alert: FewPeers
         expr: cometbft_p2p_peers{job="nyxd"} < 2
         for: 10m
@@ -46,6 +51,7 @@ groups:
         annotations:
           summary: "nyxd {{ $labels.instance }} has fewer than two peers"
           what_to_do: "check p2p.persistent_peers, and that port 26656 is open"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - alert: DiskFillingUp
         # nyxd exports nothing about its disk.
         expr: node_filesystem_avail_bytes{job="node-exporter", fstype=~"ext4|xfs|btrfs|zfs", mountpoint!~"/boot.*"} < 0.1 * node_filesystem_size_bytes
@@ -54,3 +60,4 @@ groups:
         annotations:
           summary: "less than a tenth of {{ $labels.mountpoint }} is free on {{ $labels.instance }}"
           what_to_do: "prune or enlarge the disk: nyxd stops when it cannot write"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"

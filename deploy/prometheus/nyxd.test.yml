@@ -28,6 +28,7 @@ tests:
             exp_annotations:
               summary: "nyxd dead does not answer"
               what_to_do: "journalctl -u nyxd says why; never start a second validator with the same key"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - eval_time: 13m
         alertname: ChainHalted
         exp_alerts:
@@ -35,6 +36,7 @@ tests:
             exp_annotations:
               summary: "no new block on halted"
               what_to_do: "if other nodes advance, this one is cut off or still syncing; otherwise over two thirds of the voting power have to run"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - eval_time: 12m
         alertname: ValidatorsMissing
         exp_alerts:
@@ -42,6 +44,7 @@ tests:
             exp_annotations:
               summary: "a fifth of the voting power does not sign"
               what_to_do: "at a third the chain halts"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - eval_time: 12m
         alertname: ValidatorMissesBlocks
         exp_alerts:
@@ -49,6 +52,7 @@ tests:
             exp_annotations:
               summary: "validator jailed misses blocks"
               what_to_do: "check its clock, peers, load and signer before it is jailed"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - { eval_time: 20m, alertname: ValidatorMissesBlocks, exp_alerts: [] }
       - eval_time: 20m
         alertname: ValidatorNotSigning
@@ -57,6 +61,7 @@ tests:
             exp_annotations:
               summary: "validator jailed has signed none of the last 120 blocks"
               what_to_do: "if it is jailed, remove the cause and unjail it (docs/validator.md)"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - { eval_time: 19m, alertname: FewPeers, exp_alerts: [] }
       - eval_time: 20m
         alertname: FewPeers
@@ -65,6 +70,7 @@ tests:
             exp_annotations:
               summary: "nyxd halted has fewer than two peers"
               what_to_do: "check p2p.persistent_peers, and that port 26656 is open"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - eval_time: 25m
         alertname: DiskFillingUp
         exp_alerts:
@@ -72,3 +78,4 @@ tests:
             exp_annotations:
               summary: "less than a tenth of / is free on full"
               what_to_do: "prune or enlarge the disk: nyxd stops when it cannot write"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
