@@ -348,7 +348,7 @@ tests:
           - exp_labels: { severity: page }
             exp_annotations:
               summary: "2 payouts have passed and are not executed"
-              what_to_do: "unless payouts are paused, the daily limit is used up or false payouts were passed: nym-cli network check lists them, and docs/governance.md says how to stop them"
+              what_to_do: "they wait for the end of a pause or for the daily limit, or they are false: nym-cli network check lists them"
               runbook: "docs/troubleshooting.md#payouts-have-passed-and-wait"
       - eval_time: 40m
         alertname: AccusationsPileUp
