@@ -64,8 +64,8 @@ function checkPage(page, text) {
 }
 
 for (const file of files) {
-  // Recordings of earlier releases name the pages of their time.
-  if (file.includes("/released/") || file === "tests/lint/documents.test.mjs") continue;
+  // Recordings of earlier releases name the pages of their time, and these tests invent pages.
+  if (file.includes("/released/") || /^tests\/lint\/(book|documents)\.test\.mjs$/.test(file)) continue;
   const text = readFileSync(file, "utf8");
   if (headings.has(file)) checkPage(file, text);
   else check(file, text, /(?<!\w\/|\w)(docs\/[\w/-]+\.md)(?:#([\w-]+)|`? §?(\d+(?:\.\d+)*))?/g, resolves);
