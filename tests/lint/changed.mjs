@@ -19,6 +19,7 @@ const STAGES = [
   ["licences", /Cargo\.(toml|lock)$|deny\.toml$/],
   ["clippy", /\.rs$|(Cargo|clippy)\.toml$/],
   ["interfaces", /^(tests\/compat|schema)\/|^scripts\/compat$/],
+  ["book", /\.md$|^(docs|schema|deploy\/(book|config|prometheus))\/|^scripts\/book$/],
   ["witnesses", /^(client\/typescript|explorer|schema)\/|^scripts\/(mixnet-client|wg-quick|typescript|explorer)$/],
   ["vpn-daemon", /^vpn\/|^scripts\/vpn-daemon$/],
   ["deployment", /^deploy\/|^scripts\/package$/],
