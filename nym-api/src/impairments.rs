@@ -23,6 +23,8 @@ pub(crate) struct Impairments {
 }
 
 impl Impairment {
+    const ALL: [Self; 5] = [Self::Disk, Self::ClockBehind, Self::NodeSilent, Self::NodeBehind, Self::SecondCopy];
+
     /// Its label in the gauge, and its sentence in the log.
     fn describe(self) -> (&'static str, &'static str) {
         match self {
@@ -39,10 +41,14 @@ impl Impairment {
 
 impl Impairments {
     pub(crate) fn gauges(registry: &Registry) -> IntGaugeVec {
-        register(
+        let gauges = register(
             registry,
             IntGaugeVec::new(Opts::new("nym_api_impaired", "1 while this keeps the signer from its work"), &["cause"]),
-        )
+        );
+        for impairment in Impairment::ALL {
+            gauges.with_label_values(&[impairment.describe().0]).set(0);
+        }
+        gauges
     }
 
     pub(crate) fn new(gauges: IntGaugeVec) -> Self {
