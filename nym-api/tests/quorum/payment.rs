@@ -4,7 +4,7 @@ use cosmwasm_std::{Addr, coin};
 use cw3::{Status, Vote};
 use nym_api::storage::{Promise, TicketRecord};
 use nym_api_requests::ecash::{BatchRedeemTicketsBody, TicketRejection, VerifyEcashTicketBody};
-use nym_api_requests::{ClientError, ErrorCode, Payable, PayeeStatement};
+use nym_api_requests::{ClientError, ErrorCode, NymApiClient, Payable, PayeeStatement};
 use nym_contract_scenarios::quorum::{PRICE, proposal_in};
 use nym_contract_scenarios::{Engine, MultiTest};
 use nym_curve::{Point, hash_to_g1};
@@ -63,7 +63,9 @@ fn other(name: &str) -> String {
 }
 
 pub async fn asked(network: &DealtQuorum, index: usize, body: &BatchRedeemTicketsBody) -> Result<bool, ErrorCode> {
-    let answer = network.api(index).batch_redeem_ecash_tickets(body).await;
+    // A full batch takes seconds in an unoptimised build.
+    let api = NymApiClient::with_timeout(network.signer(index).url(), std::time::Duration::from_secs(120)).unwrap();
+    let answer = api.batch_redeem_ecash_tickets(body).await;
     answer.map(|answer| answer.proposal_accepted).map_err(code)
 }
 
@@ -224,7 +226,8 @@ async fn tickets_of_a_payment_that_is_open_while_signers_change_are_in_no_other(
     let hostile = network.chain.of(&network.dealers[1].account).multisig;
     hostile.vote(first.proposal_id, Vote::Yes).await.unwrap();
     assert_eq!(asked(&network, 3, &first).await, Ok(true));
-    eventually("the payment", async || network.chain.paid(GATEWAY).await == 2).await;
+    // It has passed, but with a vote that no longer counts. It would be paid if that signer returned.
+    eventually("enough votes", async || network.chain.status(first.proposal_id).await == Status::Passed).await;
 
     serials.reverse();
     let second = payout(&network, &serials, GATEWAY).await;
@@ -232,7 +235,15 @@ async fn tickets_of_a_payment_that_is_open_while_signers_change_are_in_no_other(
     assert_eq!(asked(&network, 4, &second).await, Ok(true));
     assert_eq!(asked(&network, 1, &second).await, Err(ErrorCode::Redemption));
     eventually("the vote of the last signer", async || votes(&network, &second).await == 2).await;
-    assert_eq!(network.chain.paid(GATEWAY).await, 2);
+    assert_eq!(network.chain.paid(GATEWAY).await, 0);
+
+    network.chain.pass(2 * HOUR).await;
+    eventually("its end", async || network.chain.status(first.proposal_id).await == Status::Rejected).await;
+    let third = payout(&network, &serials, GATEWAY).await;
+    for index in [4, 3, 1] {
+        eventually("a promise", async || asked(&network, index, &third).await == Ok(true)).await;
+    }
+    eventually("the payment", async || network.chain.paid(GATEWAY).await == 2).await;
 }
 
 /// Whoever shows some signers another payment of a ticket first spoils the batch there: its provider leaves the ticket out.

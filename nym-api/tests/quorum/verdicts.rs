@@ -1,6 +1,7 @@
 //! Verdicts before a proposal, late tickets, batch limits, payees, and votes of new and restored signers.
 
 use cosmwasm_std::{Addr, coin};
+use cw3::Status;
 use ed25519_dalek::SigningKey;
 use nym_api::storage::TicketRecord;
 use nym_api_requests::ecash::{BatchRedeemTicketsBody, TicketRejection, UNKNOWN_TICKETS};
@@ -219,10 +220,18 @@ async fn new_signers_vote_for_earlier_tickets_once_earlier_proposals_have_ended(
         assert_eq!(shown(&network, index, spent).await, Ok(()));
     }
     assert_eq!(verdicts(&network, 5, &spent).await, [NotYet(Delay::Unconfirmed); 2]);
-    assert_eq!(pay(&network, &serials(&spent[..1]), 1..=3).await, open.proposal_id);
-    assert_eq!(verdicts(&network, 5, &spent).await, [Paid(open.proposal_id), Payable]);
+    for index in 1..=3 {
+        assert_eq!(asked(&network, index, &open).await, Ok(true));
+    }
+    eventually("enough votes", async || network.chain.status(open.proposal_id).await == Status::Passed).await;
+    assert_eq!(verdicts(&network, 5, &spent).await, [Claimed(open.proposal_id), Payable]);
+    // Three votes are too few of seven, so it lapses.
+    network.chain.pass(2 * 3600).await;
+    for index in 1..=7 {
+        eventually("free tickets", async || verdicts(&network, index, &spent).await == [Payable; 2]).await;
+    }
     network.stop_signer(1).await;
-    pay(&network, &serials(&spent[1..]), 3..=7).await;
+    pay(&network, &serials(&spent), 3..=7).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

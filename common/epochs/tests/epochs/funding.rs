@@ -45,6 +45,7 @@ async fn a_migration_during_the_transition_blames_no_rewarder() {
         .act(|mixnet| {
             mixnet.lose(250_000_000_000_000 - 1_000_000);
             mixnet.engine.remove_raw(&mixnet.contract, b"epoch_funding");
+            mixnet.engine.remove_raw(&mixnet.contract, b"rewarded_until");
         })
         .await;
     world.turn().await;

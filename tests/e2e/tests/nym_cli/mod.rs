@@ -542,6 +542,8 @@ async fn the_quorum_votes_a_node_out_and_sweeps_old_deposits() {
     run(1, &format!("mixnet operators nymnode bond --host 203.0.113.7 --private-key {pem} --amount 100nym"));
     run(2, "mixnet delegators delegate --mix-id 2 --amount 5nym");
     world.turn_epoch(&mixnet, &[], &[]).await;
+    world.types(0, "mixnet admin remove-node --mix-id 2", 6, "a day's removals are limited");
+    world.chain.chain().warp(Moment::By(Duration::from_secs(86_400))).await.unwrap();
     run(0, "mixnet admin remove-node --mix-id 2");
     world.turn_epoch(&mixnet, &[], &[]).await;
     let before = world.balance(2);
