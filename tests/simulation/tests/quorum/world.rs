@@ -154,12 +154,16 @@ impl World {
     async fn prevent_expiry(&mut self, night: u64) {
         let payable = u64::from(PAYABLE_DAYS - 1) * DAY;
         let expiring = system::now().saturating_sub(Duration::from_secs(payable - night));
-        for _ in 0..8 {
+        for round in 0..12 {
             let morning = (START + system::now().as_secs() + night).cast_signed();
             if self.unpaid_since(expiring) == 0 && !self.buyers.has_request_expiring_by(morning).await {
                 return;
             }
             self.end_faults(Duration::MAX).await;
+            // A new or restored signer votes only once the payouts that were open have ended, which can take their hour.
+            if round == 4 {
+                self.skip(3600).await;
+            }
             self.pass(ROUND).await;
         }
     }
