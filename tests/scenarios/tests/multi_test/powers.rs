@@ -52,7 +52,7 @@ fn no_party_exceeds_its_bound() {
 }
 
 #[test]
-#[ignore = "takes half an hour; scripts/test --all runs it"]
+#[ignore = "takes about an hour; scripts/test --all runs it"]
 fn no_party_exceeds_its_bound_in_many_games() {
     play(48..48 + variable("NYM_SEEDS").unwrap_or(2000));
 }

@@ -129,7 +129,7 @@ impl<'a> Game<'a> {
             if !self.direct.contains(&kind) && self.find(kind, &senders).is_some() {
                 self.direct.insert(kind);
                 if !is_first {
-                    self.send_some(&[kind])?;
+                    self.send_some(&[kind; 4])?;
                     self.execute_all()?;
                 }
             }
@@ -139,10 +139,13 @@ impl<'a> Game<'a> {
 
     /// A message of this kind, and one of the senders from whom it would be accepted.
     fn find(&mut self, kind: Kind, senders: &[Addr]) -> Option<(Addr, CosmosMsg)> {
+        // Most proposals with other kinds would fail when they are executed.
+        let proposable = Vec::from_iter(self.proposable.iter().copied());
+        let nested = if proposable.is_empty() { &self.schemas.kinds } else { &proposable };
         (0..ATTEMPTS).find_map(|attempt| {
             let sender = if attempt % 2 == 0 { &senders[0] } else { senders.choose(&mut self.rng)? };
-            let (schemas, keys) = (self.schemas, &self.keys);
-            let message = Draw { schemas, network: self.network, rng: &mut self.rng, keys, nesting: 0 }.message(kind);
+            let (schemas, keys, rng) = (self.schemas, &self.keys, &mut self.rng);
+            let message = Draw { schemas, network: self.network, rng, keys, nested, nesting: 0 }.message(kind);
             self.network.would_accept(sender, message.clone()).then(|| (sender.clone(), message))
         })
     }

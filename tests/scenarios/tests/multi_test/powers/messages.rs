@@ -55,6 +55,8 @@ pub struct Draw<'a> {
     pub rng: &'a mut StdRng,
     /// The adversary's keys, its own account first.
     pub keys: &'a [Addr],
+    /// What to put into proposals.
+    pub nested: &'a [Kind],
     pub nesting: u32,
 }
 
@@ -117,7 +119,7 @@ impl Draw<'_> {
         match name {
             "CosmosMsg_for_Empty" => {
                 self.nesting += 1;
-                let kind = self.pick(&self.schemas.kinds);
+                let kind = self.pick(self.nested);
                 let message = self.message(kind);
                 self.nesting -= 1;
                 json!(message)
