@@ -285,7 +285,11 @@ impl<'e> World<'e> {
             return;
         }
         let before = self.balance(player);
-        self.quorum.try_execute(proposal).expect("there is always enough for genuine tickets");
+        match self.quorum.try_execute(proposal) {
+            // Nobody has executed it for a week, so it has lapsed.
+            Err(refusal) if refusal.contains("could be executed until") => return,
+            executed => drop(executed.expect("there is always enough for genuine tickets")),
+        }
         let paid = self.balance(player) - before;
         let worth: u128 = books.iter().map(|&book| self.books[book].worth).sum();
         assert!(paid * TICKETS <= worth, "{paid} for tickets that brought in {worth}/50");
