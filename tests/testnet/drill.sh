@@ -8,8 +8,10 @@ declare -A watched=([s1]=nym-api [v1]=nyxd [n1]=nym-node)
 contract() { sed -n "s/^$1_CONTRACT_ADDRESS=//p" "$(home coordinator)/network.env"; }
 ask() { nym user cosmwasm query "$(contract "$1")" "$2"; }
 holds() { "${@:2}" | jq -e "$1"; }
-messages() { cat "$(home user)/messages.json"; }
-buy_ticketbook() { nym user ecash issue-ticket-book --client-config "$(find "$(home user)/.nym" -path '*/drill/*' -name config.toml)" >/dev/null; }
+# The host of the client that sends.
+client=user
+messages() { cat "$(home $client)/messages.json"; }
+buy_ticketbook() { nym $client ecash issue-ticket-book --client-config "$(find "$(home $client)/.nym" -path '*/drill/*' -name config.toml)" >/dev/null; }
 supply() { on r1 nyxd query bank total --output json | jq -c .supply; }
 
 firing() {
@@ -46,26 +48,32 @@ has_anchor() {
     grep -qE '^NYXD_TRUST_ANCHOR=[0-9]+:' "$(home user)/network.env" || fail "the user has no recent anchor: $(tail "$lab/user/typed.log")"
 }
 
+# start_client [OPTION…]
 start_client() {
     supply >"$lab/supply"
     on r1 install -D -m 644 -t /var/www/html/.well-known/acme-challenge /etc/nym/genesis.json
     from_genesis user "newcomer: env"
-    on user nym-client -c network.env websocket init --id drill --force-tls-gateway --enabled-credentials-mode --no-cover >/dev/null
+    new_client "$@"
+}
+
+# new_client [OPTION…]
+new_client() {
+    on $client nym-client -c network.env websocket init --id drill --force-tls-gateway --enabled-credentials-mode --no-cover "$@" >/dev/null
     buy_ticketbook
     start_sending
 }
 
 start_sending() {
-    rm -f "$(home user)"/{stop,messages.json}
-    on user setsid --fork nym-client websocket run --id drill </dev/null >>"$lab/user/client.log" 2>&1
-    eventually 120 "the client" on user bash -c ': </dev/tcp/127.0.0.1/1977'
-    background user sender "$(command -v node)" --experimental-websocket "$repo/tests/testnet/sender.mjs"
+    rm -f "$(home $client)"/{stop,messages.json}
+    on $client setsid --fork nym-client websocket run --id drill </dev/null >>"$lab/$client/client.log" 2>&1
+    eventually 120 "the client" on $client bash -c ': </dev/tcp/127.0.0.1/1977'
+    background $client sender "$(command -v node)" --experimental-websocket "$repo/tests/testnet/sender.mjs"
     goes_on
 }
 
 stop_sending() {
     goes_on
-    touch "$(home user)/stop"
+    touch "$(home $client)/stop"
     eventually 300 "all messages" holds .isDone messages
     say "$(messages | jq .received) messages were sent, and all came back"
 }

@@ -132,6 +132,8 @@ plan_and_join() {
     for host in "${founders[@]}"; do cp "$(home coordinator)"/*.join "$(home "$host")"; done
 }
 
+serve_lies() { on "$(liar)" sh -c 'sed -i s/127.0.0.1:26657/127.0.0.1:26659/ /etc/nginx/conf.d/nyxd.conf && systemctl reload nginx'; }
+
 # Nodes first and the chain last: the page allows any order.
 start_services() {
     local host options
@@ -141,7 +143,7 @@ start_services() {
         options="--http-access-token testnet"
         if [ "$host" = n6 ]; then
             # `*` does not cover the testnet's range.
-            echo 'ExitPolicy accept 203.0.113.0/24:*' | on n6 tee /etc/nym/policy.txt >/dev/null
+            echo "ExitPolicy accept $subnet.0/24:*" | on n6 tee /etc/nym/policy.txt >/dev/null
             options+=" --mode exit-gateway --wireguard-enabled --exit-policy /etc/nym/policy.txt"
         fi
         preamble="ulimit -n 1024" type_block "$host" "node server: start" OWNER="$(account_of "o${host#n}")" OPTIONS="$options" </dev/null
@@ -155,7 +157,7 @@ start_services() {
     on s3 sed -i 's/^local_validator = .*/local_validator = ""/' /var/lib/nym-api/config/config.toml
     on s3 sh -c 'systemctl disable --now --quiet nyxd && systemctl restart nym-api'
     background "$(liar)" liar "$(command -v node)" "$repo/tests/testnet/liar.mjs"
-    on "$(liar)" sh -c 'sed -i s/127.0.0.1:26657/127.0.0.1:26659/ /etc/nginx/conf.d/nyxd.conf && systemctl reload nginx'
+    serve_lies
     type_on "validator and RPC operator: start" "${validators[@]}" "${rpcs[@]}"
     [ "$(grep -h '^genesis hash' "$lab"/*/typed.log | uniq -c | awk '{ print $1 }')" = 18 ] || fail "the genesis hashes differ"
 }

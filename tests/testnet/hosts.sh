@@ -16,10 +16,11 @@ cgroup=$(findmnt --types cgroup2 --first-only --noheadings --output TARGET || tr
 home() { echo "$shared/$1"; }
 
 # Programs take this documentation range for public addresses, so none needs --local.
+subnet=203.0.113
 address_of() {
     local index
     for index in "${!hosts[@]}"; do
-        [ "${hosts[index]}" != "$1" ] || { echo "203.0.113.$((index + 10))" && return; }
+        [ "${hosts[index]}" != "$1" ] || { echo "$subnet.$((index + 10))" && return; }
     done
     fail "there is no host $1"
 }
@@ -74,7 +75,7 @@ create() {
     on_switch ip -n "$1" address add "$(address_of "$1")/24" dev eth0
     on_switch ip -n "$1" link set eth0 up
     # Through a router that does not exist, so that programs find their own address as on a server.
-    on_switch ip -n "$1" route add default via 203.0.113.1
+    on_switch ip -n "$1" route add default via $subnet.1
 }
 
 # Without bpf, systemd would silently ignore the units' device policies.

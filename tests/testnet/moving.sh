@@ -34,10 +34,10 @@ spend_at() {
     on o4 kill "$(cat "$(home o4)/client.pid")"
 }
 
-# It has no RPC node of its own, so its doctor also finds the lying endpoint.
-moved_signer_is_well() {
+# signer_is_well HOST: without an RPC node of its own, its doctor also finds the lying endpoint.
+signer_is_well() {
     local report
-    report=$(signer_command spare doctor) || true
+    report=$(signer_command "$1" doctor) || true
     echo "$report"
     grep -q '^ok  *share  */' <<<"$report" && ! grep '^FAILED' <<<"$report" | grep -qv "^FAILED  *node .*$(liar).test"
 }
@@ -54,7 +54,7 @@ move_signer() {
     take_name s3 nym-api nym-api.conf
     type_block spare "signer: restore" BACKUP="/var/backups/nym-api/$backup"
     [ "$(signer_command spare identity show)" = "$identity" ] || fail "the signer has another identity"
-    eventually 300 "the moved signer's doctor" moved_signer_is_well
+    eventually 300 "the moved signer's doctor" signer_is_well spare
 }
 
 move_node() {

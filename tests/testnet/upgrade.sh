@@ -1,21 +1,25 @@
-# A network of the last release is upgraded by docs/upgrade.md, while a paying client sends. Sourced by scripts/testnet.
+# A network of the last release is upgraded by docs/upgrade/from-0.2.0.md, while a paying client sends. Sourced by scripts/testnet.
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # hosts.sh and stages.sh set the variables
 
-release=5f2fba63
+release=2ca1e1be
 checkout=${XDG_CACHE_HOME:-$HOME/.cache}/nym/release-$release
+# n1 is the user's gateway. n4 keeps the release until the end, and n2 cannot relay to the credential proxy on its own machine.
+relays=(n1 n3 n5)
 
 release_packages() {
     local package
     if [ ! -d "$checkout/packages/daemon" ]; then
         git cat-file -e "$release^{commit}" || fail "the commit $release is missing: run 'git fetch --unshallow'"
         mkdir -p "$checkout" && git archive $release | tar --extract --directory "$checkout"
+        # Today's script lets a test do without the licences that a registry's mirror lacks.
+        cp deploy/notices "$checkout/deploy"
         cd "$checkout" || return
         unset CARGO_TARGET_DIR CARGO_INCREMENTAL NYM_SKIP_BUILD NYM_CLIPPY
         export NYM_PROFILE=dev
-        NYM_COMMIT=$release cargo build --locked --workspace --bin=nym-{node,api,cli,client,vpnc,vpnd}
+        NYM_COMMIT=$release cargo build --locked --workspace --bin=nym-{node,api,cli,client,credential-proxy,vpnc,vpnd}
         scripts/contracts ours
-        for package in nym-node nym-api nym-cli nym-clients; do
+        for package in nym-node nym-api nym-cli nym-clients nym-credential-proxy; do
             deploy/debian/build --package $package "target/debug/${package%s}" target/packages
         done
         deploy/debian/build --package nym-vpnd target/debug/nym-vpnd target/packages/daemon
@@ -26,13 +30,10 @@ release_packages() {
     cp -r "$checkout/packages" "$shared/released"
 }
 
-# as_released COMMAND…: with the release's manual, and its own version of the steps that differ from today's.
-as_released() {
-    # shellcheck disable=SC2034 # block reads it
-    local manual=$checkout/docs
-    eval "$(sed -n '/^plan_and_join()/,/^}/p; /^start_services()/,/^}/p' "$checkout/tests/testnet/founding.sh")"
-    "$@"
-}
+# as_released COMMAND…: with the release's manual.
+as_released() { manual=$checkout/docs "$@"; }
+runs_release() { [[ $(on "$1" "$2" --version) = *$release* ]]; }
+start_released_client() { as_released start_client --gateway "$(identity_of n1)"; }
 
 # The user keeps the release's programs until the end.
 still_serves() {
@@ -40,85 +41,191 @@ still_serves() {
     goes_on
 }
 
+# finding_is_ok CHECK
+finding_is_ok() { on coordinator nym-cli network check genesis.json | grep "^ok  *$1 "; }
+
+# The signer s3 has no chain node.
 upgrade_released_chain() {
-    local at version
+    local at version followers=("${validators[@]}" "${rpcs[@]}" s1 s2 s4)
     version=$(cat deploy/nyxd/VERSION)
-    install_on "$shared"/packages/nyxd_*.deb "${validators[@]}" "${rpcs[@]}"
-    at=$(($(height) + 50))
+    install_on "$shared"/packages/nyxd_*.deb "${followers[@]}"
+    type_on "chain node: accept large contracts" "${followers[@]}"
+    at=$(($(height) + 120))
     validators_vote "validator: propose an upgrade" VERSION="$version" HEIGHT=$at
-    install_on "$shared"/packages/nym-cli_*.deb coordinator "${signers[@]}" "${nodes[@]}"
-    await_upgrade "$version" $at "${validators[@]}" "${rpcs[@]}"
-    validators_vote "validator: change the voting rules" DELAY=120
+    install_on "$shared"/packages/nym-cli_*.deb coordinator "${signers[@]/#/p}"
+    eventually 240 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
+    await_upgrade "$version" $at "${followers[@]}"
     still_serves
 }
 
-migrate_contracts() {
-    local id ids
-    type_block s1 "signer: propose the migrations"
-    ids=$(nym s1 quorum proposals --governance | jq -e '.[] | select(.status == "open") | .id' | sort -n)
-    for id in $ids; do
-        nym s2 quorum vote "$id" yes >/dev/null &
-        nym s3 quorum vote "$id" yes >/dev/null
-        wait $!
-    done
-    for id in $ids; do eventually 300 "the migration $id" nym s4 quorum execute "$id"; done
+upgrade_signer() {
+    cp "$shared"/packages/nym-api_*.deb "$(home "$1")"
+    type_on "signer: upgrade" "$1"
+    eventually 180 "the doctor of $1" signer_is_well "$1"
+    serve_tls "$1" nym-api nym-api.conf
+    eventually 120 "the upgraded signer $1" signs "$1"
+    on "$1" sh -c 'test -s /var/backups/nym-api/shares/*coconut.pem*' || fail "$1 has not backed up its share"
     still_serves
 }
 
 upgrade_signers() {
     local host
-    for host in "${signers[@]}"; do
-        from_genesis "$host" "operator: renew the network file"
-        cp "$shared"/packages/nym-api_*.deb "$(home "$host")"
-        type_block "$host" "signer: upgrade" </dev/null
-        serve_tls "$host" nym-api nym-api.conf
-        eventually 120 "the upgraded signer $host" signs "$host"
-        still_serves
-    done
+    for host in "${signers[@]}"; do upgrade_signer "$host"; done
 }
 
 roll_signer_back() {
     keeps_omitted_files type_block s2 "signer: roll back" PACKAGE="$(echo "$shared"/released/nym-api_*.deb)" </dev/null
-    [[ $(on s2 nym-api --version) = *$release* ]] || fail "s2 does not run the release"
+    runs_release s2 nym-api || fail "s2 does not run the release"
     s2_issues
-    on s2 rm -r /var/backups/nym-api-before-0.2.0
-    type_block s2 "signer: upgrade" </dev/null
-    eventually 120 "the signer's second upgrade" signs s2
+    on s2 sh -c 'rm -r /var/backups/nym-api-before-*'
+    upgrade_signer s2
+}
+
+# The release's gateway has requested a payout for the user's first ticket.
+no_payout_waits() {
+    eventually 300 "a payout by the release's contracts" holds '.paid > 0' node_earnings n1
+    eventually 60 "the check of the payouts" finding_is_ok payouts
+}
+
+migrate_contracts() {
+    local id ids
+    cp "$(home coordinator)/network.env" "$(home ps1)"
+    type_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null
+    ids=$(nym user quorum proposals --governance | jq -e '.[] | select(.status == "open") | .id' | sort -n)
+    for id in $ids; do
+        govern s2 quorum vote "$id" yes >/dev/null &
+        govern s3 quorum vote "$id" yes >/dev/null
+        wait $!
+    done
+    for id in $ids; do eventually 300 "the migration $id" govern s4 quorum execute "$id"; done
+    on coordinator nym-cli -c network.env network code >&2
     still_serves
 }
 
-name_governance_keys() {
-    local host
-    for host in "${signers[@]}"; do
-        on "$host" nym-cli keys add "$host-governance" >/dev/null 2>&1
-        nym "$host" account send "$(account_of "$host" "$host-governance")" 10nym >/dev/null
-        nym "$host" quorum governance-key "$(account_of "$host" "$host-governance")" --yes >/dev/null
-    done
-    on s1 nym-cli -c /etc/nym/network.env network check | grep '^ok *governance' >&2
+adopt_shared_key() {
+    eventually 300 "the shared key" govern s4 quorum execute "$(pass shared-key)"
+    eventually 60 "the check of the shared key" finding_is_ok "shared key"
+    still_serves
 }
 
+# upgrade_nodes HOST…
 upgrade_nodes() {
     local host
-    for host in "${nodes[@]}"; do
-        from_genesis "$host" "operator: renew the network file"
+    for host; do
         install_on "$shared"/packages/nym-node_*.deb "$host"
         [ "$(on "$host" nym-node --version)" = "$("$built/nym-node" --version)" ] || fail "$host does not run the new node"
+        serve_tls "$host" nym-node gateway.conf
         goes_on
     done
+    for host; do eventually 420 "the doctor of $host" node_command "$host" doctor; done
+}
+
+upgrade_other_servers() {
+    local host
+    install_on "$shared"/packages/nym-credential-proxy_*.deb n2
+    on n2 systemctl restart nym-credential-proxy
+    serve_tls n2 nym-credential-proxy credential-proxy.conf HOST=proxy.test
+    eventually 60 "the proxy's doctor" on n2 bash -ec "$(block "proxy: check")"
+    for host in "${rpcs[@]}"; do serve_tls "$host" nyxd rpc.conf; done
+    serve_lies
     still_serves
+}
+
+# Everybody's nym-cli reads the coordinator's file, the release's too.
+list_gateways() {
+    local host listed=()
+    for host in "${relays[@]}"; do
+        on "$host" sed -i 's|^NYM_VPN_APIS=.*|NYM_VPN_APIS=[{"url":"https://proxy.test/"}]|' /etc/nym/network.env
+        on "$host" systemctl restart nym-node
+        listed+=("wss://$(identity_of "$host")@$host.test:9001")
+    done
+    (IFS=, && echo "NYM_GATEWAYS=${listed[*]}") >>"$(home coordinator)/network.env"
+    still_serves
+}
+
+# pays HOST GATEWAY: a new client buys a ticketbook, pays that gateway and gets its messages back, and the quorum pays the gateway.
+pays() {
+    local client=$1 taken
+    taken=$(node_earnings "$2" | jq -e .taken)
+    cp "$(home coordinator)/network.env" "$(home "$1")"
+    new_client --gateway "$(identity_of "$2")"
+    stop_sending
+    eventually 300 "a ticket at $2, and a payout" holds ".taken > $taken and .paid > 0" node_earnings "$2"
+}
+
+buys_from_proxy() {
+    on "$1" nym-vpnc -c network.env account proxy https://proxy.test
+    on "$1" nym-vpnc account voucher "$(on n2 sudo -u nym-credential-proxy nym-credential-proxy voucher --books 6)"
+    on "$1" nym-vpnc account obtain-ticketbooks --type wireguard
+} >/dev/null
+
+released_clients_pay() {
+    local host
+    for host in o1 o2 o3 o4; do nym user account send "$(account_of $host)" 100nym >/dev/null; done
+    { runs_release o1 nym-client && runs_release n4 nym-node; } || fail "o1 or n4 does not run the release"
+    pays o1 n4
+    pays o2 n5
+    buys_from_proxy o1
+    halt o1 && halt o2
+}
+
+# Signers, RPC nodes and the proxy listen on port 443, and gateways do not.
+upgraded_clients_pay() {
+    local host
+    install_on "$shared"/packages/nym-{cli,clients}_*.deb o3 o4
+    for host in o3 o4; do start_capture $host "dst port 443"; done
+    pays o3 n3
+    pays o4 n4
+    buys_from_proxy o3
+    ! grep ^IP "$lab"/o[34]/capture || fail "an upgraded client has contacted a server directly"
+    for host in o3 o4; do stop_capture $host && halt $host; done
 }
 
 roll_gateway_back() {
-    local host gateway address
-    address=$(messages | jq -r .recipient)
-    for host in "${nodes[@]}"; do
-        if [[ $address = *@"$(identity_of "$host")" ]]; then gateway=$host; fi
+    [[ $(on n1 nym-node-rollback) = *$release* ]] || fail "n1 does not run the release"
+    goes_on
+    install_on --reinstall "$shared"/packages/nym-node_*.deb n1
+    ! runs_release n1 nym-node || fail "n1 still runs the release"
+    goes_on
+}
+
+connect_released_daemon() {
+    bridge_on_443
+    start_web
+    prepare_exit
+    eventually 300 "the VPN gateway n5" on laptop sh -c \
+        "rm -rf list; nym-vpnc --folder list -c $(home user)/network.env gateway list | grep $(identity_of n5)"
+    connect_laptop "$shared/released/daemon" "$(home user)/network.env"
+    eventually 60 "the released daemon's tunnel" connects laptop "${far[0]}"
+}
+
+refuses_wrong_network_files() {
+    local change before copy=/var/lib/nym-vpnd/network.env
+    before=$(on laptop cat $copy)
+    for change in 's/^NYXD_CHAIN_ID=.*/&0/' "s/$(contract ECASH)/$(contract GROUP)/" '/^NYXD=/d' d; do
+        sed "$change" "$(home coordinator)/network.env" >"$(home laptop)/network.env"
+        if paste_block laptop "VPN user: renew the network file"; then fail "the change '$change' is accepted"; fi
+        [ "$(on laptop cat $copy)" = "$before" ] || fail "the change '$change' has reached the daemon"
     done
-    [[ $(on "$gateway" nym-node-rollback) = *$release* ]] || fail "$gateway does not run the release"
-    goes_on
-    install_on --reinstall "$shared"/packages/nym-node_*.deb "$gateway"
-    [[ $(on "$gateway" nym-node --version) != *$release* ]] || fail "$gateway still runs the release"
-    goes_on
+}
+
+upgrade_daemon() {
+    start_capture laptop "dst host ${far[0]}"
+    on laptop systemd-run --quiet bash -c "while sleep 0.02; do echo >/dev/udp/${far[0]}/9; done 2>/dev/null"
+    install_on "$shared"/{packages/nym-clients,daemon/nym-vpnd}_*.deb laptop
+    eventually 300 "the upgraded daemon's tunnel" connects laptop "${far[0]}"
+    refuses_wrong_network_files
+    sed 's/$/\r/' "$(home coordinator)/network.env" >"$(home laptop)/network.env"
+    type_on "VPN user: renew the network file" laptop laptop
+    if on laptop cmp -s /var/lib/nym-vpnd/network.env{,~}; then fail "the second renewal has replaced the earlier file"; fi
+    eventually 300 "the tunnel with the renewed file" connects laptop "${far[0]}"
+    # A resumed tunnel does not read the node list.
+    eventually 300 "the daemon's list of gateways" on laptop nym-vpnc gateway list
+    ! grep ^IP "$lab/laptop/capture" || fail "traffic has bypassed the tunnel"
+    on laptop nym-vpnc disconnect >/dev/null
+    eventually 30 "the capture to show unprotected traffic" grep -q ^IP "$lab/laptop/capture"
+    stop_capture laptop
+    halt laptop
 }
 
 upgrade_client() {
@@ -127,88 +234,45 @@ upgrade_client() {
     address=$(messages | jq .recipient)
     halt user && boot user
     install_on "$shared"/packages/nym-{cli,clients}_*.deb user
+    cp "$(home coordinator)/network.env" "$(home user)"
     from_genesis user "newcomer: env"
     has_anchor
+    grep -q ^NYM_GATEWAYS=wss "$(home user)/network.env" || fail "renewing the network file has removed its gateways"
     start_sending
     [ "$(messages | jq .recipient)" = "$address" ] || fail "the client has another address"
 }
 
-second_start_after_upgrade() {
-    install_on "$shared"/packages/nym-clients_*.deb o1
-    second_client_start
-}
-
-connect_released_daemon() {
-    local host
-    for host in n5 n6; do type_block $host "node server: bridge on port 443"; done
-    start_web
-    prepare_exit
-    for host in n5 n6; do
-        eventually 300 "the VPN gateway $host" on laptop sh -c \
-            "rm -rf list; nym-vpnc --folder list -c $(home coordinator)/network.env gateway list | grep $(identity_of $host)"
-    done
-    connect_laptop "$shared/released/daemon" "$(home coordinator)/network.env"
-    eventually 60 "the released daemon's tunnel" connects laptop "${far[0]}"
-}
-
-refuses_wrong_network_files() {
-    local change before copy=/var/lib/nym-vpnd/network.env
-    before=$(on laptop cat $copy)
-    for change in 's/^NYXD_CHAIN_ID=.*/&0/' "s/$(contract ECASH)/$(contract GROUP)/" '/^NYXD=/d' d; do
-        sed "$change" "$(home user)/network.env" >"$(home laptop)/network.env"
-        if paste_block laptop "VPN user: renew the network file"; then fail "the change '$change' is accepted"; fi
-        [ "$(on laptop cat $copy)" = "$before" ] || fail "the change '$change' has reached the daemon"
-    done
-}
-
-upgrade_daemon() {
-    local verified=/var/lib/nym-vpnd/nodes.trust.json
-    start_capture laptop "dst host ${far[0]}"
-    on laptop systemd-run --quiet bash -c "while sleep 0.02; do echo >/dev/udp/${far[0]}/9; done 2>/dev/null"
-    install_on "$shared"/{packages/nym-clients,daemon/nym-vpnd}_*.deb laptop
-    eventually 300 "the upgraded daemon's tunnel" connects laptop "${far[0]}"
-    on laptop test ! -e $verified || fail "the release's network file already has an anchor"
-    refuses_wrong_network_files
-    sed 's/$/\r/' "$(home user)/network.env" >"$(home laptop)/network.env"
-    type_on "VPN user: renew the network file" laptop laptop
-    if on laptop cmp -s /var/lib/nym-vpnd/network.env{,~}; then fail "the second renewal has replaced the earlier file"; fi
-    eventually 300 "the tunnel with the renewed file" connects laptop "${far[0]}"
-    # A resumed tunnel does not read the node list.
-    eventually 300 "the daemon to verify a block" on laptop sh -c "nym-vpnc gateway list && test -s $verified"
-    ! grep ^IP "$lab/laptop/capture" || fail "traffic has bypassed the tunnel"
-    on laptop nym-vpnc disconnect >/dev/null
-    eventually 30 "the capture to show unprotected traffic" grep -q ^IP "$lab/laptop/capture"
-    stop_capture laptop
-    halt laptop
-}
-
 upgrade_from_release() {
-    # That release kept the operators' keys on their servers.
-    # shellcheck disable=SC2034 # make_hosts reads it
-    computers=(coordinator user "${owners[@]}")
+    # Gateways do not relay to the ranges for documentation, so the hosts take one of AS112.
+    # shellcheck disable=SC2034 # address_of reads it
+    subnet=192.175.48
     need tcpdump tcpdump
     prepare_lab
     stage "packages of $release" release_packages
     stage "hosts" make_hosts "$shared/released"
-    stage "certificates" certificates
+    stage "certificates" as_released certificates
     stage "plan and join" as_released plan_and_join
-    # The release's steps make it an exit through its environment.
-    echo 'Defaults env_keep += "NYMNODE_*"' | on n6 tee /etc/sudoers.d/nym >/dev/null
     stage "genesis and services" as_released start_services
     stage "deploy and bond" as_released deploy_and_bond
     stage "check" as_released check_network
-    stage "a paying client" as_released start_client
-    stage "the chain is upgraded" upgrade_released_chain
-    stage "the contracts are migrated" migrate_contracts
-    stage "the signers are upgraded" upgrade_signers
+    stage "a paying client" start_released_client
+    stage "a credential proxy" as_released proxy_beside_node
+    stage "1. the chain is upgraded" upgrade_released_chain
+    stage "2. the signers are upgraded" upgrade_signers
     stage "a signer is rolled back" roll_signer_back
-    stage "the signers name governance keys" name_governance_keys
-    stage "the nodes are upgraded" upgrade_nodes
+    stage "3. no payout waits" no_payout_waits
+    stage "4. the contracts are migrated" migrate_contracts
+    stage "5. the shared key is adopted" adopt_shared_key
+    stage "6. all nodes but one are upgraded" upgrade_nodes n1 n2 n3 n5 n6
+    stage "6. the proxy and the RPC nodes' nginx files" upgrade_other_servers
+    stage "7. gateways are listed" list_gateways
+    stage "the release's clients pay an old and a new gateway" released_clients_pay
+    stage "upgraded clients pay a new and an old gateway" upgraded_clients_pay
+    stage "the last node is upgraded" upgrade_nodes n4
     stage "a gateway is rolled back" roll_gateway_back
-    stage "the client is upgraded" upgrade_client
-    stage "a second start of nym-client" second_start_after_upgrade
     stage "the release's VPN daemon" connect_released_daemon
     stage "the daemon is upgraded" upgrade_daemon
+    stage "the client is upgraded" upgrade_client
     stage "nothing is lost" nothing_is_lost
     print_stages
 }
