@@ -145,6 +145,7 @@ list_gateways() {
 
 # pays HOST GATEWAY: a new client buys a ticketbook, pays that gateway and gets its messages back, and the quorum pays the gateway.
 pays() {
+    # shellcheck disable=SC2034 # new_client and stop_sending read it
     local client=$1 taken
     taken=$(node_earnings "$2" | jq -e .taken)
     cp "$(home coordinator)/network.env" "$(home "$1")"
