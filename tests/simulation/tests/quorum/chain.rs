@@ -30,8 +30,6 @@ pub const EPOCH: Duration = Duration::from_secs(7 * DAY);
 /// Ports from this one on are RPC nodes, each on the loopback interface of its host.
 pub const FIRST_RPC_PORT: u16 = 26_000;
 const CHAIN_ID: &str = "simulation-1";
-/// Between two blocks while no transaction waits.
-const IDLE_BLOCK_TIME: Duration = Duration::from_secs(60);
 
 #[derive(Clone)]
 pub struct Account {
@@ -61,8 +59,9 @@ impl Account {
 }
 
 impl Chain {
-    /// A chain without contracts, on which `admin` has all tokens.
-    pub fn start(admin: &Account) -> Arc<Self> {
+    /// A chain without contracts, on which `admin` has all tokens. A block takes `block_time`, and while no transaction waits it
+    /// begins only after `idle_time`.
+    pub fn start(admin: &Account, block_time: Duration, idle_time: Duration) -> Arc<Self> {
         let (db, modules) = (Db::memory(), vec![Box::new(nyxlet::wasm::Wasm::in_memory().unwrap()) as _]);
         let app = App::open(db.clone(), AppOptions { modules, ..AppOptions::default() }).unwrap();
         let accounts =
@@ -106,17 +105,15 @@ impl Chain {
         tokio::spawn(async move {
             let _production = production;
             loop {
-                let _idle = timeout(IDLE_BLOCK_TIME, producer.has_transactions.notified()).await;
-                sleep(Duration::from_secs(1)).await;
+                let _idle = timeout(idle_time, producer.has_transactions.notified()).await;
+                sleep(block_time).await;
                 producer.make_block().await;
             }
         });
         chain
     }
 
-    pub async fn deploy(&self, admin: &SigningClient) {
-        let mut parameters = Parameters::default();
-        (parameters.epoch, parameters.ceremony_phase) = (EPOCH, Duration::from_secs(180));
+    pub async fn deploy(&self, admin: &SigningClient, parameters: Parameters) {
         let (pool, creator) = (parameters.reward_pool.to_uint_ceil(), admin.address());
         let creators = self.contracts.keys().map(|name| (name.clone(), creator.clone())).collect();
         let deployment = Deployment::new(parameters, self.contracts.clone(), creators, b"salt", creator.clone());
@@ -135,6 +132,13 @@ impl Chain {
             .multi_send(&[(self.contracts["mixnet"].clone(), vec![cosmwasm_std::coin(pool.u128(), DENOM)])], "")
             .await
             .unwrap();
+    }
+
+    /// From now on the group's members advance the epochs.
+    pub async fn appoint_rewarders(&self, admin: &QuorumContracts<SigningClient>) {
+        let group = Some(cosmwasm_std::Addr::unchecked(admin.group.address().as_ref()));
+        let rewarders = nym_mixnet_contract::types::Rewarders { group, ..Default::default() };
+        self.mixnet(admin.ecash.ledger().clone()).update_rewarders(rewarders).await.unwrap();
     }
 
     /// The network, as the host with this RPC node knows it.

@@ -44,7 +44,7 @@ pub struct Findings {
     pub tickets: BTreeMap<usize, (EcashDay, i64)>,
 }
 
-fn alerts(signer: &Signer) -> Vec<String> {
+pub fn alerts(signer: &Signer) -> Vec<String> {
     signer.metrics.lock().as_ref().map_or_else(|| vec!["SignerDown".to_owned()], |metrics| firing(&metrics.render()))
 }
 

@@ -11,8 +11,10 @@ use rand::rngs::OsRng;
 use super::chain::{Chain, FIRST_RPC_PORT};
 use super::servers::Signer;
 
-/// Sends the messages of a ceremony for signers that do not run yet. The contract does not look into keys and dealings.
+/// Makes members of signers that do not run yet, and sends the messages of a ceremony for them. The contract does not look into keys and dealings.
 pub async fn deal(signers: &[Signer], chain: &Chain, admin: &QuorumContracts<SigningClient>) {
+    let group = signers.iter().map(|signer| cw4::Member { addr: signer.account.address(), weight: 1 });
+    admin.group.update_members(group.collect(), &[]).await.unwrap();
     let members: Vec<_> = signers.iter().map(|signer| chain.contracts(&signer.account, FIRST_RPC_PORT)).collect();
     let keys = DealtKeys::deal(signers.len() as u64, (2 * signers.len()).div_ceil(3), &mut OsRng);
     admin.dkg.initiate().await.unwrap();

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::{Duration, SystemTime};
 
 use futures::future::{BoxFuture, LocalBoxFuture, pending};
@@ -20,7 +20,7 @@ use tokio::time::sleep;
 
 use super::chain::{Chain, FIRST_RPC_PORT};
 use super::schedule::NodeFault;
-use crate::system::Machine;
+use crate::system::{Machine, unmetered};
 
 /// Until a program that could not start is started again.
 const RESTART_DELAY: Duration = Duration::from_secs(30);
@@ -30,6 +30,8 @@ pub struct Internet {
     pub chain: Arc<Chain>,
     /// The tickets of every payout that signers were asked to vote for, by proposal.
     pub batches: Mutex<BTreeMap<u64, Vec<Vec<u8>>>>,
+    /// Servers that run no program: by port, the response to each path.
+    pub stand_ins: Mutex<BTreeMap<u16, BTreeMap<String, String>>>,
     network: Arc<Network>,
     /// The runtime that carries all connections, so that they outlive a killed program.
     runtime: Handle,
@@ -43,6 +45,10 @@ pub struct Link {
     pub is_partitioned: AtomicBool,
     /// With the height at which it began.
     pub node_fault: Mutex<Option<(NodeFault, u64)>>,
+    /// The bytes of HTTP in both directions, as a client and as a server, apart from those with the RPC node.
+    pub traffic: AtomicU64,
+    pub chain_traffic: AtomicU64,
+    pub chain_requests: AtomicU64,
 }
 
 /// It runs until it fails to start, and returns the reason.
@@ -61,6 +67,7 @@ impl Internet {
         Arc::new(Self {
             chain,
             batches: Mutex::default(),
+            stand_ins: Mutex::default(),
             network: Network::new(seed),
             runtime: Handle::current(),
             listeners: Mutex::default(),
@@ -73,6 +80,9 @@ impl Internet {
             this: this.clone(),
             is_partitioned: false.into(),
             node_fault: Mutex::default(),
+            traffic: 0.into(),
+            chain_traffic: 0.into(),
+            chain_requests: 0.into(),
         })
     }
 }
@@ -149,21 +159,53 @@ impl Simulator for Link {
     }
 
     fn request(self: Arc<Self>, request: reqwest::Request) -> BoxFuture<'static, reqwest::Response> {
-        let body = request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default();
-        if request.url().port() < Some(FIRST_RPC_PORT) {
-            if request.url().path().contains("redeem") {
-                let batch: BatchRedeemTicketsBody = serde_json::from_slice(body).unwrap();
-                self.internet.batches.lock().insert(batch.proposal_id, batch.included_serial_numbers);
-            }
-            return self.internet.network.clone().request(request);
+        let (url, body) = (request.url(), request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default());
+        let (port, sent) =
+            (url.port().unwrap_or_default(), url.as_str().len() + length(request.headers()) + body.len());
+        let span = tracing::trace_span!("request", %url);
+        if port >= FIRST_RPC_PORT {
+            let request = String::from_utf8(body.to_vec()).unwrap();
+            return Box::pin(async move {
+                sleep(Duration::from_millis(1)).await;
+                let fault = *self.node_fault.lock();
+                let answer = unmetered(|| self.internet.chain.answer(&request, fault));
+                let bytes = sent + answer.as_ref().map_or(0, String::len);
+                tracing::trace!(parent: &span, bytes, request);
+                self.chain_requests.fetch_add(1, SeqCst);
+                self.chain_traffic.fetch_add(bytes as u64, SeqCst);
+                response(answer, 504)
+            });
         }
-        let request = String::from_utf8(body.to_vec()).unwrap();
+        if url.path().contains("redeem") {
+            let batch: BatchRedeemTicketsBody = serde_json::from_slice(body).unwrap();
+            self.internet.batches.lock().insert(batch.proposal_id, batch.included_serial_numbers);
+        }
+        let stand_in = self.internet.stand_ins.lock().get(&port).map(|routes| routes.get(url.path()).cloned());
         Box::pin(async move {
-            sleep(Duration::from_millis(1)).await;
-            let fault = *self.node_fault.lock();
-            let answer = self.internet.chain.answer(&request, fault);
-            let status = if answer.is_some() { 200 } else { 504 };
-            http::Response::builder().status(status).body(answer.unwrap_or_default()).unwrap().into()
+            let response = match stand_in {
+                Some(answer) => {
+                    sleep(Duration::from_millis(20 + u64::from(port % 100))).await;
+                    response(answer, 404)
+                }
+                None => self.internet.network.clone().request(request).await,
+            };
+            let bytes = (sent + length(response.headers())) as u64 + response.content_length().unwrap();
+            tracing::trace!(parent: &span, bytes);
+            for end in [&self].into_iter().chain(self.internet.listeners.lock().get(&port)) {
+                end.traffic.fetch_add(bytes, SeqCst);
+            }
+            response
         })
     }
+}
+
+fn response(body: Option<String>, status_without: u16) -> reqwest::Response {
+    let status = if body.is_some() { 200 } else { status_without };
+    http::Response::builder().status(status).body(body.unwrap_or_default()).unwrap().into()
+}
+
+/// The bytes of an HTTP head with these headers, apart from a URL.
+fn length(headers: &http::HeaderMap) -> usize {
+    let lines = headers.iter().map(|(name, value)| name.as_str().len() + value.len() + ": \r\n".len());
+    "HTTP/1.1 200 OK\r\n\r\n".len() + lines.sum::<usize>()
 }

@@ -24,11 +24,13 @@ mod checkers;
 mod faults;
 mod first_key;
 mod host;
+mod rehearsal;
 mod schedule;
 mod servers;
 mod world;
 
 use std::cell::RefCell;
+use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -37,8 +39,6 @@ use schedule::{Action, DAY, Fault, NodeFault, Schedule, Target};
 use tracing_subscriber::fmt::format::Writer;
 
 use crate::system;
-
-const RUN: &str = "quorum::one_schedule";
 
 thread_local! {
     /// The host that this thread logs for.
@@ -63,6 +63,11 @@ fn one_schedule() {
     let schedule =
         given.unwrap_or_else(|| Schedule::random(setting("NYM_SEED").unwrap_or(1), setting("NYM_DAYS").unwrap_or(30)));
     println!("NYM_SCHEDULE='{}'", serde_json::to_string(&schedule).unwrap());
+    simulate(schedule.seed, async move |root| Box::pin(world::World::run(&schedule, root)).await);
+}
+
+/// Runs `main` on the first simulated thread with a scratch folder, and ends the process.
+fn simulate(seed: u64, main: impl AsyncFnOnce(&Path) + Send + 'static) {
     let stamp: fn(&mut Writer<'_>) -> std::fmt::Result =
         |line| write!(line, "{} {}", time(), NAME.try_with(|name| name.borrow().clone()).unwrap_or_default());
     let filter = tracing_subscriber::EnvFilter::try_from_default_env().unwrap_or_else(|_| "off".into());
@@ -77,10 +82,10 @@ fn one_schedule() {
     }));
     // A new thread has drawn no random numbers yet.
     let simulation = std::thread::Builder::new().stack_size(64 << 20).spawn(move || {
-        system::enter(schedule.seed, setting("NYM_WORKER").map(|index| index.try_into().unwrap()));
+        system::enter(seed, setting("NYM_WORKER").map(|index| index.try_into().unwrap()));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
         tokio::task::LocalSet::new().block_on(&runtime, async {
-            Box::pin(world::World::run(&schedule, &root)).await;
+            main(&root).await;
             std::fs::remove_dir_all(&root).unwrap();
             std::process::exit(0);
         });
@@ -88,14 +93,17 @@ fn one_schedule() {
     simulation.unwrap().join().unwrap();
 }
 
+fn child(test: &str) -> Command {
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args([test, "--exact", "--ignored", "--nocapture"]).env_remove("RUST_LOG");
+    command
+}
+
 /// The events of a run. If it fails, also the promise that it breaks.
 fn run(schedule: &Schedule, worker: Option<usize>) -> (String, Option<String>) {
-    let mut command = Command::new(std::env::current_exe().unwrap());
-    command
-        .args([RUN, "--exact", "--ignored", "--nocapture"])
-        .env("NYM_SCHEDULE", serde_json::to_string(schedule).unwrap());
-    let output =
-        command.envs(worker.map(|index| ("NYM_WORKER", index.to_string()))).env_remove("RUST_LOG").output().unwrap();
+    let mut command = child("quorum::one_schedule");
+    command.env("NYM_SCHEDULE", serde_json::to_string(schedule).unwrap());
+    let output = command.envs(worker.map(|index| ("NYM_WORKER", index.to_string()))).output().unwrap();
     let events = String::from_utf8(output.stdout).unwrap();
     let promise = events.split("\nfailed ").nth(1).and_then(|failure| failure.split([':', '\n']).nth(1));
     let failure = (!output.status.success())

@@ -56,10 +56,28 @@ fn rpc_port(port: u16) -> u16 {
     FIRST_RPC_PORT + port
 }
 
-async fn funded_account(internet: &Internet) -> Account {
+pub async fn funded_account(internet: &Internet) -> Account {
     let account = Account::new();
     internet.chain.set_balance(&account, FUNDS).await;
     account
+}
+
+/// Bonds the node with this identity and HTTP address.
+pub async fn bond(internet: &Internet, account: &Account, key: &SigningKey, http: SocketAddr) {
+    let mixnet = internet.chain.mixnet(internet.chain.contracts(account, FIRST_RPC_PORT).ecash.ledger().clone());
+    let bonding = Bonding {
+        host: http.ip().to_string(),
+        custom_http_port: Some(http.port()),
+        profit_margin_percent: 20,
+        interval_operating_cost: nym_mixnet_contract::constants::DEFAULT_OPERATING_COST,
+        pledge: 100_000_000,
+    };
+    let unsigned = mixnet
+        .prepare_bonding(account.key.address(), &bonding, &bs58::encode(key.verifying_key()).into_string())
+        .await
+        .unwrap();
+    let signature = key.sign(&unsigned.to_bytes().unwrap()).to_vec().into();
+    mixnet.bond(unsigned, signature).await.unwrap();
 }
 
 impl Signer {
@@ -128,7 +146,7 @@ impl Signer {
         }
     }
 
-    fn config(&self) -> Config {
+    pub fn config(&self) -> Config {
         Config::load(&instance::config_file(&self.folder)).unwrap()
     }
 
@@ -209,20 +227,7 @@ impl Gateway {
                 pending().await
             })
         });
-        let mixnet = internet.chain.mixnet(internet.chain.contracts(&account, FIRST_RPC_PORT).ecash.ledger().clone());
-        let bonding = Bonding {
-            host: "127.0.0.1".into(),
-            custom_http_port: Some(port + 100),
-            profit_margin_percent: 20,
-            interval_operating_cost: nym_mixnet_contract::constants::DEFAULT_OPERATING_COST,
-            pledge: 100_000_000,
-        };
-        let unsigned = mixnet
-            .prepare_bonding(account.key.address(), &bonding, &bs58::encode(key.verifying_key()).into_string())
-            .await
-            .unwrap();
-        let signature = key.sign(&unsigned.to_bytes().unwrap()).to_vec().into();
-        mixnet.bond(unsigned, signature).await.unwrap();
+        bond(internet, &account, &key, local(port + 100)).await;
         let mut host = Host::new(name, internet, program);
         host.start();
         Self {

@@ -15,7 +15,7 @@ use tokio::time::sleep;
 
 use super::adversary::Adversary;
 use super::buyers::Buyers;
-use super::chain::{Account, Chain, FIRST_RPC_PORT};
+use super::chain::{Account, Chain, EPOCH, FIRST_RPC_PORT};
 use super::checkers::Findings;
 use super::faults::Ongoing;
 use super::host::Internet;
@@ -61,11 +61,13 @@ impl World {
 
     async fn found(schedule: &Schedule, root: &Path) -> Self {
         let account = Account::new();
-        let chain = Chain::start(&account);
+        let chain = Chain::start(&account, Duration::from_secs(1), Duration::from_secs(60));
         let internet = Internet::new(schedule.seed, chain.clone());
         set_simulator(Some(internet.link()));
         let admin = chain.contracts(&account, FIRST_RPC_PORT);
-        chain.deploy(admin.ecash.ledger()).await;
+        let mut parameters = nym_founding::Parameters::default();
+        (parameters.epoch, parameters.ceremony_phase) = (EPOCH, Duration::from_secs(180));
+        chain.deploy(admin.ecash.ledger(), parameters).await;
         // Whether the contracts were compiled or found in the cache must not change what follows.
         system::reseed(schedule.seed);
 
@@ -74,13 +76,9 @@ impl World {
         for number in 0..schedule.members {
             signers.push(Signer::new(number, root, &internet).await);
         }
-        let members = signers.iter().map(|signer| cw4::Member { addr: signer.account.address(), weight: 1 });
-        admin.group.update_members(members.collect(), &[]).await.unwrap();
         super::first_key::deal(&signers, &chain, &admin).await;
         signers.iter_mut().for_each(|signer| signer.host.start());
-        let group = Some(cosmwasm_std::Addr::unchecked(admin.group.address().as_ref()));
-        let rewarders = nym_mixnet_contract::types::Rewarders { group, ..Default::default() };
-        chain.mixnet(admin.ecash.ledger().clone()).update_rewarders(rewarders).await.unwrap();
+        chain.appoint_rewarders(&admin).await;
 
         let accomplice = |signer: &Signer| (signer.folder.clone(), chain.contracts(&signer.account, FIRST_RPC_PORT));
         let adversary =

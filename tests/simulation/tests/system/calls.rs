@@ -36,6 +36,19 @@ pub(super) fn system_futex(word: &AtomicU32, operation: c_int, value: u32) {
     };
 }
 
+/// The real CPU time of the calling thread, in nanoseconds.
+pub(super) fn thread_cpu_time() -> u64 {
+    let mut time = timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: it writes only to that structure.
+    unsafe {
+        system!(c"clock_gettime", fn(libc::clockid_t, *mut timespec) -> c_int)(
+            libc::CLOCK_THREAD_CPUTIME_ID,
+            &raw mut time,
+        )
+    };
+    duration(&time).as_nanos().try_into().unwrap()
+}
+
 fn fail<T: From<i8>>(error: c_int) -> T {
     // SAFETY: every thread has this variable.
     unsafe { *libc::__errno_location() = error };

@@ -5,8 +5,8 @@ use std::ffi::c_int;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::sync::Mutex;
-use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
 #[derive(Default)]
 pub struct Disk {
@@ -14,6 +14,8 @@ pub struct Disk {
     pub is_full: AtomicBool,
     /// The same while a killed program's destructors run.
     pub is_detached: AtomicBool,
+    /// The bytes of all writes.
+    pub written: AtomicU64,
     /// By inode.
     unsynchronised: Mutex<BTreeMap<u64, Undo>>,
 }
@@ -41,6 +43,7 @@ impl Disk {
         if self.is_full.load(SeqCst) || self.is_detached.load(SeqCst) {
             return false;
         }
+        self.written.fetch_add(count as u64, SeqCst);
         let open = || File::options().read(true).write(true).open(format!("/proc/self/fd/{descriptor}")).unwrap();
         let mut files = self.unsynchronised.lock().unwrap();
         let undo = files.entry(inode).or_insert_with(|| Undo { file: open(), length, overwritten: Vec::new() });

@@ -15,4 +15,4 @@ mod entropy;
 mod threads;
 
 pub use entropy::seed_this_thread;
-pub use threads::{Machine, START, enter, now, reseed, skip};
+pub use threads::{Machine, START, enter, now, reseed, skip, unmetered};

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-use super::calls::system_futex;
+use super::calls::{system_futex, thread_cpu_time};
 use super::disk::Disk;
 
 /// The true time at the start, in seconds since 1970.
@@ -29,6 +29,8 @@ static QUEUES: Mutex<Queues> = Mutex::new(Queues {
 
 thread_local! {
     static CURRENT: Cell<Option<&'static Thread>> = const { Cell::new(None) };
+    /// The CPU time of this thread from which on its work is not counted yet.
+    static COUNTED: Cell<u64> = const { Cell::new(0) };
 }
 
 /// What the threads of one server share.
@@ -37,6 +39,8 @@ pub struct Machine {
     /// Seconds by which its wall clock is ahead.
     pub clock_offset: AtomicI64,
     pub disk: Disk,
+    /// The real CPU time of its threads in nanoseconds, without that of taking turns.
+    pub cpu_time: AtomicU64,
     is_paused: AtomicBool,
     threads: AtomicU32,
 }
@@ -100,6 +104,14 @@ pub fn now() -> Duration {
 /// Lets time pass in which nothing runs.
 pub fn skip(duration: Duration) {
     NOW.fetch_add(duration.as_nanos().try_into().unwrap(), SeqCst);
+}
+
+/// Does work that another machine would do, so that it does not count as this one's CPU time.
+pub fn unmetered<T>(work: impl FnOnce() -> T) -> T {
+    current().unwrap().count_cpu_time();
+    let result = work();
+    COUNTED.set(thread_cpu_time());
+    result
 }
 
 pub(super) fn current() -> Option<&'static Thread> {
@@ -177,6 +189,7 @@ impl Thread {
 
     /// The last thing that it does.
     pub(super) fn end(&self) {
+        self.count_cpu_time();
         CURRENT.set(None);
         self.machine.get().threads.fetch_sub(1, SeqCst);
         self.has_ended.store(1, SeqCst);
@@ -195,10 +208,17 @@ impl Thread {
         }
         let next = Self::next();
         if !std::ptr::eq(next, self) {
-            next.give_turn();
-            self.await_turn();
+            unmetered(|| {
+                next.give_turn();
+                self.await_turn();
+            });
         }
         !self.has_timed_out.swap(false, SeqCst)
+    }
+
+    fn count_cpu_time(&self) {
+        let time = thread_cpu_time();
+        self.machine.get().cpu_time.fetch_add(time - COUNTED.replace(time), SeqCst);
     }
 
     fn next() -> &'static Self {

@@ -1,0 +1,111 @@
+//! What signers use, and the table of it.
+
+use std::fmt;
+use std::ops::{Div, Sub};
+use std::path::Path;
+use std::sync::atomic::Ordering::SeqCst;
+
+use nyxd_client::{Ledger, SigningClient};
+
+use crate::quorum::chain::{DENOM, FUNDS};
+use crate::quorum::servers::{Signer, sql};
+
+/// Each column's heading, and its unit in what is counted.
+const COLUMNS: [(&str, f64); 7] = [
+    ("CPU, s", 1e9),
+    ("stored, MB", 1e6),
+    ("written, MB", 1e6),
+    ("traffic, MB", 1e6),
+    ("RPC requests", 1.0),
+    ("RPC, MB", 1e6),
+    ("fees, NYM", 1e6),
+];
+
+/// A figure for each of the [`COLUMNS`].
+#[derive(Clone, Copy, Default)]
+pub struct Costs([f64; COLUMNS.len()]);
+
+pub struct Table {
+    /// Each kind of work, how often a day has it, and what it costs once.
+    pub day: Vec<(String, u32, Costs)>,
+    pub resharing: Costs,
+    pub signers: u32,
+}
+
+impl Costs {
+    /// The mean of the signers, since their start.
+    pub async fn so_far(signers: &[Signer], chain: &SigningClient) -> Self {
+        let mut mean = Self::default();
+        for Signer { host, account, folder, .. } in signers {
+            let balance = Ledger::balance(chain, account.key.address(), DENOM).await.unwrap().amount;
+            let pages = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size";
+            let database = sql(folder, pages).await.unwrap().cast_unsigned();
+            let counts = [
+                host.machine.cpu_time.load(SeqCst),
+                database + other_files(folder),
+                host.machine.disk.written.load(SeqCst),
+                host.link.traffic.load(SeqCst),
+                host.link.chain_requests.load(SeqCst),
+                host.link.chain_traffic.load(SeqCst),
+                (FUNDS - balance.u128()).try_into().unwrap(),
+            ];
+            mean = mean.plus(1.0 / signers.len() as f64, Self(counts.map(|count| count as f64)));
+        }
+        mean
+    }
+
+    fn plus(self, times: f64, other: Self) -> Self {
+        Self(std::array::from_fn(|column| self.0[column] + times * other.0[column]))
+    }
+}
+
+/// The bytes of a folder without the database, whose files also hold pages that are outdated.
+fn other_files(folder: &Path) -> u64 {
+    let size = |entry: std::fs::DirEntry| match entry.metadata().unwrap() {
+        file if file.is_dir() => other_files(&entry.path()),
+        _ if entry.file_name().to_string_lossy().starts_with("db.sqlite") => 0,
+        file => file.len(),
+    };
+    folder.read_dir().unwrap().flatten().map(size).sum()
+}
+
+impl Sub for Costs {
+    type Output = Self;
+
+    fn sub(self, other: Self) -> Self {
+        self.plus(-1.0, other)
+    }
+}
+
+impl Div<u32> for Costs {
+    type Output = Self;
+
+    fn div(self, count: u32) -> Self {
+        Self(self.0.map(|figure| figure / f64::from(count)))
+    }
+}
+
+impl fmt::Display for Costs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().zip(COLUMNS).try_for_each(|(figure, (_, unit))| write!(f, "{:>13.1}", figure / unit))
+    }
+}
+
+impl fmt::Display for Table {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{:38}{}", "", COLUMNS.map(|(heading, _)| format!("{heading:>13}")).concat())?;
+        let mut sum = Costs::default();
+        for (work, count, once) in &self.day {
+            writeln!(f, "{count:>7} {work:30}{}", Costs::default().plus((*count).into(), *once))?;
+            sum = sum.plus((*count).into(), *once);
+        }
+        writeln!(f, "{:38}{sum}\n{:38}{}", "a day", "the minutes of a resharing", self.resharing)?;
+        let status = std::fs::read_to_string("/proc/self/status").unwrap();
+        let peak = status.split("VmHWM:").nth(1).and_then(|rest| rest.split_whitespace().next()?.parse::<u32>().ok());
+        writeln!(
+            f,
+            "The process, with the chain, had at most {} MB for each signer.",
+            peak.unwrap() / 977 / self.signers
+        )
+    }
+}
