@@ -50,14 +50,17 @@ fn one_size() {
     let size = |name, full| setting(name).map_or(full, |number| u32::try_from(number).unwrap());
     let (signers, nodes) = (size("NYM_SIGNERS", 20), size("NYM_NODES", 1000));
     let (hours, sample) = (size("NYM_HOURS", 1), size("NYM_TICKETS", 200));
-    assert!(nodes % 50 == 0 && hours > 0 && sample > 1, "it needs nodes in fifties, an hour and two tickets");
+    // A gateway registers 200 clients of one address at once.
+    assert!(
+        nodes % 50 == 0 && hours > 0 && (2..=200).contains(&sample),
+        "it needs nodes in fifties, an hour, and 2 to 200 tickets"
+    );
     simulate(1, async move |root| {
         let rehearsal = Box::pin(Rehearsal::found(root, signers, nodes, hours)).await;
         let [book, payout, ticket] = Box::pin(rehearsal.sample(sample)).await;
         Box::pin(rehearsal.add_nodes(nodes)).await;
         let resharing = rehearsal.costs_of(Duration::ZERO, rehearsal.reshare()).await;
         let hour = rehearsal.costs_of(Duration::ZERO, rehearsal.pass_epochs(hours)).await / hours;
-        rehearsal.buy(1).await;
 
         let (rewarded, tickets) = (rehearsal.places.rewarded_set_size().unwrap(), nodes * TICKETS_PER_NODE);
         let day = vec![
@@ -69,12 +72,18 @@ fn one_size() {
         ];
         println!("\nThe mean of {signers} signers, with {nodes} nodes of which {rewarded} are rewarded");
         println!("{}", Table { day, resharing, signers });
+
+        rehearsal.buy(1).await;
+        // The disk is the real one.
+        let alerts: Vec<_> =
+            rehearsal.signers.iter().flat_map(alerts).filter(|alert| alert != "DiskNearlyFull").collect();
+        assert!(alerts.is_empty(), "the signers have alerts: {alerts:?}");
     });
 }
 
 #[test]
 fn a_tiny_rehearsal_passes() {
-    let size = [("NYM_SIGNERS", "2"), ("NYM_NODES", "50"), ("NYM_HOURS", "1"), ("NYM_TICKETS", "5")];
+    let size = [("NYM_SIGNERS", "3"), ("NYM_NODES", "50"), ("NYM_HOURS", "1"), ("NYM_TICKETS", "5")];
     let output = child("quorum::rehearsal::one_size").envs(size).output().unwrap();
     let table = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success() && table.contains("a day"), "{table}");
@@ -202,9 +211,6 @@ impl Rehearsal {
                 let audit = Archive::at(signer.config().epochs_folder()).audit(epoch).expect("the epoch has advanced");
                 let rewarded = audit.rewards.iter().filter(|paid| !paid.operator.is_zero()).count();
                 assert_eq!((rewarded, audit.findings), (self.places.rewarded_set_size().unwrap() as usize, Vec::new()));
-                // The disk is the real one.
-                let alerts = alerts(signer);
-                assert!(alerts.iter().all(|alert| alert == "DiskNearlyFull"), "{} has {alerts:?}", signer.host.name);
             }
             event!("epoch {epoch} is rewarded, and every signer has verified it");
         }
