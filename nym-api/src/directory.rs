@@ -284,28 +284,36 @@ impl Directory {
         Ok(())
     }
 
-    /// Asks the nodes whose turn it is. Those that do not answer keep nobody waiting but for a place.
+    /// Asks the nodes whose turn it is. Those that do not answer keep nobody waiting but for a place. Finding those nodes and
+    /// publishing both pass all nodes, so neither is done for each answer.
     async fn ask_nodes(&self) {
-        let mut asked = FuturesUnordered::new();
+        let (mut asked, mut has_news) = (FuturesUnordered::new(), false);
         loop {
             let due = self.records.lock().begin(Instant::now(), AT_ONCE - asked.len());
             asked.extend(due.into_iter().map(|(node_id, node)| self.ask(node_id, node)));
-            tokio::select! {
-                Some(()) = asked.next() => if asked.is_empty() {
+            if asked.is_empty() {
+                if std::mem::take(&mut has_news) {
                     self.publish();
-                },
-                () = tokio::time::sleep(TURN) => {}
+                }
+                tokio::time::sleep(TURN).await;
             }
+            let answers = async {
+                while let Some(is_news) = asked.next().await {
+                    has_news |= is_news;
+                }
+            };
+            let _some_may_be_slow = tokio::time::timeout(TURN, answers).await;
         }
     }
 
-    async fn ask(&self, node_id: NodeId, node: NymNode) {
+    /// Returns false if there is nothing new to publish.
+    async fn ask(&self, node_id: NodeId, node: NymNode) -> bool {
         let answer = self.asker.poll(&node).await;
         if let Err(error) = &answer {
             tracing::debug!(node_id, %error, "cannot fetch a node's self-description");
         }
-        let Some((registry, _)) = self.registry.lock().clone() else { return };
-        self.records.lock().note(node_id, &node, answer, Instant::now(), registry.describe_every());
+        let Some((registry, _)) = self.registry.lock().clone() else { return false };
+        self.records.lock().note(node_id, &node, answer, Instant::now(), registry.describe_every())
     }
 
     /// Publishes new descriptions every `look`, and saves each new snapshot, also the last one at the end.
@@ -314,6 +322,7 @@ impl Directory {
         let mut goes_on = true;
         while goes_on {
             goes_on = shutdown.sleep(look).await;
+            self.asker.forget_old();
             self.publish();
             let Ok(served) = self.snapshot() else { continue };
             if saved.replace(served.clone()).is_none_or(|before| !Arc::ptr_eq(&before, &served)) {

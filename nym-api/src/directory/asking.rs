@@ -105,10 +105,17 @@ impl Asker {
         described
     }
 
+    /// Frees the descriptions that no poll would repeat any more.
+    pub(super) fn forget_old(&self) {
+        self.recent.lock().retain(|_, (at, _)| at.elapsed() < UNSIGNED_VALIDITY);
+    }
+
     fn recent(&self, identity: &str) -> Option<Description> {
-        let mut recent = self.recent.lock();
-        recent.retain(|_, (at, _)| at.elapsed() < UNSIGNED_VALIDITY);
-        recent.get(identity).map(|(_, description)| description.clone())
+        let recent = self.recent.lock();
+        recent
+            .get(identity)
+            .filter(|(at, _)| at.elapsed() < UNSIGNED_VALIDITY)
+            .map(|(_, description)| description.clone())
     }
 
     async fn ask_everything(&self, node: &NymNode) -> Result<Description, AskingError> {

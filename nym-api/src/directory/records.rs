@@ -77,7 +77,7 @@ impl Records {
         true
     }
 
-    /// Takes an answer. A node that gave one is asked again after `every`.
+    /// Takes an answer. A node that gave one is asked again after `every`. Returns false if it has only repeated itself.
     pub(crate) fn note(
         &mut self,
         node_id: NodeId,
@@ -85,9 +85,11 @@ impl Records {
         answer: Result<Description, AskingError>,
         now: Instant,
         every: Duration,
-    ) {
+    ) -> bool {
         // It may have left or moved meanwhile.
-        let Some(record) = self.0.get_mut(&node_id).filter(|record| record.node == *asked) else { return };
+        let Some(record) = self.0.get_mut(&node_id).filter(|record| record.node == *asked) else { return false };
+        let is_news =
+            answer.as_ref().ok().is_none_or(|new| record.said.as_ref().is_none_or(|(said, _)| **said != *new));
         match answer {
             Ok(description) => {
                 record.said = Some((Arc::new(description), now + KEPT));
@@ -100,6 +102,7 @@ impl Records {
                 record.failures = record.failures.saturating_add(1);
             }
         }
+        is_news
     }
 
     /// What nodes say of themselves.
@@ -154,7 +157,8 @@ mod tests {
         records.follow([&bond].into_iter(), start);
         assert_eq!(due(&records, start), [1]);
         let said = description([1; 32], [7; 32], Default::default());
-        records.note(1, &bond.node, Ok(said.clone()), start, EVERY);
+        let are_news = [(); 2].map(|()| records.note(1, &bond.node, Ok(said.clone()), start, EVERY));
+        assert_eq!(are_news, [true, false]);
         assert!(due(&records, start + EVERY - FIRST_REST).is_empty());
 
         let mut now = start + EVERY;
