@@ -22,6 +22,7 @@ use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_keyfiles::FileError;
 use nyxd_client::machine_time;
 use parking_lot::Mutex;
+use sha2::{Digest as _, Sha256};
 pub(crate) use stress::StressTests;
 
 use crate::config::Config;
@@ -291,6 +292,11 @@ impl Scoreboard {
             self.days.change(note).await;
         }
     }
+}
+
+/// What two members compare instead of their indices.
+pub(crate) fn digest(index: &[ReportEntry]) -> String {
+    hex::encode(index.iter().fold(Sha256::new(), |digest, entry| digest.chain_update(entry.hash.0)).finalize())
 }
 
 #[cfg(test)]

@@ -22,6 +22,7 @@ use super::ecash::OutputQuery;
 use super::handler::route;
 use super::openapi::{BodyRefusal, Refusal};
 use crate::error::{ApiError, ApiResult};
+use crate::scores::digest;
 use crate::service::Roles;
 
 /// Which day is wanted.
@@ -32,6 +33,14 @@ struct DateQuery {
     #[serde(with = "nym_api_requests::encoding::date")]
     #[param(value_type = String)]
     date: EcashDay,
+}
+
+/// What the asker has already.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct IndexQuery {
+    /// The SHA-256 of a list's hashes, in hex. The response is empty if it would be that list.
+    unless: Option<String>,
 }
 
 pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
@@ -63,10 +72,15 @@ async fn score(State(roles): State<Arc<Roles>>, Path(node_id): Path<u32>) -> Jso
 }
 
 /// The reports that count in an epoch, as far as this API has them.
-#[utoipa::path(get, path = "/v1/scores/epochs/{epoch}", tag = "scores", params(("epoch" = u32, Path)),
+#[utoipa::path(get, path = "/v1/scores/epochs/{epoch}", tag = "scores", params(("epoch" = u32, Path), IndexQuery),
     responses((status = 200, body = Vec<ReportEntry>), Refusal))]
-async fn report_index(State(roles): State<Arc<Roles>>, Path(epoch): Path<u32>) -> Json<Vec<ReportEntry>> {
-    Json(roles.scores.index(epoch))
+async fn report_index(
+    State(roles): State<Arc<Roles>>,
+    Path(epoch): Path<u32>,
+    Query(query): Query<IndexQuery>,
+) -> Json<Vec<ReportEntry>> {
+    let index = roles.scores.index(epoch);
+    Json(if query.unless.is_some_and(|known| known == digest(&index)) { Vec::new() } else { index })
 }
 
 /// A report as its monitor has signed it, by its SHA-256 in base58.

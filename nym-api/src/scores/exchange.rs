@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_api_requests::scores::{Misconduct, MonitorId, Monitors, Report, ReportHash, WINDOW};
+use nym_api_requests::scores::{Misconduct, MonitorId, Monitors, Report, ReportEntry, ReportHash, WINDOW};
 use nym_api_requests::{ClientError, NymApiClient};
 use tokio::time::timeout;
 
-use super::Scoreboard;
+use super::{Scoreboard, digest};
 
 /// For all that is asked of one member at a time; the rest comes next time.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -40,10 +40,11 @@ impl Scoreboard {
     }
 
     async fn copy_from(&self, peer: Option<MonitorId>, api: &NymApiClient, epoch: u32) -> Result<(), ClientError> {
-        let monitors = self.monitors();
+        let (monitors, own) = (self.monitors(), self.index(epoch));
         // Older ones count only while there are no newer ones.
-        let oldest = self.index(epoch).last().map_or(0, |newest| newest.epoch.saturating_sub(WINDOW));
-        for entry in api.report_index(epoch).await? {
+        let oldest = own.last().map_or(0, |newest| newest.epoch.saturating_sub(WINDOW));
+        let (path, query) = (format!("v1/scores/epochs/{epoch}"), [("unless", digest(&own))]);
+        for entry in api.get_json::<Vec<ReportEntry>>(&path, &query).await? {
             tokio::task::consume_budget().await;
             if entry.epoch < oldest || !monitors.contains(entry.monitor) || !self.archive.wants(&entry) {
                 continue;
