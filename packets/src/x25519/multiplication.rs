@@ -1,8 +1,8 @@
 //! Multiplications of points that are given and wanted as u-coordinates, one or many, as fast as the processor can.
 //!
-//! The definition is the ladder of RFC 7748, which takes any 32 bytes for a u-coordinate. Processors with AVX-512 IFMA
-//! climb it faster, and eight at once. With AVX2 alone four ladders run at once, and single products come from s2n-bignum. For a
-//! factor or processor that it lacks, the curve's Edwards form is used, because several doublings share an addition there.
+//! The definition is the ladder of RFC 7748, which takes any 32 bytes for a u-coordinate. On x86-64, `engine` chooses
+//! among vector code for it and s2n-bignum's single products. For a factor or processor that the latter lacks, the curve's
+//! Edwards form is used, because several doublings share an addition there.
 //! The same bytes come out for every point of the curve:
 //!
 //! - Both points with a u-coordinate have an Edwards form. Which of them is taken does not matter, since u(−P) = u(P).
@@ -19,9 +19,6 @@ use curve25519_dalek::constants::X25519_BASEPOINT;
 use curve25519_dalek::scalar::clamp_integer;
 use curve25519_dalek::{EdwardsPoint, MontgomeryPoint, Scalar};
 use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
-
-#[cfg(target_arch = "x86_64")]
-use super::{avx2, encoding::Factors, ifma, s2n};
 
 /// A point, which remembers its Edwards form once that was needed.
 #[derive(Clone, Debug)]
@@ -44,6 +41,15 @@ impl Point {
     /// A point whose Edwards form is known, also to all its clones: finding it takes an inversion and a square root.
     pub(crate) fn of_edwards(point: EdwardsPoint) -> Self {
         Self { u: point.to_montgomery().to_bytes(), edwards: OnceLock::from(Some(point)) }
+    }
+
+    #[cfg(target_arch = "x86_64")]
+    pub(super) const fn u(&self) -> &[u8; 32] {
+        &self.u
+    }
+
+    pub(super) fn is_base(&self) -> bool {
+        self.u == X25519_BASEPOINT.0
     }
 
     /// Nothing for points of the twist.
@@ -72,44 +78,15 @@ pub(crate) fn multiply(point: &Point, factor: Factor) -> [u8; 32] {
 
 /// The u-coordinates of all products, in a time that does not depend on the factors.
 pub(crate) fn multiply_all(products: &[Product<'_>]) -> Vec<[u8; 32]> {
-    Engine::of_this_machine().multiply_all(products)
-}
-
-/// Ways to multiply.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Engine {
     #[cfg(target_arch = "x86_64")]
-    Ifma,
-    #[cfg(target_arch = "x86_64")]
-    Avx2,
-    Portable,
-}
-
-impl Engine {
-    fn of_this_machine() -> Self {
-        #[cfg(target_arch = "x86_64")]
-        if ifma::is_available() {
-            return Self::Ifma;
-        } else if is_x86_feature_detected!("avx2") {
-            return Self::Avx2;
-        }
-        Self::Portable
-    }
-
-    fn multiply_all(self, products: &[Product<'_>]) -> Vec<[u8; 32]> {
-        match self {
-            #[cfg(target_arch = "x86_64")]
-            Self::Ifma => in_lanes(products, ifma::multiply_eights, by_ifma),
-            #[cfg(target_arch = "x86_64")]
-            Self::Avx2 => in_lanes(products, avx2::multiply_fours, by_s2n),
-            Self::Portable => products.iter().map(by_ladder).collect(),
-        }
-    }
+    return super::engine::FASTEST.multiply_all(products);
+    #[cfg(not(target_arch = "x86_64"))]
+    products.iter().map(by_ladder).collect()
 }
 
 impl Factor {
     #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only vector code takes the bytes"))]
-    fn integer(&self) -> Zeroizing<[u8; 32]> {
+    pub(super) fn integer(&self) -> Zeroizing<[u8; 32]> {
         Zeroizing::new(match self {
             Self::Clamped(bytes) => clamp_integer(*bytes),
             Self::Reduced(scalar) => scalar.to_bytes(),
@@ -117,49 +94,10 @@ impl Factor {
     }
 }
 
-#[cfg(target_arch = "x86_64")]
-fn by_ifma(product: &Product<'_>) -> [u8; 32] {
-    match product {
-        (point, Factor::Clamped(_)) if point.u == X25519_BASEPOINT.0 => by_s2n(product),
-        (point, factor) => ifma::multiply_one((&point.u, &factor.integer())),
-    }
-}
-
-#[cfg(target_arch = "x86_64")]
-fn by_s2n(product: &Product<'_>) -> [u8; 32] {
-    match product {
-        _ if !s2n::is_available() => by_edwards_form(product),
-        (point, Factor::Clamped(bytes)) if point.u == X25519_BASEPOINT.0 => s2n::multiply_base(bytes),
-        (point, Factor::Clamped(bytes)) => s2n::multiply(&point.u, bytes),
-        (_, Factor::Reduced(_)) => by_edwards_form(product),
-    }
-}
-
-/// One or two products beyond the full groups are made `singly`. With more, the last one is repeated to fill a group.
-#[cfg(target_arch = "x86_64")]
-fn in_lanes<const LANES: usize>(
-    products: &[Product<'_>],
-    multiply: impl Fn(&[[Factors<'_>; LANES]]) -> Vec<[[u8; 32]; LANES]>,
-    singly: fn(&Product<'_>) -> [u8; 32],
-) -> Vec<[u8; 32]> {
-    let beyond = products.len() % LANES;
-    let (grouped, rest) = products.split_at(products.len() - if beyond <= 2 { beyond } else { 0 });
-    let integers: Vec<_> = grouped.iter().map(|(_, factor)| factor.integer()).collect();
-    let mut factors: Vec<_> =
-        grouped.iter().zip(&integers).map(|((point, _), integer)| (&point.u, &**integer)).collect();
-    if let Some(last) = factors.last() {
-        factors.resize(factors.len().next_multiple_of(LANES), *last);
-    }
-    let mut results = multiply(factors.as_chunks().0).into_flattened();
-    results.truncate(grouped.len());
-    results.extend(rest.iter().map(singly));
-    results
-}
-
 #[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "without AVX2 the ladder is faster"))]
-fn by_edwards_form(product: &Product<'_>) -> [u8; 32] {
+pub(super) fn by_edwards_form(product: &Product<'_>) -> [u8; 32] {
     let (point, factor) = product;
-    if point.u == X25519_BASEPOINT.0 {
+    if point.is_base() {
         return by_ladder(product);
     }
     match (point.edwards(), factor) {
@@ -170,8 +108,8 @@ fn by_edwards_form(product: &Product<'_>) -> [u8; 32] {
 }
 
 /// The definition, but for the base, of whose multiples there is a table.
-fn by_ladder((point, factor): &Product<'_>) -> [u8; 32] {
-    let is_base = point.u == X25519_BASEPOINT.0;
+pub(super) fn by_ladder((point, factor): &Product<'_>) -> [u8; 32] {
+    let is_base = point.is_base();
     let point = MontgomeryPoint(point.u);
     let product = match factor {
         Factor::Clamped(bytes) if is_base => MontgomeryPoint::mul_base_clamped(*bytes),
@@ -190,12 +128,13 @@ mod tests {
     use super::*;
     use crate::sphinx::unusual;
 
-    fn engines() -> Vec<Engine> {
-        let mut engines = vec![Engine::Portable];
+    type Multiply = Box<dyn Fn(&[Product<'_>]) -> Vec<[u8; 32]>>;
+
+    fn engines() -> Vec<Multiply> {
+        let mut engines: Vec<Multiply> = vec![Box::new(|products| products.iter().map(by_ladder).collect())];
         #[cfg(target_arch = "x86_64")]
-        {
-            engines.extend(is_x86_feature_detected!("avx2").then_some(Engine::Avx2));
-            engines.extend(ifma::is_available().then_some(Engine::Ifma));
+        for engine in super::super::engine::all() {
+            engines.push(Box::new(move |products| engine.multiply_all(products)));
         }
         engines
     }
@@ -207,7 +146,7 @@ mod tests {
             let (mut integer, mut u) = (X25519_BASEPOINT.0, X25519_BASEPOINT.0);
             for round in 0..1000 {
                 let point = Point::new(u);
-                let products = engine.multiply_all(&vec![(&point, Factor::Clamped(integer)); 4]);
+                let products = engine(&vec![(&point, Factor::Clamped(integer)); 4]);
                 (integer, u) = (products[round % 4], integer);
             }
             assert_eq!(hex::encode(integer), "684cf59ba83309552800ef566f2f4d3c1c3887c49360e3875f2eb94d99532c51");
@@ -231,14 +170,10 @@ mod tests {
         };
         let expected: Vec<_> = products.iter().map(definition).collect();
         assert_eq!(products.iter().map(by_edwards_form).collect::<Vec<_>>(), expected);
-        for engine in engines() {
+        for (index, engine) in engines().into_iter().enumerate() {
             for len in (1..=9).chain([19, 32]) {
                 let batches = products.chunks(len);
-                assert_eq!(
-                    batches.flat_map(|batch| engine.multiply_all(batch)).collect::<Vec<_>>(),
-                    expected,
-                    "{engine:?}"
-                );
+                assert_eq!(batches.flat_map(&engine).collect::<Vec<_>>(), expected, "engine {index}");
             }
         }
     }

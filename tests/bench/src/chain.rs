@@ -105,7 +105,7 @@ async fn executions(nyxlet: &Path, cw20: &[u8], peer: Option<&Path>) -> Result<R
         None => None,
     };
     let row = Row::figure("cw20 transfers over RPC, blocks of 0.2 s", ours, "tx/s");
-    Ok(row.against_rate(theirs).at_least_times(3.5))
+    Ok(row.against_rate(theirs).at_least_times(5.0))
 }
 
 async fn execution_rate(target: &Target<'_>, cw20: &[u8]) -> Result<f64> {

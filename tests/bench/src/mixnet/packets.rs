@@ -15,7 +15,7 @@ use sphinx_packet::route::{Destination as PeerDestination, DestinationAddressByt
 use sphinx_packet::{SphinxPacket, SphinxPacketBuilder};
 
 use super::unwrap::unwrap_batch;
-use crate::row::{Row, median};
+use crate::row::{Row, median, median_round};
 
 const HOPS: usize = 4;
 /// Packets that a node unwraps together.
@@ -71,6 +71,7 @@ pub fn measure() -> Result<(Vec<Row>, impl Fn() -> Result<f64>)> {
         rates[3].push(rate(60, 1, || Ok(build()?))?);
         rates[4].push(rate(20, 1, peer_build)?);
     }
+    let [batched, singly] = median_round(rates[1].iter().zip(&rates[0]).map(|(many, one)| [*many, *one]).collect());
     let [one, together, peer_unwraps, with_ack, peer_builds] = rates.map(median);
     let row = |work: &str, ours, peer, times| {
         Row::figure(work, ours, "/s/core").against_rate(Some(peer)).at_least_times(times)
@@ -78,6 +79,7 @@ pub fn measure() -> Result<(Vec<Row>, impl Fn() -> Result<f64>)> {
     let rows = vec![
         row("packets unwrapped one by one", one, peer_unwraps, 1.8),
         row("packets unwrapped 32 at a time", together, peer_unwraps, 2.5),
+        row("packets unwrapped 32 at a time; peer: one by one", batched, singly, 1.0),
         row("packets built with their acks", with_ack, peer_builds, 2.0),
     ];
     let key = nodes[0].clone();
