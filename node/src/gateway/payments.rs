@@ -272,7 +272,9 @@ impl Payments {
         let verifier = if is_lenient { &self.lenient_verifier } else { &self.verifier };
         let (verifier, now) = (verifier.clone(), self.clock.now().await);
         let (generations, ledger) = (self.keys.accepted(), self.ledger.clone());
-        let verified = self.compute(move || -> Result<_, Refusal> {
+        let worker = self.workers.clone().acquire_owned().await.map_err(|_| Refusal::Busy)?;
+        let verified = nym_io::runtime::spawn_blocking(move || -> Result<_, Refusal> {
+            let _worker = worker;
             let mut data = CredentialSpendingData::from_bytes(&bytes).map_err(Rejection::InvalidTicket)?;
             data.payment.check_shape().map_err(Rejection::InvalidTicket)?;
             let serial = data.payment.serial_numbers().first().copied().ok_or(Refusal::Spent)?;
@@ -289,16 +291,6 @@ impl Payments {
             Ok(Payment { data, bytes, serial, receipt, is_repeated })
         });
         verified.await.unwrap_or(Err(Refusal::Busy))
-    }
-
-    /// Runs curve arithmetic on one of the workers.
-    async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-        let worker = self.workers.clone().acquire_owned().await.ok()?;
-        let computing = nym_io::runtime::spawn_blocking(move || {
-            let _worker = worker;
-            work()
-        });
-        computing.await.ok()
     }
 
     async fn is_suspect(&self, serial: &SerialNumber) -> bool {

@@ -8,13 +8,13 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ClientError, ErrorCode, ProviderError};
-use nym_ecash::{CredentialSpendingData, SerialNumber};
+use nym_ecash::SerialNumber;
 use nym_io::clock;
-use serde_json::value::to_raw_value;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::Payments;
+use super::encoded::transcode;
 use crate::gateway::ledger::{Committee, Opinion, Sale, SignerId};
 use crate::gateway::store::Item;
 
@@ -101,10 +101,7 @@ impl Payments {
                 Some(bytes) => bytes,
                 None => self.store.payment(serial).await.ok_or(Failure::Ticket)?,
             };
-            self.compute(move || to_raw_value(&CredentialSpendingData::from_bytes(&bytes).ok()?).ok())
-                .await
-                .flatten()
-                .ok_or(Failure::Ticket)
+            transcode(&bytes).ok_or(Failure::Ticket)
         };
         let opinion = match self.provider.present_encoded(slot.get_or_try_init(load).await?, signer).await {
             Ok(answer) if answer.is_on_record() => Opinion::Accepted,
