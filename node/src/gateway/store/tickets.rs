@@ -159,3 +159,92 @@ fn import(ledger: &mut Ledger, mut tickets: Vec<(SerialNumber, TicketV1)>) -> Re
 fn damaged(error: impl std::fmt::Display) -> redb::Error {
     redb::Error::Corrupted(format!("the ticket ledger: {error}"))
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
+
+    use std::io;
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use cosmwasm_std::Coin;
+    use nym_api_requests::payouts::BatchStatus;
+    use nyxd_client::ecash::contract::types::Payment;
+    use redb::backends::InMemoryBackend;
+    use redb::{Database, StorageBackend};
+    use sha2::{Digest, Sha384};
+
+    use super::*;
+
+    /// Counts the bytes that are read and written.
+    #[derive(Debug)]
+    struct Counting(InMemoryBackend, Arc<AtomicUsize>);
+
+    impl StorageBackend for Counting {
+        fn len(&self) -> io::Result<u64> {
+            self.0.len()
+        }
+
+        fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+            self.1.fetch_add(out.len(), Ordering::Relaxed);
+            self.0.read(offset, out)
+        }
+
+        fn set_len(&self, len: u64) -> io::Result<()> {
+            self.0.set_len(len)
+        }
+
+        fn sync_data(&self) -> io::Result<()> {
+            Ok(())
+        }
+
+        fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+            self.1.fetch_add(data.len(), Ordering::Relaxed);
+            self.0.write(offset, data)
+        }
+    }
+
+    /// The bytes that a database without a cache moves to take 20 tickets and have them paid, while so many others wait.
+    fn traffic(waiting: usize) -> usize {
+        let bytes = Arc::new(AtomicUsize::new(0));
+        let backend = Counting(InMemoryBackend::new(), bytes.clone());
+        let database = Database::builder().set_cache_size(0).create_with_backend(backend).unwrap();
+        let commit = |ledger: &mut Ledger| {
+            let (transaction, changes) = (database.begin_write().unwrap(), ledger.begin_write().unwrap());
+            write(&transaction, &changes).unwrap();
+            transaction.commit().unwrap();
+            ledger.end_write(changes, true);
+        };
+        let take = |ledger: &mut Ledger, number: usize| {
+            let serial: SerialNumber = Sha384::digest(number.to_be_bytes()).into();
+            let (spent, stage) = (EcashDay::containing(86_400).unwrap(), Stage::Waiting(Box::default()));
+            ledger.add(serial, Ticket { spent, receipt: None, stage }, Some(vec![7; 1278]));
+            serial
+        };
+        let mut ledger = Ledger::restore(Document::default(), None);
+        (0..waiting).for_each(|number| _ = take(&mut ledger, number));
+        commit(&mut ledger);
+
+        bytes.store(0, Ordering::Relaxed);
+        let mut batch = Vec::new();
+        for number in waiting..waiting + 20 {
+            let serial = take(&mut ledger, number);
+            commit(&mut ledger);
+            ledger.note(serial, SignerId::of("signer"), Opinion::Accepted);
+            batch.push(serial);
+        }
+        ledger.begin_batch(batch, 0);
+        commit(&mut ledger);
+        ledger.note_status(&BatchStatus::Paid(Payment { amount: Coin::new(1_u128, "unym"), height: 1 }), 0);
+        commit(&mut ledger);
+        assert_eq!(ledger.earnings().paid, 20);
+        bytes.load(Ordering::Relaxed)
+    }
+
+    #[test]
+    fn other_tickets_add_to_the_work_for_one_only_by_the_depth_of_the_trees() {
+        let (few, many) = (traffic(500), traffic(10_000));
+        assert!(many < 2 * few, "{few} bytes among 500 tickets, and {many} among 10,000");
+    }
+}
