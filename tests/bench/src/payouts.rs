@@ -2,14 +2,16 @@
 
 mod table;
 
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use cpu_time::ThreadTime;
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use localnet::{Account, Localnet, Setup};
 use mixnet_rig::gateway::{GatewayProcess, TicketCounts};
-use nym_ecash::{TICKETBOOK_SIZE, TicketType};
+use nym_ecash::{CredentialSpendingData, TICKETBOOK_SIZE, TicketType};
 use nyxd_client::chain_time;
 use rand::rngs::OsRng;
 use test_support::process::{peak_megabytes, processor_seconds};
@@ -26,6 +28,8 @@ const CLIENTS: usize = 8;
 /// The longest time without any change in the gateway's counts.
 const PATIENCE: Duration = Duration::from_secs(300);
 const POLL: Duration = Duration::from_millis(100);
+/// Between two samples of the host's speed.
+const SAMPLE: Duration = Duration::from_millis(50);
 const DAY: u32 = 86_400;
 
 /// All rows.
@@ -36,16 +40,18 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let (few, many) = (options.tickets / 10, options.tickets);
     let small = volume(options, &network, &network.accounts.providers[0], few).await?;
     let large = volume(options, &network, &network.accounts.providers[1], many).await?;
-    let linear = |what: &str, unit: &str, of: fn(&Cost) -> f64| {
-        let work = format!("{what} a ticket: {:.1} {unit} of {many}, {:.1} {unit} of {few}", of(&large), of(&small));
-        Row::new(work, of(&large) / of(&small), "times", Goal::Below(1.2))
+    let linear = |what: &str, unit: &str, limit: f64, of: fn(&Cost) -> f64| {
+        let work = format!("{what} a ticket: {:.2} {unit} of {many}, {:.2} of {few}", of(&large), of(&small));
+        Row::new(work, of(&large) / of(&small), "times", Goal::Below(limit))
     };
     let per_day = f64::from(DAY) * 1e3 / large.wall_ms;
     rows.extend([
         Row::figure(format!("{many} tickets taken, confirmed and paid, 1 signer"), per_day, "/day"),
-        linear("time", "ms", |cost| cost.wall_ms),
-        linear("gateway CPU", "ms", |cost| cost.processor_ms),
-        linear("gateway memory", "kB", |cost| cost.kilobytes),
+        linear("time", "ms", 1.2, |cost| cost.wall_ms),
+        Row::figure(format!("gateway CPU a ticket, of {few}"), small.processor_ms, "ms"),
+        Row::figure(format!("gateway CPU a ticket, of {many}"), large.processor_ms, "ms"),
+        linear("gateway CPU", "decodings", 1.1, |cost| cost.processor_ms / cost.decoding_ms),
+        linear("gateway memory", "kB", 1.2, |cost| cost.kilobytes),
         table::measure(options, &network).await?,
     ]);
     network.discard().await?;
@@ -120,6 +126,8 @@ async fn confirmation(options: &Options) -> Result<Row> {
 struct Cost {
     wall_ms: f64,
     processor_ms: f64,
+    /// The CPU time of a fixed piece of work in the same interval. In this unit, costs do not depend on the host's drift.
+    decoding_ms: f64,
     /// Growth of the gateway's peak resident memory.
     kilobytes: f64,
 }
@@ -129,16 +137,31 @@ async fn volume(options: &Options, network: &Localnet, account: &Account, count:
     let (gateway, payments) = prepare(options, network, account, count).await?;
     tracing::info!("taking {count} tickets from the payment to the payout");
     let (pid, paid_before) = (gateway.pid(), network.quorum.ecash.pool().await?.tickets_paid);
+    let ((measuring, ended), payment) = (mpsc::channel(), payments[0].clone());
+    let decoding = tokio::task::spawn_blocking(move || decoding_ms(&payment, &ended));
     let (began, processor, memory) = (Instant::now(), processor_seconds(pid)?, peak_megabytes(pid)?);
     join_all(payments.chunks(payments.len().div_ceil(CLIENTS)).map(|payments| pay(&gateway, payments))).await;
     until(&gateway, POLL, |tickets| tickets.unconfirmed == 0).await?;
     network.warp_to(chain_time(network.queries()).await? + i64::from(DAY)).await?;
     until(&gateway, POLL, |tickets| tickets.waiting == 0).await?;
     let used = [began.elapsed().as_secs_f64(), processor_seconds(pid)? - processor, peak_megabytes(pid)? - memory];
+    drop(measuring);
     let paid = network.quorum.ecash.pool().await?.tickets_paid - paid_before;
     ensure!(paid == u64::from(count), "the contract paid {paid} of {count} tickets: {}", gateway.earnings().await);
     let [wall_ms, processor_ms, kilobytes] = used.map(|total| total * 1e3 / f64::from(count));
-    Ok(Cost { wall_ms, processor_ms, kilobytes })
+    Ok(Cost { wall_ms, processor_ms, decoding_ms: decoding.await??, kilobytes })
+}
+
+/// The mean CPU time for decoding a payment, sampled until the channel closes. Like most of a gateway's work, that is curve
+/// arithmetic. Alternating rounds would cancel the drift too, but their pauses would let the signer work off its backlog.
+fn decoding_ms(payment: &[u8], ended: &mpsc::Receiver<()>) -> Result<f64> {
+    let (mut spent, mut samples) = (Duration::ZERO, 0_u32);
+    while ended.recv_timeout(SAMPLE) == Err(RecvTimeoutError::Timeout) {
+        let began = ThreadTime::now();
+        std::hint::black_box(CredentialSpendingData::from_bytes(payment)?);
+        (spent, samples) = (spent + began.elapsed(), samples + 1);
+    }
+    Ok(spent.as_secs_f64() * 1e3 / f64::from(samples))
 }
 
 /// Signers that are processes, and poll for ceremonies and spent tickets as rarely as an operator's.
