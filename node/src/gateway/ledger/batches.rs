@@ -65,12 +65,13 @@ impl Ledger {
         Some(self.totals.last_payout.filter(|_| !self.is_idle())?.saturating_add(PAYOUT_INTERVAL))
     }
 
-    /// The candidates among the next [`MAX_BATCH`] waiting tickets. `None` if those are fewer and none is due.
+    /// The candidates among the next [`MAX_BATCH`] waiting tickets. `None` if those are fewer and none is due, or if only the
+    /// signers' backlog is left.
     pub(crate) fn candidates(&self, from: u64) -> Option<Candidates> {
         let (committee, due_below) = (self.signers.in_service()?, self.totals.due_below);
         let mut page: Vec<_> = self.waiting.range(from..).take(MAX_BATCH).collect();
         let (first, last) = (*page.first()?.0, *page.last()?.0);
-        if first >= due_below && page.len() < MAX_BATCH {
+        if first >= self.signers.recorded_below || (first >= due_below && page.len() < MAX_BATCH) {
             return None;
         }
         page.retain(|(_, serial)| {

@@ -50,6 +50,9 @@ pub(super) struct Signers {
     committees: Vec<Committee>,
     /// Jobs whose ticket no longer waits are dropped when their turn comes.
     queues: BTreeMap<SignerId, BTreeSet<Job>>,
+    /// No ticket from this number on has been recorded by a threshold of the signers in service. They get the oldest first, so
+    /// their backlog starts here.
+    pub(super) recorded_below: u64,
     /// Tickets that the ledger lacks, with the signers that have listed them as unpaid today.
     pub(super) listed: BTreeMap<(SerialNumber, EcashDay), Vec<SignerId>>,
 }
@@ -60,6 +63,7 @@ impl Ledger {
         self.signers = Signers { committees, ..Signers::default() };
         for serial in self.waiting.values().copied().collect::<Vec<_>>() {
             self.enqueue(&serial);
+            self.track_recorded(&serial);
         }
     }
 
@@ -98,6 +102,7 @@ impl Ledger {
         if waiting.opinion(signer) != Some(opinion) {
             waiting.opinions.retain(|(other, _)| *other != signer);
             waiting.opinions.push((signer, opinion));
+            self.track_recorded(&serial);
             self.touch(serial);
         }
         self.review(serial)
@@ -139,6 +144,7 @@ impl Ledger {
         self.signers.listed.remove(&(serial, spent));
         let stage = Stage::Waiting(Box::new(Waiting { opinions, is_confirmed: true, ..Waiting::default() }));
         self.add(serial, Ticket { spent, receipt: None, stage }, None);
+        self.track_recorded(&serial);
         self.totals.recovered += 1;
         self.totals.due_below = self.totals.next_number;
         false
@@ -169,6 +175,15 @@ impl Ledger {
             self.touch(serial);
         }
         None
+    }
+
+    /// Call it whenever a ticket gains an opinion.
+    fn track_recorded(&mut self, serial: &SerialNumber) {
+        if let Some(waiting) = self.tickets.get(serial).and_then(Ticket::waiting)
+            && self.signers.in_service().is_some_and(|committee| committee.has_recorded(waiting))
+        {
+            self.signers.recorded_below = self.signers.recorded_below.max(waiting.number + 1);
+        }
     }
 
     /// A signer has lost a payment that it had accepted.

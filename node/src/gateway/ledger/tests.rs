@@ -101,7 +101,7 @@ fn tickets_of_older_keys_go_to_their_own_signers_and_to_those_in_service() {
     ledger.set_committees(vec![committee(2, 5, "bcdefgh", true), committee(1, 3, "abcd", false)]);
     take(&mut ledger, 1..2, "abc");
     assert_eq!(counts(&ledger), [2, 0, 0, 0]);
-    assert!(ledger.schedule(0) && ledger.candidates(0).unwrap().serials.is_empty());
+    assert!(ledger.schedule(0) && ledger.candidates(0).is_none());
     assert_eq!(present(&mut ledger, "def"), 5);
     assert_eq!(pay(&mut ledger, 0).len(), 2);
 }
@@ -167,6 +167,22 @@ fn a_backlog_is_paid_at_once_oldest_first_and_later_tickets_wait_a_day() {
     assert!(!ledger.schedule(DAY / 2));
     assert_eq!(pay(&mut ledger, DAY), [serial(3 * MAX_BATCH)]);
     assert_eq!(ledger.earnings().income, 60);
+}
+
+#[test]
+fn the_search_for_a_batch_ends_where_the_backlog_of_the_signers_begins() {
+    let pages = |ledger: &Ledger| {
+        let pages = std::iter::successors(ledger.candidates(0), |page| ledger.candidates(page.next));
+        pages.map(|page| page.serials.len()).collect::<Vec<_>>()
+    };
+    let mut ledger = ledger(5, "abc");
+    take(&mut ledger, 5..3 * MAX_BATCH, "ab");
+    ledger.schedule(0);
+    assert_eq!(pages(&ledger), [5]);
+    ledger.note(serial(MAX_BATCH), id('d'), Opinion::Accepted);
+    assert_eq!(pages(&ledger), [5, 1]);
+    ledger.set_committees(vec![committee(2, 2, "ab", true)]);
+    assert_eq!(pages(&ledger), [MAX_BATCH; 3]);
 }
 
 #[test]
