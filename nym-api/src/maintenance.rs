@@ -68,6 +68,7 @@ impl Cleaner {
                 tracing::info!(removed, "removed tickets that can no longer be spent");
             }
         }
+        self.storage.remove_payments(now).await?;
         // A buyer can be accused for as long as its tickets can be presented.
         if let Ok(first) = today.minus_days(PAYABLE_DAYS) {
             self.storage.forget_buyers_before(first).await?;

@@ -67,12 +67,12 @@ impl Spending {
                 .with_consumed(Consumed::No));
         }
         let provider = *credential.pay_info.provider();
-        let has_proof = |data: &CredentialSpendingData| !data.payment.zk_proof.responses_r_k.is_empty();
-        let (mut is_proven, serial) = (has_proof(&credential), credential.payment.serial_numbers().first().copied());
+        let mut is_proven = !credential.payment.zk_proof.responses_r_k.is_empty();
+        let serial = credential.payment.serial_numbers().first().copied();
         let (mut verdict, payee) = self.record_ticket(credential, &asker).await?;
         // The payment on record is the one that is paid for.
         if let (Err(TicketRejection::ReplayedTicket), Some(serial)) = (&verdict.verified, serial) {
-            is_proven = self.storage.spending(&serial).await?.map_or(is_proven, |known| has_proof(&known.data));
+            is_proven = self.storage.recorded(&[serial]).await?.get(&serial).map_or(is_proven, |known| known.is_proven);
         }
         if matches!(verdict.verified, Ok(()) | Err(TicketRejection::ReplayedTicket)) {
             let mut standing = self.payees.of_ticket(&provider, payee, payee_statement, &asker).await;
@@ -190,6 +190,8 @@ impl Spending {
     /// two payments of different keys give a third one, another for every payment info. So only keys that have bought a
     /// ticketbook are accused, one for each ticket, and every further payment is compared with the first two: as soon as a
     /// key pays twice with a ticket, it is named.
+    ///
+    /// Once the first payment is erased, no key is named, and it takes two further payments to find one.
     ///
     /// The shared key is never accused, whether the network has adopted it or not: anybody can spend under it. Its second
     /// payment is not kept.

@@ -203,6 +203,34 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn the_tickets_of_later_releases_are_not_rewritten_and_stay_whole() {
+        let ticket = crate::test_ticket();
+        let serial = ticket.payment.serial_numbers()[0];
+        for version in [5, 6, 8] {
+            let folder = tempfile::tempdir().unwrap();
+            let path = folder.path().join("db.sqlite");
+            let options = SqliteConnectOptions::new().filename(&path).create_if_missing(true);
+            let old = SqlitePoolOptions::new().connect_with(options.auto_vacuum(SqliteAutoVacuum::Incremental)).await;
+            let old = old.unwrap();
+            migrator(&SCHEMA[..version]).run(&old).await.unwrap();
+            let tickets = "INSERT INTO provider (id, identity, last_spent) VALUES (1, x'09', '2026-11-24');
+                WITH RECURSIVE number (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM number WHERE n < 6000)
+                INSERT INTO verified_tickets (ticket_data, serial_number, spending_date, verified_at, provider_id, coin_index_proof)
+                SELECT $1, IIF(n = 0, $2, randomblob(48)), '2026-11-24', 0, 1, 1 FROM number";
+            sqlx::query(tickets).bind(ticket.to_bytes()).bind(&serial[..]).execute(&old).await.unwrap();
+            old.close().await;
+
+            let storage = Storage::open(&path).await.unwrap();
+            let size = |name| std::fs::metadata(folder.path().join(name)).unwrap().len();
+            assert!(size("db.sqlite-wal") < size("db.sqlite") / 20, "version {version}");
+            storage.remove_payments(i64::MAX).await.unwrap();
+            assert_eq!(storage.spending(&serial).await.unwrap().unwrap().data, ticket);
+            assert_eq!(storage.remove_spent_before(ticket.spend_date.plus_days(1).unwrap()).await.unwrap(), 6001);
+            storage.close().await;
+        }
+    }
+
+    #[tokio::test]
     async fn tickets_of_earlier_releases_belong_to_the_provider_that_they_name() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("db.sqlite");

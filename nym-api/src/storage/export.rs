@@ -9,6 +9,7 @@ use sqlx::{ConnectOptions, Connection, SqliteConnection};
 
 use super::deposits::CLOSED;
 use super::merge::{self, execute};
+use super::tickets::LASTING;
 use super::{Result, Storage, StorageError, migration, upstream};
 use crate::config::Config;
 use crate::dkg::Store;
@@ -130,10 +131,12 @@ async fn tickets(connection: &mut SqliteConnection) -> Result<u64> {
             WHERE c.account = gateway_address AND c.voted_at > COALESCE(unixepoch(last_batch_verification), 0)"
     );
     execute(connection, &providers).await?;
+    // Upstream's program reads only whole payments. It would have deleted the others by now.
     let tickets = format!(
         "INSERT OR IGNORE INTO main.verified_tickets (ticket_data, serial_number, spending_date, verified_at, gateway_id)
          SELECT t.ticket_data, t.serial_number, t.spending_date, strftime({TIME}, t.verified_at, 'unixepoch'), p.id
-         FROM own.verified_tickets t JOIN main.ticket_providers p ON p.gateway_address = {PRESENTER} ORDER BY t.id"
+         FROM own.ticket t JOIN main.ticket_providers p ON p.gateway_address = {PRESENTER}
+         WHERE length(t.ticket_data) > {LASTING} ORDER BY t.id"
     );
     execute(connection, &tickets).await
 }

@@ -28,7 +28,8 @@ pub(crate) struct Recorded {
     /// Unix seconds by which it had certainly been served.
     pub(crate) served_by: u64,
     is_paid: bool,
-    is_proven: bool,
+    /// Whether it came with the coin-index proof.
+    pub(crate) is_proven: bool,
     is_revoked: bool,
     /// Others may have voted for it in this signer's place, or this signer may have forgotten its vote.
     predates_votes: bool,

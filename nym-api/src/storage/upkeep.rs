@@ -10,7 +10,7 @@ use sqlx::sqlite::SqliteConnectOptions;
 use super::{Result, Storage, StorageError, create_private};
 
 /// Free pages are kept until they are more than one in so many: what is deleted today is needed again tomorrow.
-const KEPT_FREE: i64 = 4;
+const KEPT_FREE: i64 = 20;
 /// Pages given back in one transaction, so that nobody waits long behind it.
 const PAGES_AT_ONCE: i64 = 1000;
 /// Longest file, in bytes, that is rewritten at its opening to be able to shrink.

@@ -6,7 +6,6 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use nym_api_requests::filter::fingerprint;
 use nym_api_requests::memory::request_digest;
 use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
 use nym_keyfiles::{DatabaseCopy, FileError, database_stamp, folder_of, write_private};
@@ -16,6 +15,7 @@ use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection, Row, SqliteConnection};
 
 use super::deposits::{CLOSED, array, day, signed, ticket_type};
+use super::tickets::{Encoded, store};
 use super::{Result, Storage, StorageError, damaged, merge, migration};
 use crate::config::Config;
 
@@ -175,7 +175,7 @@ async fn import(copy: &Path, own: &Path, retention: u32, ends: [u64; 2], is_firs
         "UPDATE own_memory SET records = records + $1, is_older = $3 AND NOT EXISTS (SELECT 1 FROM generation_memory),
             kept_from = MAX(COALESCE(kept_from, ''), date('now', -$2 || ' days'))",
     )
-    .bind(signed(ticketbooks + tickets))
+    .bind(signed(ticketbooks))
     .bind(retention)
     .bind(is_first)
     .execute(&mut *transaction)
@@ -256,26 +256,15 @@ async fn tickets(connection: &mut SqliteConnection) -> Result<u64> {
                     .map_err(|error| damaged("ticket")(error.to_string()))?;
                 length.insert(!data.payment.zk_proof.responses_r_k.is_empty());
             }
-            // A payment ends with the provider's identity and 12 bytes for day and epoch.
-            sqlx::query(
-                "INSERT INTO provider (identity, last_spent) VALUES (substr($3, -44, 32), $2)
-                 ON CONFLICT (identity) DO UPDATE SET last_spent = $2 WHERE last_spent < $2;
-                 INSERT INTO main.verified_tickets
-                    (serial_number, provider_id, spending_date, ticket_data, verified_at, coin_index_proof, presenter)
-                 VALUES ($1, (SELECT id FROM provider WHERE identity = substr($3, -44, 32)), $2, $3, $4, $5, $8);
-                 INSERT INTO spent_shard (spending_day, position, fingerprint)
-                 SELECT $6, COALESCE(MAX(position) + 1, 0), $7 FROM spent_shard WHERE spending_day = $6",
-            )
-            .bind(&serial[..])
-            .bind(spent.to_string())
-            .bind(payment)
-            .bind(row.try_get::<i64, _>(4)?)
-            .bind(has_proof[&payment.len()])
-            .bind(spent.julian_day())
-            .bind(signed(fingerprint(&serial)))
-            .bind(row.try_get::<Option<String>, _>(5)?)
-            .execute(&mut *connection)
-            .await?;
+            let ticket = Encoded {
+                serial,
+                spent,
+                bytes: payment.to_vec(),
+                has_index_proof: has_proof[&payment.len()],
+                verified_at: row.try_get(4)?,
+                presenter: row.try_get(5)?,
+            };
+            store(connection, ticket).await?;
             (after, new) = (row.try_get::<i64, _>(0)?, new + 1);
         }
     }

@@ -3,11 +3,12 @@
 use nym_api::config::ShareBackup;
 use nym_api::{Service, instance};
 use nym_api_requests::ErrorCode;
-use nym_ecash::{SecretKeyUser, TicketType};
+use nym_api_requests::ecash::TicketRejection;
+use nym_ecash::{SecretKeyUser, TicketType, Wallet};
 use rand::rngs::OsRng;
 
-use crate::quorum::network::{DealtQuorum, NOON, config, eventually, ticket};
-use crate::quorum::payment::{present, spent};
+use crate::quorum::network::{DealtQuorum, GATEWAY, NOON, config, eventually, ticket};
+use crate::quorum::payment::{asked, payout, present, serials, spent};
 use crate::quorum::resharing::reshare;
 use crate::quorum::restored::{another, refusal, replace, with_database};
 
@@ -42,6 +43,38 @@ async fn tickets_are_erased_only_when_clock_and_chain_have_passed_their_time() {
     let error = network.api(1).verify_ecash_ticket(&ticket(&tickets[0])).await.unwrap_err();
     assert_eq!(error.server().unwrap().code, Some(ErrorCode::MemoryIncomplete), "{error}");
     eventually("its report", async || network.api(1).signer_status().await.unwrap().body.signer_disabled).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_payment_is_evidence_for_eight_days_and_its_ticket_stays_spent_and_payable() {
+    let mut network = DealtQuorum::start(1).await;
+    let mut book = network.buy(&SecretKeyUser::random(&mut OsRng), TicketType::V1MixnetEntry).await;
+    let [first, second, third] = [(); 3].map(|()| {
+        book.wallet = Wallet::new(book.wallet.signatures().clone(), 0);
+        [(); 2].map(|()| book.spend(network.today()))
+    });
+    present(&network, &first).await;
+    let shown =
+        async |network: &DealtQuorum, spent| network.api(1).verify_ecash_ticket(&ticket(spent)).await.unwrap().verified;
+    let accused = async |network: &DealtQuorum| network.signer(1).storage().all_double_spends("").await.unwrap().len();
+    let is_whole = async |network: &DealtQuorum| {
+        let kept = network.signer(1).storage().spending(&first[0].payment.serial_numbers()[0]).await;
+        kept.unwrap().unwrap().data == first[0]
+    };
+
+    network.chain.pass(9 * DAY).await;
+    clean_at(&mut network, NOON + 8 * DAY).await;
+    assert!(is_whole(&network).await);
+    clean_at(&mut network, NOON + 8 * DAY + 1).await;
+    eventually("the erasure", async || !is_whole(&network).await).await;
+
+    assert_eq!(shown(&network, &first[0]).await, Err(TicketRejection::ReplayedTicket));
+    assert_eq!(shown(&network, &second[0]).await, Err(TicketRejection::DoubleSpend));
+    assert_eq!(accused(&network).await, 0);
+    let batch = payout(&network, &serials(&first), GATEWAY).await;
+    assert_eq!(asked(&network, 1, &batch).await, Ok(true));
+    assert_eq!(shown(&network, &third[0]).await, Err(TicketRejection::DoubleSpend));
+    assert_eq!(accused(&network).await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

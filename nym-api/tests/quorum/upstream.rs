@@ -50,7 +50,7 @@ async fn as_upstream(database: &Path) {
          CREATE TABLE ticket_providers (id INTEGER PRIMARY KEY, gateway_address TEXT UNIQUE, last_batch_verification);
          INSERT INTO ticket_providers VALUES (1, '{GATEWAY}', NULL);
          CREATE TABLE verified_tickets AS SELECT id, ticket_data, serial_number, spending_date,
-            strftime('%Y-%m-%dT%H:%M:%fZ', verified_at, 'unixepoch') AS verified_at, 1 AS gateway_id FROM ours.verified_tickets;
+            strftime('%Y-%m-%dT%H:%M:%fZ', verified_at, 'unixepoch') AS verified_at, 1 AS gateway_id FROM ours.ticket;
          CREATE UNIQUE INDEX deposits ON issued_ticketbook (deposit_id);
          CREATE UNIQUE INDEX days ON issued_ticketbooks_count (issuance_date, expiration_date);
          CREATE UNIQUE INDEX serials ON verified_tickets (serial_number);",
@@ -156,6 +156,14 @@ async fn among_upstreams_signers_it_goes_by_its_own_records_and_exports_them() {
     // A backup is refused while an import is due.
     nym_api::instance::copy(&config, tempfile::tempdir().unwrap().path()).await.unwrap();
     assert_eq!(QuorumKind::export(&config).await.unwrap(), (0, 0));
+
+    let whole =
+        format!("SELECT COUNT(*) FROM verified_tickets WHERE ticket_data = x'{}'", hex::encode(spent[1].to_bytes()));
+    assert_eq!(numbers(&database, &whole).await, [1]);
+    // Upstream's program could not read a ticket without its payment.
+    execute(&database, "DELETE FROM verified_tickets").await;
+    execute(&database.with_file_name("signer.sqlite"), "DELETE FROM payment_start WHERE id = 1").await;
+    assert_eq!(QuorumKind::export(&config).await.unwrap(), (0, 1));
 }
 
 const INDICES: &str = "SELECT merkle_index FROM issued_ticketbook ORDER BY merkle_index";
