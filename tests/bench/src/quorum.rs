@@ -1,12 +1,14 @@
 //! What the quorum promises, measured on whole localnets: a nyxlet, its contracts, and signers that are `nym-api`
 //! processes of their own.
 
+mod disk;
 pub mod load;
 pub mod user;
 
 use anyhow::{Context, Result};
 use localnet::{LocalSigner, Localnet, Process, Setup};
 use nym_api::Config;
+use nym_api_requests::ecash::VerifyEcashTicketBody;
 use user::User;
 
 use crate::Options;
@@ -119,10 +121,12 @@ async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
     let [bare, with_decoding] = rounds.map(median_round);
     let against = |work: &str, [ours, peer]: [f64; 2]| Row::figure(work, ours, "/s/core").against_rate(Some(peer));
     let row = |work: &str, load: &load::Load| Row::figure(work, load.per_core(), "/s/core");
-    Ok(vec![
+    let mut rows = vec![
         row("blind-sign, HTTP, deposit and blacklist asked of a nyxlet", &signed),
         row("ticket verified, HTTP, one at a time", &alone),
         against("the same, many at a time; peer: verifying alone", bare),
-        against("the same; peer: decoding the points and verifying", with_decoding).at_least_times(0.7),
-    ])
+        against("the same; peer: decoding the points and verifying", with_decoding).at_least_times(0.9),
+    ];
+    rows.extend(disk::measure(serde_json::from_slice::<VerifyEcashTicketBody>(&single[0])?.credential).await?);
+    Ok(rows)
 }
