@@ -19,8 +19,9 @@ use nym_sdk::mixnet::{AnonymousSenderTag, InputMessage, Recipient, Reconstructed
 const MOST_WAITING: usize = 128;
 /// Packets without an ack that all lanes share. Beyond that each has one at a time.
 const SHARED: usize = 8192;
-/// A lane gets this part of what the others leave.
-const PART: usize = 8;
+/// A lane gets this part of what the others leave. Our gateways hold each ack for half a second, so a lone lane's 1,638 packets
+/// carry at most 4 MB a second.
+const PART: usize = 4;
 /// Packets of a lane with which it takes no answer of any kind.
 const MOST_UNACKNOWLEDGED: usize = 2048;
 /// Packets on their way with which no named address is answered: half of those with which the SDK takes nothing for anybody.

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Packets without an ack that are always allowed: those that wait for reply blocks, and as many on their way.
-const LEAST: usize = 512;
+/// Packets without an ack that are always allowed. Our gateways hold each ack for half a second, so a download runs on this alone
+/// for two samples: it must cover a connection's window, and the packets that have arrived but are not acknowledged yet.
+const LEAST: usize = 1280;
 /// Longer than an ack takes, which come in bursts.
 const SAMPLE: Duration = Duration::from_millis(750);
 
