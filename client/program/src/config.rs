@@ -66,6 +66,7 @@ pub struct Socks5 {
     pub countries: Vec<String>,
     pub bind_address: SocketAddr,
     pub send_anonymously: bool,
+    pub optimistic: bool,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -172,7 +173,13 @@ impl Default for Client {
 impl Default for Socks5 {
     fn default() -> Self {
         let bind_address = (Ipv4Addr::LOCALHOST, 1080).into();
-        Self { provider_mix_address: None, countries: Vec::new(), bind_address, send_anonymously: true }
+        Self {
+            provider_mix_address: None,
+            countries: Vec::new(),
+            bind_address,
+            send_anonymously: true,
+            optimistic: false,
+        }
     }
 }
 

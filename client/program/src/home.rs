@@ -71,6 +71,11 @@ impl Home {
         let unwritable = |error| Error::value(self.file.display().to_string(), error);
         // First, since `json!` panics at a path that is not UTF-8.
         toml::to_string(&self.config).map_err(unwritable)?;
+        // Earlier releases warn of a key that they do not know, so it is written only when it is set.
+        let mut socks5 = json!(socks5);
+        if let Some(table) = socks5.as_object_mut().filter(|table| table["optimistic"] == false) {
+            table.remove("optimistic");
+        }
         let mut file = match self.kind {
             Kind::Socks5 => json!({"core": {"client": client, "socks5": socks5, "debug": debug}}),
             Kind::Websocket => json!({"client": client, "socket": socket, "debug": debug}),

@@ -30,6 +30,9 @@ pub struct Options {
     /// Use reply blocks (SURBs) to hide this client's address from the exit [default: true]
     #[arg(long, alias = "use-anonymous-replies", value_name = "BOOL")]
     use_reply_surbs: Option<bool>,
+    /// Report success before the exit has connected. This saves a round trip, but a refusal arrives as a reset [default: false]
+    #[arg(long, value_name = "BOOL")]
+    optimistic: Option<bool>,
 }
 
 impl Service for Options {
@@ -42,6 +45,7 @@ impl Service for Options {
         let before = socks5.bind_address;
         socks5.bind_address = (self.host.unwrap_or(before.ip()), self.port.unwrap_or(before.port())).into();
         socks5.send_anonymously = self.use_reply_surbs.unwrap_or(socks5.send_anonymously);
+        socks5.optimistic = self.optimistic.unwrap_or(socks5.optimistic);
         selector(&socks5.countries).map(drop)
     }
 
@@ -63,6 +67,7 @@ impl Service for Options {
             None => Socks5::with_selector(&selector(&settings.countries)?),
         };
         let builder = setup.builder()?.socks5_config(Socks5 { bind_address, send_anonymously, ..exit });
+        let builder = builder.with_optimistic_socks5(settings.optimistic);
         let mut client = match setup.storage {
             Some(storage) => builder.set_storage(storage).build()?.connect_to_mixnet_via_socks5().await?,
             None => builder.build()?.connect_to_mixnet_via_socks5().await?,

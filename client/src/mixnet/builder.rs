@@ -46,6 +46,7 @@ pub(super) struct Settings {
     pub(super) relay: Option<Relay>,
     tickets: Option<Purse>,
     pub(super) socks5: Option<super::Socks5>,
+    pub(super) is_optimistic: bool,
     pub(super) no_hostname: bool,
     pub(super) stream_idle_timeout: Option<Duration>,
     pub(super) derivation: Option<DerivationMaterial>,

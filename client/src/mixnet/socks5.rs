@@ -61,7 +61,7 @@ pub struct Socks5 {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Socks5Debug {
-    /// With each new connection.
+    /// For each new connection: three with its request, and the others behind its first data.
     pub connection_start_surbs: u32,
     /// With each message of one.
     pub per_request_surbs: u32,
@@ -120,6 +120,15 @@ impl<S> MixnetClientBuilder<S> {
         self.settings.socks5 = Some(socks5);
         self
     }
+
+    /// Whether the proxy reports success before the exit has connected. Applications then send a round trip sooner, and get a
+    /// reset instead of the reason for a refusal. For this project's programs alone.
+    #[cfg(feature = "internals")]
+    #[must_use]
+    pub fn with_optimistic_socks5(mut self, is_optimistic: bool) -> Self {
+        self.settings.is_optimistic = is_optimistic;
+        self
+    }
 }
 
 impl<S> DisconnectedMixnetClient<S> {
@@ -155,6 +164,7 @@ impl Socks5MixnetClient {
         async move {
             let socks5 = plan.settings.socks5.take().ok_or(Error::Socks5Config { set: false })?;
             let (selector, address) = (socks5.provider_mix_address.parse()?, socks5.bind_address);
+            let is_optimistic = plan.settings.is_optimistic;
             // Before a ticket is spent.
             let listener = TcpListener::bind(address)
                 .await
@@ -174,6 +184,7 @@ impl Socks5MixnetClient {
                 return_address: (!socks5.send_anonymously).then_some(*client.nym_address()),
                 blocks: socks5.socks5_debug,
                 config: *client.config,
+                is_optimistic,
             };
             let (proxy, mut serving) = (Arc::new(Proxy::new(manners, first, candidates)), JoinSet::new());
             serving.spawn(proxy.clone().run(listener, std::mem::replace(&mut client.handles.inbox, Inbox::ended())));

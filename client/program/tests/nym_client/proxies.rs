@@ -22,6 +22,16 @@ async fn curl_fetches_a_page_through_socks() {
     user.fails("nym-client socks5 run --id me", 1, "another client uses").await;
     user.fails(&format!("nym-client -c network.env socks5 run -p {port}"), 1, "choose another port").await;
     proxy.stop().await;
+
+    user.succeeds("nym-client socks5 init --id me --optimistic true").await;
+    let proxy = user.starts("nym-client socks5 run --id me").await;
+    let local = proxy.said("listening");
+    assert!(curl(&["--socks5-hostname", local, &format!("http://localhost:{port}/")]).await.unwrap() == page());
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    // curl's code for a reset.
+    assert_eq!(curl(&["--socks5-hostname", local, &closed.local_addr().unwrap().to_string()]).await, Err(56));
+    proxy.stop().await;
 }
 
 #[tokio::test]

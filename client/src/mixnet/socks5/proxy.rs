@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::handshake;
+use super::relay::Sent;
 use super::selector::Candidates;
 use super::session::{Connection, Manners, Session};
 use crate::mixnet::Recipient;
@@ -78,25 +79,35 @@ impl Proxy {
             Ok(Err(error)) => return tracing::info!(%error, "rejected an application's connection"),
             Err(_) => return,
         };
-        let opened = self.open(&target).await;
+        let opened = self.open(&target, &mut socket).await;
         // If the application has left, the relay notices it and tells the exit.
         let _ = socks.write_answer(&mut socket, opened.as_ref().err().copied()).await;
-        match async { opened?.carry(socket).await }.await {
+        let carried = match opened {
+            Ok((connection, sent)) => connection.carry(socket, sent).await,
+            Err(failure) => Err(failure),
+        };
+        match carried {
             // Applications and servers do that all the time.
             Ok(()) | Err(Failure::Reset) => {}
             Err(failure) => tracing::warn!("a connection has failed: {failure}"),
         }
     }
 
-    async fn open(&self, target: &str) -> Result<Connection, Failure> {
+    async fn open(&self, target: &str, socket: &mut TcpStream) -> Result<(Connection, Sent), Failure> {
         let mut tried = Vec::new();
         while tried.len() < MOST_EXITS
             && let Some(session) = self.session().filter(|session| !tried.contains(&session.exit))
         {
             tried.push(session.exit);
-            match session.open(target.to_owned()).await {
-                Err(Failure::Silent) => {}
-                opened => return opened,
+            let mut sent = Sent::default();
+            let opening = async {
+                let connection = session.open(target.to_owned()).await?;
+                connection.confirmed(socket, &mut sent).await.map(|()| connection)
+            };
+            match opening.await {
+                // Data that has left may have reached the server, which must not get it twice.
+                Err(Failure::Silent) if sent.cost == 0 => {}
+                opened => return Ok((opened?, sent)),
             }
         }
         Err(Failure::Silent)

@@ -61,19 +61,20 @@ pub fn relay<'a>(
     peer: &'a dyn Peer,
     window: Option<u64>,
 ) -> BoxFuture<'a, Result<(), Failure>> {
-    carry(socket.into(), inbound, peer, window)
+    carry(socket.into(), Sent::default(), inbound, peer, window)
 }
 
-/// [`relay`] for a socket that may be simulated.
+/// [`relay`] for a socket that may be simulated, and of which something may have been `sent` already.
 pub(super) fn carry<'a>(
     socket: TcpStream,
+    sent: Sent,
     inbound: &'a Inbound,
     peer: &'a dyn Peer,
     window: Option<u64>,
 ) -> BoxFuture<'a, Result<(), Failure>> {
     async move {
         let mut socket = Socket::new(socket);
-        let (relay, mut progress) = (Relay { inbound, peer, window }, Progress::default());
+        let (relay, mut progress) = (Relay { inbound, peer, window }, Progress { sent, is_written: false });
         let result = tokio::select! {
             result = relay.both_ways(&mut socket.tcp, &mut progress) => result,
             failure = inbound.failed() => Err(failure),
@@ -94,7 +95,7 @@ pub(super) fn carry<'a>(
 /// For this project's programs alone. These items may change in any release.
 #[cfg(feature = "internals")]
 pub mod internals {
-    use super::{BoxFuture, Failure, Inbound, Peer, TcpStream};
+    use super::{BoxFuture, Failure, Inbound, Peer, Sent, TcpStream};
 
     /// [`super::relay`] for a socket that may be simulated.
     pub fn relay<'a>(
@@ -103,7 +104,7 @@ pub mod internals {
         peer: &'a dyn Peer,
         window: Option<u64>,
     ) -> BoxFuture<'a, Result<(), Failure>> {
-        super::carry(socket, inbound, peer, window)
+        super::carry(socket, Sent::default(), inbound, peer, window)
     }
 }
 
@@ -113,18 +114,36 @@ struct Relay<'a> {
     window: Option<u64>,
 }
 
-#[derive(Default)]
 struct Progress {
     sent: Sent,
     /// The socket has got all bytes of the peer.
     is_written: bool,
 }
 
+/// What has gone from a socket to the peer.
 #[derive(Default)]
-struct Sent {
-    messages: u64,
-    cost: u64,
+pub(super) struct Sent {
+    pub(super) messages: u64,
+    pub(super) cost: u64,
     is_all: bool,
+}
+
+impl Sent {
+    /// Sends what the socket has, if anything, as one message. For an idle socket that is a sign of life.
+    pub(super) async fn next(&mut self, socket: &ReadHalf<'_>, peer: &dyn Peer, is_idle: bool) -> Result<(), Failure> {
+        let (_turn, room) = peer.turn().await;
+        let mut data = Vec::with_capacity(room);
+        let is_last = !is_idle
+            && match socket.try_read_buf(&mut data) {
+                Ok(len) => len == 0,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
+                Err(_) => return Err(Failure::Reset),
+            };
+        self.cost += cost(&data);
+        peer.send(Segment::Data { sequence: self.messages, is_last, data }).await?;
+        (self.messages, self.is_all) = (self.messages + 1, is_last);
+        Ok(())
+    }
 }
 
 impl Relay<'_> {
@@ -160,17 +179,7 @@ impl Relay<'_> {
                 socket.readable().await
             };
             let is_idle = timeout(self.inbound.keep_alive(), ready).await.is_err();
-            let (_turn, room) = self.peer.turn().await;
-            let mut data = Vec::with_capacity(room);
-            let is_last = !is_idle
-                && match socket.try_read_buf(&mut data) {
-                    Ok(len) => len == 0,
-                    Err(error) if error.kind() == ErrorKind::WouldBlock => continue,
-                    Err(_) => return Err(Failure::Reset),
-                };
-            let cost = sent.cost + cost(&data);
-            self.peer.send(Segment::Data { sequence: sent.messages, is_last, data }).await?;
-            *sent = Sent { messages: sent.messages + 1, cost, is_all: is_last };
+            sent.next(&socket, self.peer, is_idle).await?;
         }
         Ok(())
     }

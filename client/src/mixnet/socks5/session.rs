@@ -1,6 +1,7 @@
 //! The conversation with one network requester, for as long as it answers (3.8).
 
 use std::collections::HashMap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -16,7 +17,7 @@ use tokio::sync::{MutexGuard, Notify, watch};
 use tokio::time::{Instant, timeout};
 
 use super::Socks5Debug;
-use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, UPLOAD_WINDOW, WINDOW_STEP, carry};
+use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, Sent, UPLOAD_WINDOW, WINDOW_STEP, carry};
 use crate::DebugConfig;
 use crate::mixnet::engine::Received;
 use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane};
@@ -27,8 +28,8 @@ const SILENCES: u32 = 5;
 const FIRST_BLOCKS: u32 = 13;
 /// Of other short messages: as many as fit into their one packet.
 const FITTING_BLOCKS: u32 = 3;
-/// Those that a step of the window has used up.
-const BLOCKS_PER_STEP: u32 = WINDOW_STEP / 1560;
+/// Those that a step of the window has used up. They fill twelve packets.
+const BLOCKS_PER_STEP: u32 = WINDOW_STEP.div_ceil(1600);
 /// Bytes of a reply block, and of the headers around data.
 const BLOCK_BYTES: usize = nym_packets::KeyedReplyBlock::USUAL_LEN;
 const HEADER_BYTES: usize = 44;
@@ -51,6 +52,8 @@ pub(super) struct Manners {
     pub(super) return_address: Option<Recipient>,
     pub(super) blocks: Socks5Debug,
     pub(super) config: DebugConfig,
+    /// Applications are told that they are connected before the exit has confirmed it.
+    pub(super) is_optimistic: bool,
 }
 
 /// An exit, and the connections through it.
@@ -90,6 +93,8 @@ pub(super) struct Connection {
     number: u64,
     entry: Entry,
     is_extended: bool,
+    /// The first data is queued.
+    has_spoken: Notify,
 }
 
 impl Session {
@@ -143,7 +148,7 @@ impl Session {
         *self.kind.borrow() == Kind::Gone
     }
 
-    /// Has the exit connect. Only one of ours says whether it could.
+    /// Asks the exit to connect. Nothing of a message is read before its last packet, so the request has only one.
     pub(super) async fn open(self: Arc<Self>, target: String) -> Result<Connection, Failure> {
         let kind = timeout(CONNECT_PATIENCE, self.becomes(|kind| kind != Kind::Unknown)).await;
         let kind = kind.map_err(|_| Failure::TimedOut)?;
@@ -153,30 +158,17 @@ impl Session {
             run: watch::Sender::default(),
             waiting_since: Arc::default(),
         };
-        let connection =
-            Connection { session: self.clone(), number: rand::random(), entry: entry.clone(), is_extended };
-        self.connections.lock().insert(connection.number, entry.clone());
+        let number = rand::random();
+        self.connections.lock().insert(number, entry.clone());
+        let connection = Connection { session: self.clone(), number, entry, is_extended, has_spoken: Notify::new() };
         self.used.notify_one();
 
         let return_address = self.manners.return_address.map(|address| Box::new(address.into()));
-        let connect = Connect { connection: connection.number, target, return_address, is_extended };
+        let connect = Connect { connection: number, target, return_address, is_extended };
         let turn = timeout(CONNECT_PATIENCE, connection.turn()).await.map_err(|_| Failure::TimedOut)?;
-        self.request(Socks5RequestContent::Connect(connect), self.manners.blocks.connection_start_surbs).await?;
+        let blocks = self.manners.blocks.connection_start_surbs.min(FITTING_BLOCKS);
+        self.request(Socks5RequestContent::Connect(connect), blocks).await?;
         drop(turn);
-        if is_extended {
-            let mut run = entry.run.subscribe();
-            tokio::select! {
-                biased;
-                () = async { drop(run.wait_for(Option::is_some).await) } => {}
-                refused = timeout(CONNECT_PATIENCE, entry.inbound.refused()) => {
-                    let failure = refused.unwrap_or(Failure::TimedOut);
-                    if !entry.inbound.is_reset() {
-                        connection.send(Segment::Reset { sequence: 0, failure }).await?;
-                    }
-                    return Err(failure);
-                }
-            }
-        }
         Ok(connection)
     }
 
@@ -304,8 +296,49 @@ impl Entry {
 }
 
 impl Connection {
-    pub(super) async fn carry(&self, socket: TcpStream) -> Result<(), Failure> {
-        carry(socket, &self.entry.inbound, self, self.is_extended.then_some(UPLOAD_WINDOW)).await
+    /// Returns when the application may be told that it is connected. What it says first leaves meanwhile, as Tor's optimistic
+    /// data does. Only an exit of ours confirms connections.
+    pub(super) async fn confirmed(&self, socket: &mut TcpStream, sent: &mut Sent) -> Result<(), Failure> {
+        if !self.is_extended || self.session.manners.is_optimistic {
+            return Ok(());
+        }
+        let (Entry { inbound, run, .. }, (socket, _)) = (&self.entry, socket.split());
+        let (mut run, mut refused) = (run.subscribe(), pin!(timeout(CONNECT_PATIENCE, inbound.refused())));
+        let failure = loop {
+            tokio::select! {
+                biased;
+                () = async { drop(run.wait_for(Option::is_some).await) } => return Ok(()),
+                refused = &mut refused => break refused.unwrap_or(Failure::TimedOut),
+                _ = socket.readable(), if sent.messages == 0 => {}
+            }
+            if let Err(failure) = sent.next(&socket, self, false).await {
+                break failure;
+            }
+        };
+        if !inbound.is_reset() {
+            self.send(Segment::Reset { sequence: 0, failure }).await?;
+        }
+        Err(failure)
+    }
+
+    pub(super) async fn carry(&self, socket: TcpStream, sent: Sent) -> Result<(), Failure> {
+        let mut carrying = carry(socket, sent, &self.entry.inbound, self, self.is_extended.then_some(UPLOAD_WINDOW));
+        tokio::select! {
+            carried = &mut carrying => carried,
+            () = self.give_remaining_blocks() => carrying.await,
+        }
+    }
+
+    /// The reply blocks for which the request had no room follow the first data, so that they do not hold it up.
+    async fn give_remaining_blocks(&self) {
+        let Manners { sender, return_address, blocks, .. } = &self.session.manners;
+        if return_address.is_none() && blocks.connection_start_surbs > FITTING_BLOCKS {
+            self.has_spoken.notified().await;
+            for lane in [TransmissionLane::General, self.session.lane()] {
+                sender.shared_lane_queue_lengths().wait_below(lane, 1).await;
+            }
+            self.session.greet(blocks.connection_start_surbs - FITTING_BLOCKS).await;
+        }
     }
 }
 
@@ -334,7 +367,12 @@ impl Peer for Connection {
             Segment::Window(_) if config.traffic.disable_main_poisson_packet_distribution => BLOCKS_PER_STEP,
             Segment::Window(_) | Segment::Reset { .. } => FITTING_BLOCKS,
         };
-        self.session.request(Socks5RequestContent::Segment(self.number, segment), blocks).await
+        let is_first = matches!(segment, Segment::Data { sequence: 0, .. });
+        self.session.request(Socks5RequestContent::Segment(self.number, segment), blocks).await?;
+        if is_first {
+            self.has_spoken.notify_one();
+        }
+        Ok(())
     }
 }
 
@@ -346,12 +384,14 @@ impl Drop for Connection {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use tokio::sync::mpsc;
 
-    /// It waits once after each greeting. These are counted with a short patience, and reckoned with the usual one.
-    #[tokio::test]
-    async fn a_silent_exit_is_given_up_within_ten_seconds() {
-        let (requests, mut sent) = tokio::sync::mpsc::channel(1);
+    use super::*;
+    use crate::mixnet::sender::Request;
+
+    /// A session, and what it sends.
+    fn session(config: DebugConfig) -> (Arc<Session>, mpsc::Receiver<Request>) {
+        let (requests, sent) = mpsc::channel(1);
         let sender = MixnetClientSender {
             requests,
             commands: futures::channel::mpsc::unbounded().0,
@@ -360,12 +400,41 @@ mod tests {
             broken: tokio::sync::broadcast::Sender::new(1).downgrade(),
             streams: Arc::default(),
         };
+        let blocks = Socks5Debug::default();
+        let manners =
+            Manners { sender, versions: Versions::CURRENT, return_address: None, blocks, config, is_optimistic: false };
+        let exit = Recipient::try_from_bytes([1; Recipient::LEN]).expect("these bytes are keys");
+        (Session::begin(exit, manners), sent)
+    }
+
+    #[tokio::test]
+    async fn most_reply_blocks_of_a_connection_follow_its_first_data() {
+        let mut config = DebugConfig::default();
+        config.acknowledgements.ack_wait_addition = Duration::from_secs(3600);
+        let (session, mut sent) = session(config);
+        let mut blocks = async || {
+            let Request { message, queued } = sent.recv().await.expect("the session goes on");
+            let InputMessage::Anonymous { reply_surbs, .. } = message else { panic!("it is not anonymous") };
+            assert!(queued.send(Ok(())).is_ok());
+            reply_surbs
+        };
+        assert_eq!(blocks().await, FIRST_BLOCKS);
+        session.turns_out(Kind::Ours);
+        tokio::spawn(async move {
+            let connection = session.open("example.org:80".to_owned()).await?;
+            let first = Segment::Data { sequence: 0, is_last: false, data: vec![1] };
+            futures::future::join(connection.give_remaining_blocks(), connection.send(first)).await.1
+        });
+        assert_eq!([blocks().await, blocks().await, blocks().await], [3, 3, 17]);
+    }
+
+    /// It waits once after each greeting. These are counted with a short patience, and reckoned with the usual one.
+    #[tokio::test]
+    async fn a_silent_exit_is_given_up_within_ten_seconds() {
         let mut config = DebugConfig::default();
         config.acknowledgements.ack_wait_addition = Duration::ZERO;
-        let blocks = Socks5Debug::default();
-        let manners = Manners { sender, versions: Versions::CURRENT, return_address: None, blocks, config };
-        let exit = Recipient::try_from_bytes([1; Recipient::LEN]).expect("these bytes are keys");
-        let opening = tokio::spawn(Session::begin(exit, manners).open("example.org:80".to_owned()));
+        let (session, mut sent) = session(config);
+        let opening = tokio::spawn(session.open("example.org:80".to_owned()));
         let mut greetings = 0;
         while let Some(greeting) = sent.recv().await {
             greetings += 1;

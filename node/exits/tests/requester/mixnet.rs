@@ -11,15 +11,21 @@ use nym_exits::{Counters, Exit};
 use nym_io::net::{TcpListener, TcpStream};
 use nym_node::{About, Config, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
-use nym_sdk::mixnet::{MixnetMessageSender, NetworkRequesterSelector, Socks5, Socks5MixnetClient, StoragePaths};
+use nym_sdk::mixnet::{
+    MixnetMessageSender, NetworkRequesterSelector, ReconstructedMessage, Socks5, Socks5MixnetClient, StoragePaths,
+};
 use nym_sdk::{ClientCoreError, Error};
 use nym_service_providers_common::interface::ProviderInterfaceVersion::Legacy;
+use nym_service_providers_common::interface::Serializable;
+use nym_service_providers_common::socks5::{
+    Failure, Greeting, Segment, Socks5Request, Socks5RequestContent, Socks5ResponseContent as Answer, Versions,
+};
 use rand::RngCore;
 use rand::rngs::OsRng;
 use test_support::{Network, simulate};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::rig::{Rig, bound, echo, endless, loopback, server, soon, until};
+use crate::rig::{Rig, bound, data, echo, endless, loopback, server, soon, until};
 
 /// Three mixnodes, a gateway for the client, and an exit in each country, which all count together.
 async fn network(countries: &[&str]) -> (TestMixnet, Counters) {
@@ -273,6 +279,31 @@ async fn a_requester_that_overlooks_the_greeting_hears_nothing_of_ours() {
     tokio::select! {
         () = filter => {}
         () = async { echoes(connect(&proxy, echo()).await.unwrap(), 70_000).await } => {}
+    }
+}
+
+#[tokio::test]
+async fn first_data_does_not_wait_for_the_confirmation_and_a_refusal_keeps_its_code() {
+    let network = TestMixnet::start(1).await;
+    let mut exit = network.connect(quiet()).await.unwrap();
+    let proxy = proxy(&network, Socks5::new(exit.nym_address().to_string())).await.unwrap();
+    // It answers the request only once it has the data.
+    let refusing = async {
+        while let Some(ReconstructedMessage { message, sender_tag }) = exit.next().await {
+            let answer = match (Greeting::from_bytes(&message), Socks5Request::try_from_bytes(&message[2..])) {
+                (Some(Greeting(number)), _) => Answer::Confirmed { number, run: 1 },
+                (_, Ok(Socks5Request { content: Socks5RequestContent::Segment(number, segment), .. })) => {
+                    assert_eq!(segment, data(0, b"hello", false));
+                    Answer::Segment(number, Segment::Reset { sequence: 0, failure: Failure::Refused })
+                }
+                _ => continue,
+            };
+            exit.send_reply(sender_tag.unwrap(), Versions::CURRENT.response(answer)).await.unwrap();
+        }
+    };
+    tokio::select! {
+        () = refusing => panic!("the exit has ended"),
+        (_, answer) = say::<12>(&proxy, &[&[5, 1, 0, 5, 1, 0, 1, 127, 0, 0, 1, 0, 80], b"hello"]) => assert_eq!(answer[3], 5),
     }
 }
 
