@@ -107,7 +107,7 @@ impl Storage {
             verified_at: now,
             presenter,
         };
-        self.writer.write(move |connection| Box::pin(store(connection, ticket))).await
+        self.writer.write_unisolated(move |connection| Box::pin(store(connection, ticket))).await
     }
 
     /// Removes the payments that are no longer kept as evidence at a Unix time. Their tickets stay on record.

@@ -21,6 +21,8 @@ type Work = Box<dyn for<'c> FnOnce(&'c mut SqliteConnection) -> BoxFuture<'c, Re
 /// One write: runs inside the group's transaction, and is told what became of that.
 struct Job {
     work: Option<Work>,
+    /// Whether it has a savepoint, so that its failure harms no other write.
+    is_isolated: bool,
     outcome: Option<Result<Output>>,
     answer: oneshot::Sender<Result<Output>>,
 }
@@ -77,14 +79,23 @@ impl Writer {
         &self,
         work: impl for<'c> FnOnce(&'c mut SqliteConnection) -> BoxFuture<'c, Result<T>> + Send + 'static,
     ) -> Result<T> {
-        self.write_erased(Box::new(|connection| erase(work(connection)))).await.map(tasks::downcast)
+        self.write_erased(Box::new(|connection| erase(work(connection))), true).await.map(tasks::downcast)
+    }
+
+    /// The same for frequent writes that fail only if the database does: their failure is that of the whole transaction. They
+    /// need no savepoint, for which SQLite would copy every page that they change.
+    pub(super) async fn write_unisolated<T: Send + 'static>(
+        &self,
+        work: impl for<'c> FnOnce(&'c mut SqliteConnection) -> BoxFuture<'c, Result<T>> + Send + 'static,
+    ) -> Result<T> {
+        self.write_erased(Box::new(|connection| erase(work(connection))), false).await.map(tasks::downcast)
     }
 
     /// Not generic, so that it is compiled once for all writes.
-    async fn write_erased(&self, work: Work) -> Result<Output> {
+    async fn write_erased(&self, work: Work, is_isolated: bool) -> Result<Output> {
         let (answer, outcome) = oneshot::channel();
         let sender = self.jobs.lock().await.clone().ok_or(StorageError::Stopping)?;
-        let job = Job { work: Some(work), outcome: None, answer };
+        let job = Job { work: Some(work), is_isolated, outcome: None, answer };
         let written = within(TIMEOUT, async move {
             sender.send(job).await.ok()?;
             drop(sender);
@@ -112,7 +123,7 @@ fn erase<T: Send + 'static>(write: BoxFuture<'_, Result<T>>) -> BoxFuture<'_, Re
 async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Job>, has_failed: Arc<AtomicBool>) {
     let (mut group, mut is_reported) = (Vec::new(), false);
     while jobs.recv_many(&mut group, GROUP).await > 0 {
-        let committed = transact(&mut connection, &mut group).await;
+        let committed = transact(&mut connection, &mut group, &mut jobs).await;
         if let Err(error) = &committed {
             has_failed.store(true, Ordering::Relaxed);
             if !is_reported {
@@ -129,17 +140,32 @@ async fn serve(mut connection: SqliteConnection, mut jobs: mpsc::Receiver<Job>, 
     }
 }
 
-/// All in one transaction, each behind a savepoint, so that none suffers for another's failure. But after some failures, such
-/// as a full disk, SQLite undoes the whole transaction: then the savepoint is gone, and no further write may run without it.
-async fn transact(connection: &mut SqliteConnection, group: &mut [Job]) -> sqlx::Result<()> {
-    execute(connection, "BEGIN IMMEDIATE; SAVEPOINT one").await?;
-    let mut left = group.len();
-    for job in group {
-        left -= 1;
+/// All in one transaction, which writes that arrive meanwhile join. After some failures, such as a full disk, SQLite undoes the
+/// whole transaction: then the savepoint is gone, and no further write may run without it.
+async fn transact(
+    connection: &mut SqliteConnection,
+    group: &mut Vec<Job>,
+    arriving: &mut mpsc::Receiver<Job>,
+) -> sqlx::Result<()> {
+    let mut has_savepoint = false;
+    for position in 0..GROUP {
+        if position == group.len() {
+            group.extend(arriving.try_recv().ok());
+        }
+        let Some(job) = group.get_mut(position) else { break };
+        match (position, job.is_isolated) {
+            (0, true) => execute(connection, "BEGIN IMMEDIATE; SAVEPOINT one").await?,
+            (0, false) => execute(connection, "BEGIN IMMEDIATE").await?,
+            (_, true) if has_savepoint => execute(connection, "RELEASE one; SAVEPOINT one").await?,
+            (_, true) => execute(connection, "SAVEPOINT one").await?,
+            (_, false) => {}
+        }
+        has_savepoint |= job.is_isolated;
         if !job.run(connection).await {
+            if let (false, Some(Err(error))) = (job.is_isolated, &job.outcome) {
+                return Err(sqlx::Error::Io(std::io::Error::other(error.to_string())));
+            }
             execute(connection, "ROLLBACK TO one").await?;
-        } else if left > 0 {
-            execute(connection, "RELEASE one; SAVEPOINT one").await?;
         }
     }
     execute(connection, "COMMIT").await
@@ -158,10 +184,13 @@ mod tests {
 
     use super::*;
 
-    /// Which of these writes work if they come at once, and what the table holds then.
+    /// Which of these writes work if they come at once, and what the table holds then. A comment marks those without a savepoint.
     async fn together(writes: [&'static str; 3]) -> (Vec<bool>, Vec<i64>) {
         let writer = Writer::spawn(SqliteConnection::connect("sqlite::memory:").await.unwrap());
-        let write = |statements| writer.write(move |db| Box::pin(async move { Ok(execute(db, statements).await?) }));
+        let write = |statements: &'static str| {
+            let work: Work = Box::new(move |db| erase(Box::pin(async move { Ok(execute(db, statements).await?) })));
+            writer.write_erased(work, !statements.starts_with("/* unisolated */"))
+        };
         write("CREATE TABLE t (n INTEGER UNIQUE)").await.unwrap();
         // On a test's single thread all are queued before the task sees the first.
         let worked = join_all(writes.map(write)).await.iter().map(Result::is_ok).collect();
@@ -178,6 +207,15 @@ mod tests {
         let twice = "INSERT INTO t VALUES (2); INSERT INTO t VALUES (2)";
         assert_eq!(together([first, twice, last]).await, (vec![true, false, true], vec![1, 3, 9]));
         assert_eq!(together([twice, first, twice]).await, (vec![false, true, false], vec![1, 9]));
+    }
+
+    #[tokio::test]
+    async fn a_write_without_a_savepoint_survives_the_failure_of_others_and_fails_with_all() {
+        let [first, last] = ["/* unisolated */ INSERT INTO t VALUES (1)", "/* unisolated */ INSERT INTO t VALUES (3)"];
+        let twice = "INSERT INTO t VALUES (2); INSERT INTO t VALUES (2)";
+        assert_eq!(together([first, twice, last]).await, (vec![true, false, true], vec![1, 3, 9]));
+        assert_eq!(together([twice, first, twice]).await, (vec![false, true, false], vec![1, 9]));
+        assert_eq!(together(["INSERT INTO t VALUES (2)", first, first]).await, (vec![false; 3], vec![9]));
     }
 
     #[tokio::test]
