@@ -177,12 +177,16 @@ deploy_and_bond() {
 }
 
 check_network() {
-    local host
     # Not the page's three hours.
     eventually 600 "the checks to pass" on coordinator nym-cli network check genesis.json
     type_on "anybody: check" coordinator
     grep -E '^(ok|warning) ' "$lab/coordinator/typed.log" >&2
-    for host in "${nodes[@]}"; do
+}
+
+# fund_nodes HOST…: for the fees of their payouts.
+fund_nodes() {
+    local host
+    for host; do
         nym user account send "$(sed -n 's/^its account is \(n1[a-z0-9]*\).*/\1/p' "$lab/$host/typed.log")" 10nym >/dev/null
     done
 }
@@ -203,6 +207,7 @@ up() {
     stage "genesis and services" start_services
     stage "deploy and bond" deploy_and_bond
     stage "check" check_network
+    stage "fee accounts" fund_nodes "${nodes[@]}"
     grep -q "contradict this one.*$(liar).test" "$lab/coordinator/typed.log" || fail "the lying endpoint was not named"
     say "the testnet runs; its env file is $(home coordinator)/network.env"
 }

@@ -1,6 +1,6 @@
 // Sends itself a numbered message every second through nym-client's websocket, until the file `stop` exists. It succeeds once
 // every message that the client accepted has come back, exactly once.
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, renameSync, writeFileSync } from "node:fs";
 
 const socket = new WebSocket("ws://127.0.0.1:1977/?form=text");
 const [accepted, received] = [new Set(), new Set()];
@@ -25,7 +25,8 @@ socket.onmessage = ({ data }) => {
 setInterval(() => {
     const missing = [...accepted].filter((id) => !received.has(id));
     const isDone = existsSync("stop") && accepted.size === sent && missing.length === 0;
-    writeFileSync("messages.json", JSON.stringify({ recipient, sent, received: received.size, missing, isDone }));
+    writeFileSync("messages.part", JSON.stringify({ recipient, sent, received: received.size, missing, isDone }));
+    renameSync("messages.part", "messages.json");
     if (isDone) process.exit(0);
     if (recipient && !existsSync("stop")) socket.send(JSON.stringify({ type: "send", recipient, message: String(++sent), id: sent }));
 }, 1000);

@@ -12,8 +12,6 @@ release_packages() {
     if [ ! -d "$checkout/packages/daemon" ]; then
         git cat-file -e "$release^{commit}" || fail "the commit $release is missing: run 'git fetch --unshallow'"
         mkdir -p "$checkout" && git archive $release | tar --extract --directory "$checkout"
-        # Today's script lets a test do without the licences that a registry's mirror lacks.
-        cp deploy/notices "$checkout/deploy"
         cd "$checkout" || return
         unset CARGO_TARGET_DIR CARGO_INCREMENTAL NYM_SKIP_BUILD NYM_CLIPPY
         export NYM_PROFILE=dev
@@ -117,7 +115,6 @@ upgrade_nodes() {
         serve_tls "$host" nym-node gateway.conf
         goes_on
     done
-    for host; do eventually 420 "the doctor of $host" node_command "$host" doctor; done
 }
 
 upgrade_other_servers() {
@@ -143,7 +140,7 @@ list_gateways() {
     still_serves
 }
 
-# pays HOST GATEWAY: a new client buys a ticketbook, pays that gateway and gets its messages back, and the quorum pays the gateway.
+# pays HOST GATEWAY: a new client buys a ticketbook, pays that gateway and gets its messages back.
 pays() {
     # shellcheck disable=SC2034 # new_client and stop_sending read it
     local client=$1 taken
@@ -151,7 +148,7 @@ pays() {
     cp "$(home coordinator)/network.env" "$(home "$1")"
     new_client --gateway "$(identity_of "$2")"
     stop_sending
-    eventually 300 "a ticket at $2, and a payout" holds ".taken > $taken and .paid > 0" node_earnings "$2"
+    eventually 300 "the signers to confirm a ticket of $2" holds ".taken > $taken and .unconfirmed + .lost == 0" node_earnings "$2"
 }
 
 buys_from_proxy() {
@@ -175,11 +172,24 @@ upgraded_clients_pay() {
     local host
     install_on "$shared"/packages/nym-{cli,clients}_*.deb o3 o4
     for host in o3 o4; do start_capture $host "dst port 443"; done
-    pays o3 n3
+    pays o3 n2
     pays o4 n4
     buys_from_proxy o3
     ! grep ^IP "$lab"/o[34]/capture || fail "an upgraded client has contacted a server directly"
     for host in o3 o4; do stop_capture $host && halt $host; done
+}
+
+gateways_are_paid() {
+    local host
+    for host in n2 n4; do holds '.paid == 0' node_earnings $host >/dev/null || fail "$host was paid before the upgrade"; done
+    fund_nodes n2 n4
+    for host in n2 n4; do eventually 420 "a payout to $host" holds '.paid > 0' node_earnings $host; done
+}
+
+upgrade_last_node() {
+    local host
+    upgrade_nodes n4
+    for host in "${nodes[@]}"; do eventually 420 "the doctor of $host" node_command "$host" doctor; done
 }
 
 roll_gateway_back() {
@@ -256,6 +266,8 @@ upgrade_from_release() {
     stage "genesis and services" as_released start_services
     stage "deploy and bond" as_released deploy_and_bond
     stage "check" as_released check_network
+    # A gateway waits a day after its first payout, so n2 and n4 cannot request theirs until the upgrade is done.
+    stage "fee accounts" fund_nodes n1 n3 n5 n6
     stage "a paying client" start_released_client
     stage "a credential proxy" as_released proxy_beside_node
     stage "1. the chain is upgraded" upgrade_released_chain
@@ -269,7 +281,8 @@ upgrade_from_release() {
     stage "7. gateways are listed" list_gateways
     stage "the release's clients pay an old and a new gateway" released_clients_pay
     stage "upgraded clients pay a new and an old gateway" upgraded_clients_pay
-    stage "the last node is upgraded" upgrade_nodes n4
+    stage "a new and an old gateway are paid" gateways_are_paid
+    stage "the last node is upgraded" upgrade_last_node
     stage "a gateway is rolled back" roll_gateway_back
     stage "the release's VPN daemon" connect_released_daemon
     stage "the daemon is upgraded" upgrade_daemon
