@@ -170,7 +170,7 @@ impl Simulator for Link {
                 let fault = *self.node_fault.lock();
                 let answer = unmetered(|| self.internet.chain.answer(&request, fault));
                 let bytes = sent + answer.as_ref().map_or(0, String::len);
-                tracing::trace!(parent: &span, bytes, request);
+                span.in_scope(|| tracing::trace!("{bytes} bytes for {request}"));
                 self.chain_requests.fetch_add(1, SeqCst);
                 self.chain_traffic.fetch_add(bytes as u64, SeqCst);
                 response(answer, 504)
@@ -190,7 +190,7 @@ impl Simulator for Link {
                 None => self.internet.network.clone().request(request).await,
             };
             let bytes = (sent + length(response.headers())) as u64 + response.content_length().unwrap();
-            tracing::trace!(parent: &span, bytes);
+            span.in_scope(|| tracing::trace!("{bytes} bytes"));
             for end in [&self].into_iter().chain(self.internet.listeners.lock().get(&port)) {
                 end.traffic.fetch_add(bytes, SeqCst);
             }
