@@ -52,7 +52,7 @@ fn one_size() {
     let (hours, sample) = (size("NYM_HOURS", 1), size("NYM_TICKETS", 200));
     // A gateway registers 200 clients of one address at once.
     assert!(
-        nodes % 50 == 0 && hours > 0 && (2..=200).contains(&sample),
+        nodes.is_multiple_of(50) && hours > 0 && (2..=200).contains(&sample),
         "it needs nodes in fifties, an hour, and 2 to 200 tickets"
     );
     simulate(1, async move |root| {

@@ -28,7 +28,7 @@ pub async fn bond_stand_ins(internet: &Internet, count: u16) {
     for number in 0..count {
         let ([high, low], key) = (number.to_be_bytes(), SigningKey::from_bytes(&random()));
         let address = SocketAddr::from(([127, 1, high, low], FIRST_PORT + number));
-        internet.stand_ins.lock().insert(address.port(), routes(&key, address.ip(), number % 2 == 0));
+        internet.stand_ins.lock().insert(address.port(), routes(&key, address.ip(), number.is_multiple_of(2)));
         nodes.push((funded_account(internet).await, key, address));
     }
     join_all(nodes.iter().map(|(account, key, address)| bond(internet, account, key, *address))).await;
