@@ -132,11 +132,12 @@ impl SpentTickets {
             if day > today || !is_kept(day, today) {
                 continue;
             }
-            for _ in 0..SEGMENTS_AT_ONCE {
+            for segments in 0..SEGMENTS_AT_ONCE {
                 let position = self.aggregates.with_day(day, generation, |state| {
                     let fresh = || ShardReader::new(ShardKind::Signer, day, identity);
                     let reader = state.counted.readers.entry(signer.index).or_insert_with(fresh);
-                    if reader.position() > entries {
+                    // A list grows while it is read, so only what earlier rounds have read can show that it is shorter now.
+                    if segments == 0 && reader.position() > entries {
                         // A signer that was restored from a backup. What it had reported stays reported.
                         *reader = fresh();
                     }
