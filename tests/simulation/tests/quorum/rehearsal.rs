@@ -15,7 +15,7 @@ use nym_mixnet_contract::types::{RewardedSetParams, Role, RoleAssignment};
 use nyxd_client::{QuorumContracts, SigningClient};
 use tokio::time::sleep;
 
-use self::costs::{Costs, Table};
+use self::costs::{Costs, Day};
 use super::buyers::Buyers;
 use super::chain::{Account, Chain, FIRST_RPC_PORT};
 use super::checkers::alerts;
@@ -57,21 +57,19 @@ fn one_size() {
     );
     simulate(1, async move |root| {
         let rehearsal = Box::pin(Rehearsal::found(root, signers, nodes, hours)).await;
+        let (rewarded, tickets) = (rehearsal.places.rewarded_set_size().unwrap(), nodes * TICKETS_PER_NODE);
+        println!("\nThe mean of {signers} signers, with {nodes} nodes of which {rewarded} are rewarded");
+        let mut day = Day::begin();
         let [book, payout, ticket] = Box::pin(rehearsal.sample(sample)).await;
+        day.add(tickets, "tickets", sample, ticket);
+        day.add(tickets / TICKETS_PER_BOOK, "ticketbooks", books_for(sample), book);
+        // Each gateway is paid once a day, and a vote costs the same for any number of tickets.
+        day.add(nodes / 2, "payouts", 1, payout);
         Box::pin(rehearsal.add_nodes(nodes)).await;
         let resharing = rehearsal.costs_of(Duration::ZERO, rehearsal.reshare()).await;
-        let hour = rehearsal.costs_of(Duration::ZERO, rehearsal.pass_epochs(hours)).await / hours;
-
-        let (rewarded, tickets) = (rehearsal.places.rewarded_set_size().unwrap(), nodes * TICKETS_PER_NODE);
-        let day = vec![
-            (format!("hours, of which {hours} ran"), 24, hour),
-            (format!("tickets, of which {sample} ran"), tickets, ticket),
-            (format!("ticketbooks, of which {} ran", books_for(sample)), tickets / TICKETS_PER_BOOK, book),
-            // Each gateway is paid once a day, and a vote costs the same for any number of tickets.
-            ("payouts, of which 1 ran".to_owned(), nodes / 2, payout),
-        ];
-        println!("\nThe mean of {signers} signers, with {nodes} nodes of which {rewarded} are rewarded");
-        println!("{}", Table { day, resharing, signers });
+        day.add(1, "resharing", 1, resharing);
+        day.add(24, "hours", hours, rehearsal.costs_of(Duration::ZERO, rehearsal.pass_epochs(hours)).await / hours);
+        day.end(signers);
 
         rehearsal.buy(1).await;
         // The disk is the real one.
@@ -86,7 +84,7 @@ fn a_tiny_rehearsal_passes() {
     let size = [("NYM_SIGNERS", "3"), ("NYM_NODES", "50"), ("NYM_HOURS", "1"), ("NYM_TICKETS", "5")];
     let output = child("quorum::rehearsal::one_size").envs(size).output().unwrap();
     let table = String::from_utf8(output.stdout).unwrap();
-    assert!(output.status.success() && table.contains("a day"), "{table}");
+    assert!(output.status.success() && table.contains("the day"), "{table}");
 }
 
 fn books_for(tickets: u32) -> u32 {
@@ -127,7 +125,6 @@ impl Rehearsal {
         // The first ticketbook of a day has costs that the others share.
         rehearsal.buy(1).await;
         sleep(PART / 2).await;
-        event!("the quorum works");
         rehearsal
     }
 
@@ -145,7 +142,6 @@ impl Rehearsal {
         let books = self.part(self.buy(books_for(tickets))).await;
         let one = self.part(self.pay_out(&self.gateways[0], 1)).await;
         let many = self.part(self.pay_out(&self.gateways[1], tickets)).await;
-        event!("{} tickets are paid out", tickets + 1);
         [(books - idle) / books_for(tickets), one - idle, (many - one) / (tickets - 1)]
     }
 
@@ -188,7 +184,6 @@ impl Rehearsal {
         let described = format!("\nnym_api_nodes_described {nodes}\n");
         let knows_all = |signer: &Signer| signer.metrics.lock().as_ref().unwrap().render().contains(&described);
         wait_for("the signers' directories", async || self.signers.iter().all(knows_all)).await;
-        event!("the signers know {nodes} nodes");
     }
 
     async fn reshare(&self) {
@@ -201,7 +196,6 @@ impl Rehearsal {
         // Then they hand their records over.
         sleep(PART / 2).await;
         assert!(self.signers.iter().all(|signer| signer.has_share(1) == [true; 2]), "a signer has no new share");
-        event!("the resharing has ended");
     }
 
     async fn pass_epochs(&self, hours: u32) {
@@ -212,7 +206,6 @@ impl Rehearsal {
                 let rewarded = audit.rewards.iter().filter(|paid| !paid.operator.is_zero()).count();
                 assert_eq!((rewarded, audit.findings), (self.places.rewarded_set_size().unwrap() as usize, Vec::new()));
             }
-            event!("epoch {epoch} is rewarded, and every signer has verified it");
         }
     }
 }

@@ -25,11 +25,27 @@ const COLUMNS: [(&str, f64); 7] = [
 #[derive(Clone, Copy, Default)]
 pub struct Costs([f64; COLUMNS.len()]);
 
-pub struct Table {
-    /// Each kind of work, how often a day has it, and what it costs once.
-    pub day: Vec<(String, u32, Costs)>,
-    pub resharing: Costs,
-    pub signers: u32,
+/// The sum of a table, whose rows are printed as they are measured.
+pub struct Day(Costs);
+
+impl Day {
+    pub fn begin() -> Self {
+        println!("{:32}{}", "", COLUMNS.map(|(heading, _)| format!("{heading:>13}")).concat());
+        Self(Costs::default())
+    }
+
+    /// Work that a day has `count` times, with the mean costs of those that `ran`.
+    pub fn add(&mut self, count: u32, work: &str, ran: u32, mean: Costs) {
+        println!("{:32}{}", format!("{count} {work} ({ran} ran)"), Costs::default().plus(count.into(), mean));
+        self.0 = self.0.plus(count.into(), mean);
+    }
+
+    pub fn end(self, signers: u32) {
+        println!("{:32}{}", "the day", self.0);
+        let status = std::fs::read_to_string("/proc/self/status").unwrap();
+        let peak: u32 = status.split("VmHWM:").nth(1).unwrap().split_whitespace().next().unwrap().parse().unwrap();
+        println!("The process, with the chain, had at most {} MiB for each signer.", peak / 1024 / signers);
+    }
 }
 
 impl Costs {
@@ -88,24 +104,5 @@ impl Div<u32> for Costs {
 impl fmt::Display for Costs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().zip(COLUMNS).try_for_each(|(figure, (_, unit))| write!(f, "{:>13.1}", figure / unit))
-    }
-}
-
-impl fmt::Display for Table {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{:38}{}", "", COLUMNS.map(|(heading, _)| format!("{heading:>13}")).concat())?;
-        let mut sum = Costs::default();
-        for (work, count, once) in &self.day {
-            writeln!(f, "{count:>7} {work:30}{}", Costs::default().plus((*count).into(), *once))?;
-            sum = sum.plus((*count).into(), *once);
-        }
-        writeln!(f, "{:38}{sum}\n{:38}{}", "a day", "the minutes of a resharing", self.resharing)?;
-        let status = std::fs::read_to_string("/proc/self/status").unwrap();
-        let peak = status.split("VmHWM:").nth(1).and_then(|rest| rest.split_whitespace().next()?.parse::<u32>().ok());
-        writeln!(
-            f,
-            "The process, with the chain, had at most {} MB for each signer.",
-            peak.unwrap() / 977 / self.signers
-        )
     }
 }
