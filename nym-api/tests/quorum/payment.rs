@@ -237,7 +237,7 @@ async fn tickets_of_a_payment_that_is_open_while_signers_change_are_in_no_other(
     eventually("the vote of the last signer", async || votes(&network, &second).await == 2).await;
     assert_eq!(network.chain.paid(GATEWAY).await, 0);
 
-    network.chain.pass(2 * HOUR).await;
+    network.chain.pass(4 * HOUR).await;
     eventually("its end", async || network.chain.status(first.proposal_id).await == Status::Rejected).await;
     let third = payout(&network, &serials, GATEWAY).await;
     for index in [4, 3, 1] {

@@ -226,7 +226,7 @@ async fn new_signers_vote_for_earlier_tickets_once_earlier_proposals_have_ended(
     eventually("enough votes", async || network.chain.status(open.proposal_id).await == Status::Passed).await;
     assert_eq!(verdicts(&network, 5, &spent).await, [Claimed(open.proposal_id), Payable]);
     // Three votes are too few of seven, so it lapses.
-    network.chain.pass(2 * 3600).await;
+    network.chain.pass(4 * 3600).await;
     for index in 1..=7 {
         eventually("free tickets", async || verdicts(&network, index, &spent).await == [Payable; 2]).await;
     }
