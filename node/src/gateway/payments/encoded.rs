@@ -34,7 +34,7 @@ impl Encoded {
 }
 
 /// The JSON of a stored payment. Its points were checked when it was taken, and are copied as they are. Decoding them again
-/// would make each ticket a third more expensive as soon as a signer falls behind.
+/// would make each ticket about a fifth more expensive as soon as a signer falls behind.
 pub(super) fn transcode(stored: &[u8]) -> Option<Box<RawValue>> {
     let (rest, epoch) = stored.split_last_chunk()?;
     let (rest, day) = rest.split_last_chunk()?;
