@@ -28,6 +28,8 @@ const SILENCES: u32 = 5;
 const FIRST_BLOCKS: u32 = 13;
 /// Of other short messages: as many as fit into their one packet.
 const FITTING_BLOCKS: u32 = 3;
+/// How long a new connection's remaining reply blocks wait for its first data.
+const FIRST_DATA_TIMEOUT: Duration = Duration::from_millis(50);
 /// Those that a step of the window has used up. They fill twelve packets.
 const BLOCKS_PER_STEP: u32 = WINDOW_STEP.div_ceil(1600);
 /// Bytes of a reply block, and of the headers around data.
@@ -333,7 +335,8 @@ impl Connection {
     async fn give_remaining_blocks(&self) {
         let Manners { sender, return_address, blocks, .. } = &self.session.manners;
         if return_address.is_none() && blocks.connection_start_surbs > FITTING_BLOCKS {
-            self.has_spoken.notified().await;
+            // With some protocols the server speaks first.
+            let _ = timeout(FIRST_DATA_TIMEOUT, self.has_spoken.notified()).await;
             for lane in [TransmissionLane::General, self.session.lane()] {
                 sender.shared_lane_queue_lengths().wait_below(lane, 1).await;
             }
@@ -407,8 +410,8 @@ mod tests {
         (Session::begin(exit, manners), sent)
     }
 
-    #[tokio::test]
-    async fn most_reply_blocks_of_a_connection_follow_its_first_data() {
+    /// The reply blocks in the first messages of a connection, whose application may send data at once.
+    async fn first_blocks<const N: usize>(speaks: bool) -> [u32; N] {
         let mut config = DebugConfig::default();
         config.acknowledgements.ack_wait_addition = Duration::from_secs(3600);
         let (session, mut sent) = session(config);
@@ -423,9 +426,20 @@ mod tests {
         tokio::spawn(async move {
             let connection = session.open("example.org:80".to_owned()).await?;
             let first = Segment::Data { sequence: 0, is_last: false, data: vec![1] };
-            futures::future::join(connection.give_remaining_blocks(), connection.send(first)).await.1
+            let speaking = async { if speaks { connection.send(first).await } else { Ok(()) } };
+            futures::future::join(connection.give_remaining_blocks(), speaking).await.1
         });
-        assert_eq!([blocks().await, blocks().await, blocks().await], [3, 3, 17]);
+        let mut all = [0; N];
+        for message in &mut all {
+            *message = blocks().await;
+        }
+        all
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn most_reply_blocks_of_a_connection_follow_its_first_data() {
+        assert_eq!(first_blocks(true).await, [3, 3, 17]);
+        assert_eq!(first_blocks(false).await, [3, 17]);
     }
 
     /// It waits once after each greeting. These are counted with a short patience, and reckoned with the usual one.
