@@ -51,6 +51,7 @@ pub(super) fn add_scaled(a: &Numbers, b: &Numbers, factor: Vector) -> Numbers {
 #[inline(never)]
 #[target_feature(enable = "avx2")]
 pub(super) fn mul(a: &Numbers, b: &Numbers) -> Numbers {
+    align_frame();
     let (twice, wrapped) = (limbs!(i => plus(a[i], a[i])), limbs!(i => times_in_32_bits(b[i], all(19))));
     carry(limbs!(limb => sum(limbs!(i => {
         let j = (10 + limb - i) % 10;
@@ -62,6 +63,7 @@ pub(super) fn mul(a: &Numbers, b: &Numbers) -> Numbers {
 #[inline(never)]
 #[target_feature(enable = "avx2")]
 pub(super) fn square(a: &Numbers) -> Numbers {
+    align_frame();
     let multiples = [*a, limbs!(i => shift_left::<1>(a[i])), limbs!(i => shift_left::<2>(a[i]))];
     let wrapped = limbs!(i => times_in_32_bits(a[i], all(19)));
     carry(limbs!(limb => sum(limbs!(i => {
@@ -69,6 +71,14 @@ pub(super) fn square(a: &Numbers) -> Numbers {
         let multiple = multiples[(i & j & 1) + usize::from(i != j)][i];
         if i > j { zero() } else { times(multiple, if i > limb { wrapped[j] } else { a[j] }) }
     }))))
+}
+
+/// Makes the compiler align the caller's stack frame for vectors. It otherwise spills them across cache lines, and at a quarter of
+/// all stack addresses across a page, which slows the ladder by a third.
+#[inline]
+#[target_feature(enable = "avx2")]
+fn align_frame() {
+    std::hint::black_box(&mut std::mem::MaybeUninit::<Vector>::uninit());
 }
 
 #[inline]
