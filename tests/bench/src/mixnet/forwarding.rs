@@ -66,7 +66,7 @@ struct Ends {
 
 impl Forwarding {
     #[allow(clippy::cast_precision_loss, reason = "far below 2^52")]
-    pub async fn measure(programs: &Path, unwrap_rate: impl Fn(u32) -> Result<f64>) -> Result<Self> {
+    pub async fn measure(programs: &Path, unwrap_rate: impl Fn() -> Result<f64>) -> Result<Self> {
         let mut directory = Directory::start().await;
         let node = Node::start(programs, &directory.url, &["--mode", "mixnode"]).await?;
         let mut ends = Ends::around(&node, &mut directory).await?;
@@ -83,13 +83,10 @@ impl Forwarding {
         for round in 1..=ROUNDS {
             tracing::info!("forwarding, round {round} of {ROUNDS}");
             let packets = ends.make(PACKETS_PER_ROUND)?;
-            let (before, start) = (node.processor_seconds()?, Instant::now());
+            let before = node.processor_seconds()?;
             let count = ends.pass(&packets, None).await?.1.len();
             ensure!(count * 100 > PACKETS_PER_ROUND * 95, "only {count} of {PACKETS_PER_ROUND} packets came through");
-            // The baseline keeps as many cores busy as the node did.
-            let busy = (node.processor_seconds()? - before) / start.elapsed().as_secs_f64();
-            let threads = (1..u32::MAX).find(|threads| busy < f64::from(*threads) + 0.5).unwrap_or(1);
-            let unwrapped = unwrap_rate(threads)?;
+            let unwrapped = unwrap_rate()?;
             // Read after the baseline's turn, to count work that the node has put off.
             rounds.push([count as f64 / (node.processor_seconds()? - before), unwrapped]);
         }

@@ -23,8 +23,8 @@ const TOGETHER: usize = 32;
 /// Each side has its turn as often.
 const ROUNDS: usize = 9;
 
-/// The rows, and a function that measures how many packets a second of processor time unwraps together, on so many threads.
-pub fn measure() -> Result<(Vec<Row>, impl Fn(u32) -> Result<f64>)> {
+/// The rows, and a function that measures how many packets a second of processor time unwraps together.
+pub fn measure() -> Result<(Vec<Row>, impl Fn() -> Result<f64>)> {
     let rng = &mut OsRng;
     let nodes: [_; HOPS] = std::array::from_fn(|_| SecretKey::generate(rng));
     let address = NodeAddress::from(SocketAddr::from((Ipv4Addr::LOCALHOST, 1789)));
@@ -83,17 +83,7 @@ pub fn measure() -> Result<(Vec<Row>, impl Fn(u32) -> Result<f64>)> {
         row("packets built with their acks", with_ack, peer_builds, 2.0),
     ];
     let key = nodes[0].clone();
-    Ok((rows, move |threads| rate_on(threads, || rate(250, TOGETHER, || unwrap_batch(&key, &packets)))))
-}
-
-/// The mean rate while so many threads work. Two hardware threads of one core slow each other down.
-fn rate_on(threads: u32, rate: impl Fn() -> Result<f64> + Sync) -> Result<f64> {
-    let seconds_per_packet = std::thread::scope(|scope| {
-        let running: Vec<_> = (0..threads).map(|_| scope.spawn(&rate)).collect();
-        let rates = running.into_iter().map(|thread| thread.join().map_err(|_| anyhow!("a thread panicked"))?);
-        rates.map(|rate| rate.map(f64::recip)).sum::<Result<f64>>()
-    })?;
-    Ok(f64::from(threads) / seconds_per_packet)
+    Ok((rows, move || rate(250, TOGETHER, || unwrap_batch(&key, &packets))))
 }
 
 /// Packets per second of processor time.
