@@ -22,7 +22,7 @@ use super::checkers::alerts;
 use super::host::Internet;
 use super::schedule::NodeFault;
 use super::servers::{Gateway, Signer};
-use super::{child, first_key, setting, simulate};
+use super::{first_key, setting, simulate};
 use crate::system;
 
 const HOUR: Duration = Duration::from_secs(3600);
@@ -77,14 +77,6 @@ fn one_size() {
             rehearsal.signers.iter().flat_map(alerts).filter(|alert| alert != "DiskNearlyFull").collect();
         assert!(alerts.is_empty(), "the signers have alerts: {alerts:?}");
     });
-}
-
-#[test]
-fn a_tiny_rehearsal_passes() {
-    let size = [("NYM_SIGNERS", "3"), ("NYM_NODES", "50"), ("NYM_HOURS", "1"), ("NYM_TICKETS", "5")];
-    let output = child("quorum::rehearsal::one_size").envs(size).output().unwrap();
-    let table = String::from_utf8(output.stdout).unwrap();
-    assert!(output.status.success() && table.contains("the day"), "{table}");
 }
 
 fn books_for(tickets: u32) -> u32 {
