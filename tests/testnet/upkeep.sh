@@ -81,7 +81,7 @@ pay_proxy() {
 
 proxy_beside_node() {
     local code
-    on n2 nym-cli keys add n2 >"$lab/n2/typed.log" 2>&1
+    on n2 nym-cli keys add n2 >>"$lab/n2/typed.log" 2>&1
     nym user account send "$(account_of n2)" 5000nym >/dev/null
     serve_tls n2 nym-credential-proxy credential-proxy.conf HOST=proxy.test
     block "/etc/nym/credential-proxy.env" | sed "s/\"…\"/\"$(mnemonic_of n2)\"/; s/…/$(openssl rand -hex 32)/; s/proxy.example/proxy.test/" |
