@@ -1,4 +1,4 @@
-//! Lists of spent tickets whose signers are slow, or were restored from a backup.
+//! Lists of spent tickets that grow while they are read, or whose signers are slow or were restored from a backup.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use serde::Deserialize;
 use crate::quorum::network::{DealtQuorum, config, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
-/// Entries of each of the slow signer's lists.
+/// Entries that a stand-in announces for each of its lists.
 const ENTRIES: u64 = 200;
 
 #[derive(Deserialize)]
@@ -27,15 +27,21 @@ struct Position {
     from: u64,
 }
 
-/// A signer with lists of a week that gives one entry after the other, each in time. Returns where it serves, and how many
-/// it gave.
-async fn slow(key: SigningKey, today: EcashDay) -> (url::Url, Arc<AtomicU64>) {
+/// A signer with lists of a week, which have `grown` entries more than it announces. It gives up to `at_once` of them after
+/// each `pause`. Returns where it serves, and how many segments it gave.
+async fn stand_in(
+    key: SigningKey,
+    today: EcashDay,
+    grown: u64,
+    at_once: usize,
+    pause: Duration,
+) -> (url::Url, Arc<AtomicU64>) {
     let given = Arc::new(AtomicU64::new(0));
     let days = (0..7).map(|back| today.minus_days(back).unwrap());
     let lists: HashMap<String, ShardLog> = days
         .map(|day| {
             let mut log = ShardLog::new(ShardKind::Signer, day, &key.verifying_key());
-            (0..ENTRIES).for_each(|entry| log.append(entry));
+            (0..ENTRIES + grown).for_each(|entry| log.append(entry));
             (day.to_string(), log)
         })
         .collect();
@@ -47,9 +53,9 @@ async fn slow(key: SigningKey, today: EcashDay) -> (url::Url, Arc<AtomicU64>) {
     let status = SpentTicketsStatus { version: VERSION, identity: String::new(), threshold: 2, days: days.collect() };
     let counter = given.clone();
     let shard = async move |Path(day): Path<String>, Query(Position { from }): Query<Position>| {
-        tokio::time::sleep(Duration::from_millis(300)).await;
+        tokio::time::sleep(pause).await;
         counter.fetch_add(1, Ordering::SeqCst);
-        lists[&day].segment(from, 1, &key).unwrap()
+        lists[&day].segment(from, at_once, &key).unwrap()
     };
     let router = Router::new()
         .route("/v1/ecash/spent-tickets", get(async move || Json(status)))
@@ -73,7 +79,7 @@ async fn a_slow_signer_holds_up_nobodys_aggregate() {
     }
     network.stop_signer(3).await;
     let key = nym_api::identity::load_or_create(&config(&network.folders[2], 3).base.storage_paths).unwrap();
-    let (url, given) = slow(key.clone(), network.today()).await;
+    let (url, given) = stand_in(key, network.today(), 0, 1, Duration::from_millis(300)).await;
     network.dealers[2].api = url;
     network.announce().await;
     network.signer(1).spent_tickets().aggregate().await.unwrap();
@@ -84,6 +90,22 @@ async fn a_slow_signer_holds_up_nobodys_aggregate() {
         given > 0 && given < 3 * ENTRIES,
         "{given} entries were read of the slow one, and nothing published before"
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_that_grows_while_it_is_read_is_not_read_again() {
+    let mut network = DealtQuorum::start(3).await;
+    network.stop_signer(1).await;
+    let never = Duration::from_secs(3600);
+    network.start_signer_with(1, |config| config.ecash_signer.debug.spent_tickets_polling_rate = never).await;
+    network.stop_signer(2).await;
+    network.stop_signer(3).await;
+    let key = nym_api::identity::load_or_create(&config(&network.folders[2], 3).base.storage_paths).unwrap();
+    let (url, given) = stand_in(key, network.today(), 5, 1000, Duration::ZERO).await;
+    network.dealers[2].api = url;
+    network.announce().await;
+    network.signer(1).spent_tickets().aggregate().await.unwrap();
+    assert_eq!(given.load(Ordering::SeqCst), 7, "one segment holds a day's list");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
