@@ -134,7 +134,10 @@ impl Rehearsal {
         let books = self.part(self.buy(books_for(tickets))).await;
         let one = self.part(self.pay_out(&self.gateways[0], 1)).await;
         let many = self.part(self.pay_out(&self.gateways[1], tickets)).await;
-        [(books - idle) / books_for(tickets), one - idle, (many - one) / (tickets - 1)]
+        let (one, many) = (one - idle, many - idle);
+        // Tickets need no transaction, so the fees differ only by the gas of two votes, which must not be scaled up.
+        assert!(many.fees() < 1.1 * one.fees(), "a payout's fee grows with its tickets");
+        [(books - idle) / books_for(tickets), one, (many - one).without_fees() / (tickets - 1)]
     }
 
     async fn part(&self, work: impl Future<Output = ()>) -> Costs {

@@ -20,6 +20,7 @@ const COLUMNS: [(&str, f64); 7] = [
     ("RPC, MB", 1e6),
     ("fees, NYM", 1e6),
 ];
+const FEES: usize = COLUMNS.len() - 1;
 
 /// A figure for each of the [`COLUMNS`].
 #[derive(Clone, Copy, Default)]
@@ -68,6 +69,15 @@ impl Costs {
             mean = mean.plus(1.0 / signers.len() as f64, Self(counts.map(|count| count as f64)));
         }
         mean
+    }
+
+    pub fn fees(self) -> f64 {
+        self.0[FEES]
+    }
+
+    pub fn without_fees(mut self) -> Self {
+        self.0[FEES] = 0.0;
+        self
     }
 
     fn plus(self, times: f64, other: Self) -> Self {
