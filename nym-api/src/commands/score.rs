@@ -45,7 +45,7 @@ pub(super) async fn check(config: &Config, queries: &QueryClient, network: &Netw
         let last = api.report_index(epoch).await?.into_iter().rfind(|entry| entry.monitor == own);
         let last = last.filter(|last| epoch.saturating_sub(last.epoch) <= 2);
         let last = last.context(
-            "no report in the last two epochs: monitoring starts once this signer holds a share of the active key",
+            "no report in the last two epochs: a monitor needs a share of the active key, and reports after each epoch",
         )?;
         let report = api.report(last.hash, &monitors(queries, network).await?).await?;
         anyhow::ensure!(!report.void, "its last report is void: allow outgoing connections to all ports");
