@@ -64,7 +64,7 @@ pub fn prepare(
     let prepare_one = |(account, port): (&Account, u16)| {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let url: Url = format!("http://{address}/").parse().expect("an address makes a URL");
-        let home = folder.join(&account.role);
+        let home = std::path::absolute(folder.join(&account.role)).map_err(|error| failed(account, &error))?;
         let mut config = config(account, address, &url, &home, setup);
         config.base.network_env_file = std::path::absolute(env_file).map_err(|error| failed(account, &error))?;
         // As on a real network, a signer trusts its own node and does not prove every read against the anchor.

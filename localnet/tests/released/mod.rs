@@ -107,6 +107,21 @@ async fn a_home_without_version_files_survives_a_killed_migration() {
     network.stop().await;
 }
 
+#[test]
+fn a_relative_home_gives_signers_absolute_paths() {
+    let folder = tempfile::tempdir().unwrap();
+    setup(folder.path());
+    let file = folder.path().join("home/signer-1/config/config.toml");
+    let mut running = program(folder.path()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(running.stdout.take().unwrap()).lines();
+    let is_written = lines.any(|_| file.exists());
+    running.kill().unwrap();
+    running.wait().unwrap();
+    assert!(is_written);
+    let database = nym_api::config::Config::load(&file).unwrap().node_status_api.storage_paths.database_path;
+    assert!(database.is_absolute(), "commands would find {database:?} from only one directory");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn missing_contracts_are_added_and_replace_placeholder_accounts() {
     let folder = tempfile::tempdir().unwrap();
