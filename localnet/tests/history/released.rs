@@ -13,17 +13,22 @@ const USER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
 
 #[tokio::test]
 async fn a_database_keeps_statements_days_and_epochs() {
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/7ca8ec3a");
+    assert_keeps("7ca8ec3a", false).await;
+    assert_keeps("be36c966", true).await;
+}
+
+async fn assert_keeps(release: &str, has_costs: bool) {
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release);
     let read = |name| fs::read_to_string(fixtures.join(name)).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("history.sqlite");
     fs::copy(fixtures.join("history.sqlite"), &file).unwrap();
     let network = Network::from_env_text(&read("localnet.env")).unwrap();
     let store = Store::new(None, &file, Contracts::of(&network.details).unwrap()).unwrap();
-    // The first adds the table of costs, and the second finds it.
+    // The first adds the table of costs if it is missing, and the second finds it.
     store.load().await.unwrap();
     store.load().await.unwrap();
-    assert_eq!(store.yields().await.unwrap().costs_since, None);
+    assert_eq!(store.yields().await.unwrap().costs_since.is_some(), has_costs, "{release}");
 
     let all = Period::default();
     let rows = json!({

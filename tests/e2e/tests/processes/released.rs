@@ -30,13 +30,15 @@ struct Expected {
     deposits: usize,
     spent_tickets: usize,
     node: &'static str,
+    /// By the gateway, which was paid for one of them.
+    tickets_taken: u64,
     socks_address: &'static str,
     client: &'static str,
     client_gateway: &'static str,
     unfinished_payment: &'static str,
 }
 
-const RELEASES: [Expected; 2] = [
+const RELEASES: [Expected; 3] = [
     Expected {
         commit: "5f2fba63",
         signer: "5t8NHGTtdAisbDqbTUR4imumW4ozkQGSRCbGQVngUjFR",
@@ -44,6 +46,7 @@ const RELEASES: [Expected; 2] = [
         deposits: 3,
         spent_tickets: 3,
         node: "CjATWv8hdrBmqB1ioY2v39sGiNF9cLbJLB4ZzBMvm7rD",
+        tickets_taken: 1,
         socks_address: "71oUXRxKH9M9bPmTtodQ6AWeeHRgTykJUG6ZhZAdu3aP.JCoeaFmb1r4TQx5RMWkzZeu3iV2N3kkaHK777sak3Jtv\
                         @9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy",
         client: "Gn1CiCQoNJYMUKx4YUeEQgCabipooXHC32vkhXMipmua",
@@ -57,11 +60,26 @@ const RELEASES: [Expected; 2] = [
         deposits: 13,
         spent_tickets: 10,
         node: "4VjrC5a1c75xwbenZopCevJYGWSW6pa6v8r3uiMfF7Ka",
+        tickets_taken: 1,
         socks_address: "AkCWW3LQmDmHaDkYchpXD3qypLPBxwm4nHFrubo2E8Ro.vUu9JpbHEqEPVUVYYSiRdWEDPK8DG4Dt49XzWLqnLb7\
                         @GZUKeMmxkL1dkugfKzN82HSpiLjNSwo2BKUYvwUjicSB",
         client: "DqNfNifQAaABSiao4k1kyzwNxVaEy3wooH1oqLRMjj7U",
         client_gateway: "rdFMiP9g2kagxVNoBGtJKu6w4CHtGpCfg6FUYcxjiGr",
         unfinished_payment: "995B4EE1B6B378EC23BEFCCA2424167FEE922292E328713756588967EB33996C",
+    },
+    Expected {
+        commit: "be36c966",
+        signer: "8nzn1c4cDV944nEvmrAHeSsaw5V92WJmvbcL5jEzsfdy",
+        generations: 2,
+        deposits: 14,
+        spent_tickets: 11,
+        node: "EsCzJCfrxmkzc246RctC5iGWJZQQVayHVQnTV9Bn3WuT",
+        tickets_taken: 1,
+        socks_address: "BVFchS44CEVWXuD6Kis6usJXf3tRKyeMjSSpmDeFBurA.8cMmAn5YPU24wSJwk8MEMpNUhB5wRdU6GkLNLYubRoTS\
+                        @9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy",
+        client: "C5TxnRAHGNrCmJJ8dy2WM5hBL2tjw1NmRXaSpWjnTTZJ",
+        client_gateway: "122zxQYP3QAdmo48Vn2RPLcbk3YTNWREqGMbHUsEemCX",
+        unfinished_payment: "ACB2ED7644F06B336AFAB90C0DE4B165B1B9C662F5FA54B18509F0793CEF8E33",
     },
 ];
 
@@ -139,7 +157,10 @@ fn nodes_keep_identity_description_and_earnings() {
         );
         assert_eq!(details["x25519_primary_sphinx_key"]["rotation_id"], 0);
         let earnings = released.run("nym-node earnings --folder localnet/nodes/node-2");
-        assert_eq!([&earnings["taken"], &earnings["paid"], &earnings["income"]], [1, 1, 1_500_000]);
+        assert_eq!(
+            [&earnings["taken"], &earnings["paid"], &earnings["income"]],
+            [expected.tickets_taken, 1, 1_500_000]
+        );
     }
 }
 
@@ -202,10 +223,32 @@ fn join_files_still_verify_against_their_plan() {
 
 #[test]
 fn a_signer_keeps_its_history_role_and_its_kind_of_quorum() {
-    let released = Released::unpack("7ca8ec3a");
-    let config = Config::load(&instance::config_file(&released.path("localnet/signer-1"))).unwrap();
-    assert!(HistorySettings::load(&config).unwrap().enabled);
-    assert_eq!(QuorumKind::of(&config), QuorumKind::Upstream);
+    for expected in &RELEASES[1..] {
+        let released = Released::unpack(expected.commit);
+        let config = Config::load(&instance::config_file(&released.path("localnet/signer-1"))).unwrap();
+        assert!(HistorySettings::load(&config).unwrap().enabled);
+        assert_eq!(QuorumKind::of(&config), QuorumKind::Upstream);
+    }
+}
+
+#[test]
+fn a_share_backup_and_a_nodes_backup_keep_their_keys() {
+    for expected in &RELEASES[2..] {
+        let released = Released::unpack(expected.commit);
+        let [share, cache] = ["share-backups/signer-1/coconut.pem", "signer-1/data/.cache/key_generations.json"]
+            .map(|file| released.path("localnet").join(file));
+        assert!(Generations::open(&share, &cache).unwrap().in_service().unwrap().own.is_some());
+        released.run("nym-node restore node-backup --folder restored");
+        assert_eq!(released.run("nym-node node-details --folder restored")["ed25519_identity_key"], expected.node);
+    }
+}
+
+#[test]
+fn a_client_keeps_the_address_that_it_derived_for_its_second_gateway() {
+    let address = "6VD4zwBzEphNsyV4mTYJgV719XjFHwPdeMbT6y2zC45j.91NfFbEK343vYorxt9AvcQ4fGsci5a2jW3yEQhPHpQLA\
+                   @122zxQYP3QAdmo48Vn2RPLcbk3YTNWREqGMbHUsEemCX";
+    let gateways = Released::unpack("be36c966").run("nym-client socks5 list-gateways --id kept");
+    assert_eq!(gateways[1]["address"], address);
 }
 
 /// These fields have defaults, so a file would still load if one of them were no longer read.
