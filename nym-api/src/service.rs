@@ -341,6 +341,7 @@ impl Service {
                 database: database.clone(),
                 metrics: metrics.clone(),
                 minimum_balance: config.ecash_signer.enabled.then_some(settings.minimum_balance),
+                chain_time: config.base.chain_time,
             };
             let rate = VITALS_EVERY * settings.quorum_polling_rate;
             tasks.push(tasks::spawn(vitals.watch(rate, shutdown.clone())));

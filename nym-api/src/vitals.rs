@@ -27,6 +27,8 @@ pub(crate) struct Vitals {
     pub(crate) metrics: Metrics,
     /// What the account should hold, in base units; `None` if this process needs no account.
     pub(crate) minimum_balance: Option<u64>,
+    /// Whether the signer takes its time from the chain. It then has no clock to compare, only a cached block time.
+    pub(crate) chain_time: bool,
 }
 
 /// What was seen of the chain last.
@@ -87,8 +89,9 @@ impl Vitals {
         let latest = ledger.latest_block().await.ok().map(|block| block.time.cast_signed());
         if self.context.is_enabled {
             let limit = self.context.now().await.saturating_add_unsigned(MAX_CLOCK_SKEW);
+            let is_ahead = |time: i64| !self.chain_time && time > limit;
             self.context.health.set(Cause::NodeSilent, latest.is_none());
-            self.context.health.observe(&Fact::Cause(Cause::ClockBehind, latest.map(|time| time > limit)));
+            self.context.health.observe(&Fact::Cause(Cause::ClockBehind, latest.map(is_ahead)));
         }
         let time = latest.unwrap_or(seen.block_time);
         // A node that goes back has no new block.
