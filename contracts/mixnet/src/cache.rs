@@ -62,7 +62,10 @@ impl Storage for Cache<'_> {
         end: Option<&[u8]>,
         order: Order,
     ) -> Box<dyn Iterator<Item = Record> + 'b> {
-        self.storage.range(start, end, order)
+        Box::new(self.storage.range(start, end, order).filter_map(|(key, stored)| {
+            let value = self.entries.borrow().get(&key).map_or(Some(stored), |entry| entry.value.clone());
+            Some((key, value?))
+        }))
     }
 
     fn set(&mut self, key: &[u8], value: &[u8]) {
@@ -74,7 +77,7 @@ impl Storage for Cache<'_> {
     }
 }
 
-/// Whether a key is written only once, at the end. Ranges bypass the cache, so no message may iterate over these keys.
+/// Whether a key is written only once, at the end. Ranges lack such a key if the same message has created it.
 fn is_held_back(key: &[u8]) -> bool {
     let in_map =
         |namespace: &[u8]| matches!(key, [0, length, rest @ ..] if rest.get(..(*length).into()) == Some(namespace));

@@ -25,8 +25,8 @@ use crate::types::{
 use crate::vesting::Party;
 use crate::{
     admin, approvals, delegations, directory, epochs, exits, funds, handover, intervals, key_rotation, listeners,
-    migration, moves, nodes, params, payments, pledges, queries, removals, rewarders, rewards, roles, settings, stakes,
-    undo, versions, vesting,
+    migration, moves, nodes, params, payments, pledges, queries, removals, rewarders, rewards, roles, settings,
+    stake_table, stakes, undo, versions, vesting,
 };
 
 /// Begins a contract (`docs/protocol/mixnet-contract.md` §2.1).
@@ -112,23 +112,26 @@ pub fn execute_any(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMs
     let response = match msg {
         AnyExecuteMsg::Base(msg) => execute(deps, env, info, msg),
         AnyExecuteMsg::Approval(msg) => approvals::execute(deps, &env, &info, msg),
-        AnyExecuteMsg::Stake(msg) => execute_stake(deps, &env, info.sender, msg),
+        AnyExecuteMsg::Stake(msg) => execute_stake(deps, &env, info, msg),
     };
     cache.flush();
     response
 }
 
 #[inline(never)]
-fn execute_stake(deps: DepsMut, env: &Env, sender: Addr, msg: StakeMsg) -> Result<Response, ContractError> {
+fn execute_stake(deps: DepsMut, env: &Env, info: MessageInfo, msg: StakeMsg) -> Result<Response, ContractError> {
     match msg {
         StakeMsg::CompleteExit { event_id } => exits::complete(deps, env, event_id),
         StakeMsg::UndelegatePart { node_id, amount } => {
-            moves::request(deps, env, sender, (node_id, None), Some(amount))
+            moves::request(deps, env, info.sender, (node_id, None), Some(amount))
         }
         StakeMsg::Redelegate { node_id, to_node_id, amount } => {
-            moves::request(deps, env, sender, (node_id, Some(to_node_id)), amount)
+            moves::request(deps, env, info.sender, (node_id, Some(to_node_id)), amount)
         }
-        StakeMsg::CancelMove { event_id } => moves::cancel(deps, &sender, event_id),
+        StakeMsg::CancelMove { event_id } => moves::cancel(deps, &info.sender, event_id),
+        StakeMsg::UpdateStakeFloors { layer, entry, exit } => {
+            stake_table::update_floors(deps, &info, [layer, entry, exit])
+        }
     }
 }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::roles::active_nodes;
+use crate::stake_table;
 use crate::state::{INTERVAL, KEY_ROTATION, REWARDING, bonds};
 use crate::types::{Interval, KeyRotationState, NodeId, NymNode, Role, RoleAssignment};
 
@@ -16,12 +17,14 @@ use crate::types::{Interval, KeyRotationState, NodeId, NymNode, Role, RoleAssign
 pub const COMMITMENT_KEY: &[u8] = b"directory";
 /// Storage key of the approved score table, in raw bytes. Absent without one.
 pub const SCORES_KEY: &[u8] = b"directory_scores";
+/// Storage key of this epoch's table of stakes, in raw bytes (`docs/protocol/hops.md` §1). Absent before contract 1.8.0.
+pub const STAKES_KEY: &[u8] = b"directory_stakes";
 /// Storage key of this epoch's [`DescriptionProposal`]s, as a JSON list. Absent without any.
 pub const DESCRIPTION_PROPOSALS_KEY: &[u8] = b"description_proposals";
 /// Storage key of the hash of the descriptions that are approved for the next epoch, in raw bytes. Absent until then.
 pub const NEXT_DESCRIPTIONS_KEY: &[u8] = b"next_descriptions";
 
-/// The digest of roles and scores, followed by the hash of this epoch's descriptions if any were approved.
+/// The digest of roles and scores, the hash of this epoch's descriptions if any were approved, and the hash of its stakes.
 const ROLES_KEY: &[u8] = b"directory_roles";
 /// Followed by a level and an index.
 const TREE_KEY: &[u8] = b"directory_tree";
@@ -46,6 +49,9 @@ pub struct Commitment {
     /// The hash of the node descriptions that the rewarders approved for this epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub descriptions: Option<HexBinary>,
+    /// The SHA-256 of this epoch's table of stakes. Absent before contract 1.8.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stakes: Option<HexBinary>,
 }
 
 /// A list of node descriptions that a rewarder has proposed for the next epoch.
@@ -142,16 +148,24 @@ pub(crate) fn commit_roles(storage: &mut dyn Storage) -> StdResult<()> {
     let descriptions = storage.get(NEXT_DESCRIPTIONS_KEY).unwrap_or_default();
     storage.remove(NEXT_DESCRIPTIONS_KEY);
     storage.remove(DESCRIPTION_PROPOSALS_KEY);
-    save_roles(storage, &descriptions)
+    let stakes = stake_table::take(storage)?;
+    save_roles(storage, &descriptions, &stakes)
 }
 
-fn save_roles(storage: &mut dyn Storage, descriptions: &[u8]) -> StdResult<()> {
+/// The bonded nodes by ascending id. Their leaves are much cheaper to read than their bonds.
+pub(crate) fn bonded(storage: &dyn Storage) -> impl Iterator<Item = NodeId> {
+    let leaves = storage.range(Some(&tree_key(0, 0)), Some(&tree_key(1, 0)), Order::Ascending);
+    leaves.filter_map(|(key, _)| key.last_chunk().copied().map(NodeId::from_be_bytes))
+}
+
+fn save_roles(storage: &mut dyn Storage, descriptions: &[u8], stakes: &[u8]) -> StdResult<()> {
     let mut roles = Vec::new();
     for role in Role::IN_ORDER_OF_ASSIGNMENT {
         roles.push(RoleAssignment { role, nodes: active_nodes(storage, role)? });
     }
     let scores = storage.get(SCORES_KEY).unwrap_or_default();
-    storage.set(ROLES_KEY, &[&roles_digest(&roles, &scores), descriptions].concat());
+    storage.set(STAKES_KEY, stakes);
+    storage.set(ROLES_KEY, &[&roles_digest(&roles, &scores), descriptions, &Sha256::digest(stakes)].concat());
     commit(storage)
 }
 
@@ -159,19 +173,21 @@ fn save_roles(storage: &mut dyn Storage, descriptions: &[u8]) -> StdResult<()> {
 #[inline(never)]
 pub(crate) fn commit(storage: &mut dyn Storage) -> StdResult<()> {
     let Some(stored) = storage.get(ROLES_KEY) else { return Ok(()) };
-    let (roles, descriptions) = stored.split_at(size_of::<Hash>());
+    let (roles, rest) = stored.split_at(size_of::<Hash>());
+    let (descriptions, stakes) = rest.split_at(rest.len().saturating_sub(size_of::<Hash>()));
     let top = joined(storage, &tree_key(TOP, 0), &tree_key(TOP + 1, 0));
     let commitment = Commitment {
         interval: INTERVAL.load(storage)?,
         key_rotation: KEY_ROTATION.load(storage)?,
         digest: hash(TOP + 1, &[roles, &top]).into(),
         descriptions: (!descriptions.is_empty()).then(|| descriptions.into()),
+        stakes: Some(stakes.into()),
     };
     storage.set(COMMITMENT_KEY, &to_json_vec(&commitment)?);
     Ok(())
 }
 
-/// Builds the tree for a contract whose earlier code had none.
+/// Builds the tree and the table of stakes for a contract whose earlier code had none.
 #[inline(never)]
 pub(crate) fn rebuild(storage: &mut dyn Storage) -> StdResult<()> {
     // Every bonded node has stakes.
@@ -180,9 +196,18 @@ pub(crate) fn rebuild(storage: &mut dyn Storage) -> StdResult<()> {
         node_ids.extend(key.try_into().ok().map(NodeId::from_be_bytes));
     }
     commit_bonds(storage, &node_ids)?;
-    let stored = storage.get(ROLES_KEY).unwrap_or_default();
-    let descriptions = stored.get(size_of::<Hash>()..).unwrap_or_default();
-    if KEY_ROTATION.exists(storage) { save_roles(storage, descriptions) } else { Ok(()) }
+    if !KEY_ROTATION.exists(storage) {
+        return Ok(());
+    }
+    let mut stored = storage.get(ROLES_KEY).unwrap_or_default();
+    let stakes = match storage.get(STAKES_KEY) {
+        Some(stakes) => {
+            stored.truncate(stored.len().saturating_sub(size_of::<Hash>()));
+            stakes
+        }
+        None => stake_table::build(storage)?,
+    };
+    save_roles(storage, stored.get(size_of::<Hash>()..).unwrap_or_default(), &stakes)
 }
 
 fn leaf(node_id: NodeId, node: &NymNode) -> Hash {
@@ -240,7 +265,7 @@ mod tests {
         INTERVAL.save(&mut storage, &Interval::beginning(9, std::time::Duration::from_secs(9), 0).unwrap()).unwrap();
         KEY_ROTATION.save(&mut storage, &KeyRotationState { validity_epochs: 3, initial_epoch_id: 0 }).unwrap();
         crate::roles::initialise(&mut storage).unwrap();
-        commit_roles(&mut storage).unwrap();
+        save_roles(&mut storage, &[], &[0; 3]).unwrap();
         let roles = Role::IN_ORDER_OF_ASSIGNMENT.map(|role| RoleAssignment { role, nodes: Vec::new() });
         let mut previous = digest(&nodes, &roles, &[]);
         for step in 0..300 {

@@ -11,7 +11,7 @@ use crate::state::{
     PENDING_POOL_CHANGE, REWARDING_PARAMS, ROLES_METADATA, STATE, UNPAID_EPOCHS, UPTIME, UPTIME_AT,
 };
 use crate::types::{EpochId, EpochState, EpochStatus, Interval, PendingPoolChange, RewardedSetMetadata, Role};
-use crate::{directory, execution, intervals, key_rotation, queue, rewarders, rewards};
+use crate::{directory, execution, intervals, key_rotation, queue, rewarders, rewards, stake_table};
 
 /// The most that the end of an epoch adds to the uptime: the chain may have been halted for the rest.
 const MAX_UPTIME_STEP_SECS: u64 = 3600;
@@ -76,6 +76,7 @@ pub(crate) fn reconcile_epoch_events(
     if queue::due_epoch_events(deps.storage)? == 0
         && (!ends_interval || queue::lengths(deps.storage)?.interval_events == 0)
     {
+        stake_table::prepare(deps.storage)?;
         status.state = EpochState::RoleAssignment { next: Role::first() };
         EPOCH_STATUS.save(deps.storage, &status)?;
     }

@@ -2,7 +2,7 @@
 //! exhaustively (`docs/protocol/mixnet-contract.md` §3.7, §3.8).
 
 use cosmwasm_schema::{QueryResponses, cw_serde};
-use cosmwasm_std::{Addr, Coin};
+use cosmwasm_std::{Addr, Coin, Uint128};
 
 use crate::types::{BlockHeight, EpochEventId, NodeId};
 
@@ -36,6 +36,15 @@ pub enum StakeMsg {
     CancelMove {
         /// Its ID in `get_pending_moves`.
         event_id: EpochEventId,
+    },
+    /// Set the least stake that clients demand of each hop, in base units, from the next epoch on. 0 demands nothing. Admin only.
+    UpdateStakeFloors {
+        /// Of each mix layer.
+        layer: Uint128,
+        /// Of all entry gateways.
+        entry: Uint128,
+        /// Of all exits.
+        exit: Uint128,
     },
 }
 

@@ -49,7 +49,7 @@ macro_rules! by_name {
 by_name! {
     AnyExecuteMsg: ExecuteMsg or
         "require_epoch_approvals" | "propose_epoch" | "approve_epoch" | "approve_roles" | "advance_epoch" | "approve_descriptions",
-        or "complete_exit" | "undelegate_part" | "redelegate" | "cancel_move",
+        or "complete_exit" | "undelegate_part" | "redelegate" | "cancel_move" | "update_stake_floors",
     AnyQueryMsg: QueryMsg or "get_epoch_approvals", or "get_oldest_exit" | "get_pending_moves" | "get_uptime"
 }
 
