@@ -6,7 +6,7 @@ use tendermint::block::signed_header::SignedHeader;
 use tendermint::validator::Info;
 use tendermint_rpc::client::Client as _;
 
-use super::{LightClient, Trusted, signed_header, validators, with_hash};
+use super::{LightClient, Trusted, is_signed_by, signed_header, validators, with_hash};
 use crate::proofs::state::{Lookup, MerkleProof, prefix};
 use crate::{AccountId, Block, ProofError, QueryClient};
 
@@ -50,7 +50,8 @@ impl RelayedProof {
         &self.storage.value
     }
 
-    /// Returns the block that proves the value. The light client moves on to it.
+    /// Returns the block that proves the value. The light client moves on to it. No endpoint confirms that block, so over two
+    /// thirds of the trusted validators must have signed it, where a third is enough otherwise.
     ///
     /// # Errors
     /// The proof is wrong, the light client's block has expired, or too many validators have changed since.
@@ -66,7 +67,9 @@ impl RelayedProof {
         let next_validators = with_hash(next, header.height, header.next_validators_hash)?;
         if header.height <= known.header.height {
             known.verify_earlier(&self.signed_header)?;
-        } else if known.verify_later(&self.signed_header, &current)? {
+        } else if known.verify_later(&self.signed_header, &current)?
+            && is_signed_by(&self.signed_header, &known.next_validators)?
+        {
             light.keep(Some(&known), &Trusted { header: header.clone(), next_validators }).await;
         } else {
             return Err(ProofError::Invalid("too few of the trusted validators signed its block".into()));
