@@ -73,7 +73,7 @@ impl IpMixStream {
     ) -> BoxFuture<'static, Result<Self>> {
         Box::pin(async move {
             if routers.is_empty() {
-                routers = client.exits(ExitKind::IpPacketRouter).await;
+                routers = client.try_exits(ExitKind::IpPacketRouter).await?;
             }
             let mut failure = Error::NoGatewayAvailable;
             for left in (0..routers.len().min(MOST_ROUTERS)).rev() {

@@ -27,6 +27,7 @@ pub mod reply_storage;
 mod sender;
 mod sink;
 pub mod socks5;
+mod stakes;
 pub mod statistics;
 mod storage;
 pub mod stream;

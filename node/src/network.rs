@@ -8,8 +8,8 @@ use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
 use nym_io::clock;
-use nym_topology::internals::{follow_with_kind, read_agents, woken_by};
-use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources, Topology};
+use nym_topology::internals::{StakedTopology, follow_with_kind, read_agents, woken_by};
+use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources};
 use nyxd_client::internals::{Changes, Watcher};
 use nyxd_client::{QueryClient, machine_time};
 use rand::rngs::OsRng;
@@ -50,7 +50,7 @@ pub(crate) struct NetworkListener {
     /// Signs requests to be asked for new keys.
     pub(crate) identity: SigningKey,
     /// For whoever wants to know it.
-    pub(crate) topology: watch::Sender<Option<Arc<Topology>>>,
+    pub(crate) topology: watch::Sender<Option<StakedTopology>>,
     /// What a gateway serves to clients.
     pub(crate) cache: Arc<Cache>,
 }
@@ -80,20 +80,20 @@ impl NetworkListener {
         Ok(async move {
             let next_hops = self.next_hops.clone();
             let (heard, mut latest) = watch::channel(None);
-            let tell = |topology: Arc<Topology>, is_upstream: bool| {
+            let tell = |network: StakedTopology, is_upstream: bool| {
                 next_hops.upstream.set_upstream(is_upstream);
-                heard.send_replace(Some(topology));
+                heard.send_replace(Some(network));
             };
             let follow = follow_with_kind(follower, || next_hops.take_missed(), tell);
             let apply = async {
                 loop {
                     // Keys are also made and erased by the clock.
                     let has_news = tokio::time::timeout(look, latest.changed()).await.is_ok();
-                    let news: Option<Arc<Topology>> = has_news.then(|| latest.borrow_and_update().clone()).flatten();
-                    rotation = news.as_ref().map(|topology| topology.rotation).or(rotation);
+                    let news: Option<StakedTopology> = has_news.then(|| latest.borrow_and_update().clone()).flatten();
+                    rotation = news.as_ref().map(|network| network.topology.rotation).or(rotation);
                     let is_new =
                         rotation.is_some_and(|rotation| self.keep_keys(&mut schedule, &rotation, &mut are_stored));
-                    news.into_iter().for_each(|topology| self.apply(topology));
+                    news.into_iter().for_each(|network| self.apply(network));
                     if is_new {
                         self.announce(&apis).await;
                     }
@@ -120,12 +120,13 @@ impl NetworkListener {
         }
     }
 
-    fn apply(&self, topology: Arc<Topology>) {
+    fn apply(&self, network: StakedTopology) {
+        let topology = &network.topology;
         if !topology.nodes.is_empty() {
             let rotation = topology.rotation.progress.current_key_rotation_id;
             self.next_hops.replace_list(rotation, &topology.nodes);
         }
-        self.topology.send_replace(Some(topology));
+        self.topology.send_replace(Some(network));
     }
 
     /// Returns whether it has a key to announce that it did not announce before. Changes of `are_stored` are logged.

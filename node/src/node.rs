@@ -11,6 +11,7 @@ use nym_api_requests::{NymApiClient, ProviderClient};
 use nym_io::clock;
 use nym_io::net::TcpListener;
 use nym_io::runtime::is_simulated;
+use nym_topology::internals::StakedTopology;
 use nym_topology::{Cache, Topology};
 use nyxd_client::AccountId;
 use nyxd_client::mixnet::Mixnet;
@@ -66,7 +67,7 @@ pub struct Node {
     mixnet_address: SocketAddr,
     loss: Arc<Loss>,
     next_hops: Arc<NextHops>,
-    topology: watch::Receiver<Option<Arc<Topology>>>,
+    topology: watch::Receiver<Option<StakedTopology>>,
     counters: Arc<Counters>,
     data_plane: Arc<DataPlane>,
     store: Store,
@@ -371,7 +372,7 @@ impl Node {
 
     /// What it knows of the network, and how far that can be believed.
     pub fn topology(&self) -> Option<Arc<Topology>> {
-        self.topology.borrow().clone()
+        self.topology.borrow().as_ref().map(|network| network.topology.clone())
     }
 
     /// Returns once the node knows the network's nodes. It does not get to know them without a nym-api or the chain.

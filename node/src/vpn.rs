@@ -25,7 +25,7 @@ use nym_exits::internals::VPN_DEVICE;
 use nym_exits::{Counters, Link, Policy};
 use nym_io::net::TcpListener;
 use nym_node_requests::{BridgeParameters, Declaration, Digest, Kem, LewesDetails, Signed, Vpn};
-use nym_topology::Topology;
+use nym_topology::internals::StakedTopology;
 use nym_tunnels::{MetadataConnection, PublicKey, Settings, StaticSecret, Tunnels};
 use nym_vpn_requests::lp::{Digests, Keys};
 use peers::Peers;
@@ -119,7 +119,7 @@ impl Ports {
         store: Store,
         payments: Option<Arc<Payments>>,
         link: Link,
-        topology: watch::Receiver<Option<Arc<Topology>>>,
+        topology: watch::Receiver<Option<StakedTopology>>,
     ) {
         let Self { peers, told: Told { announced, .. }, control, bridge, metadata, secrets, keys, listed, policy } =
             self;

@@ -343,6 +343,7 @@ impl Directory {
         let registry = &facts.registry;
         let at = (registry.interval.current_epoch_absolute_id(), self.height.load(Ordering::Relaxed));
         let bonds = registry.bonds().map(|bond| (bond.node_id, bond.node.clone())).collect();
+        registry.stakes.iter().for_each(|table| nym_topology::internals::serve_stakes(&self.topology, table));
         self.topology.publish(
             at,
             bonds,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::select_ok;
 use nym_api_requests::NymApiClient;
-use nym_api_requests::directory::AnnouncedNode;
+use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo};
 use nym_contracts_common::Percent;
 use nym_node_requests::SignedDescription;
 use nyxd_client::mixnet::contract::directory::Hash;
@@ -16,7 +16,10 @@ use crate::body::{Body, Committed, Contents};
 use crate::chain::{Epoch, Registry};
 use crate::descriptions::Descriptions;
 use crate::mirror::Mirror;
-use crate::{Asker, Node, UnsignedDetails, conflicts};
+use crate::staked::StakedTopology;
+use crate::stakes::StakeTable;
+use crate::topology::now;
+use crate::{Asker, Confirmation, Node, Status, Topology, UnsignedDetails, conflicts};
 
 /// A rewarder waits this long for a proposed list, and does nothing else meanwhile.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
@@ -141,6 +144,24 @@ impl DescriptionList {
             || proposed.body.length() > 2 * self.body.length() + EXTRA_LENGTH
             || !proposed.is_canonical();
         review
+    }
+
+    /// What clients make of this list in an epoch with these bonds, roles, scores and stakes. It verifies every signature.
+    pub fn resolve(
+        &self,
+        (interval, key_rotation): (Interval, KeyRotationState),
+        (bonds, roles, scores): (BTreeMap<NodeId, NymNode>, Vec<RoleAssignment>, Vec<u8>),
+        table: &StakeTable,
+        asker: &Asker,
+    ) -> StakedTopology {
+        let registry = Registry::new(Epoch { interval, key_rotation }, Committed { bonds, roles, scores });
+        let (descriptions, rotation) =
+            (Descriptions::of(&self.contents.list, &registry, asker), KeyRotationInfo::new(&interval, key_rotation));
+        let nodes = descriptions.nodes(&registry, rotation.progress.current_key_rotation_id);
+        let stakes = Arc::new(table.stakes(&nodes, &descriptions));
+        let epoch = rotation.current_absolute_epoch_id;
+        let status = Status { epoch, confirmation: Confirmation::OneEndpoint, read_at: now() };
+        StakedTopology { topology: Arc::new(Topology { rotation, nodes, status }), stakes }
     }
 
     /// Other spellings of the same JSON could mean something else to another parser, such as a browser's.

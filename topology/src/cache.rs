@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use crate::UnsignedDetails;
 use crate::approved::DescriptionList;
 use crate::body::{Body, Committed, Latest, ProvedVersion};
+use crate::stakes::StakeTable;
 
 /// Versions from which there are diffs.
 const BASES: usize = 128;
@@ -35,6 +36,8 @@ struct State {
     /// Proposed and approved descriptions.
     lists: Vec<Arc<Body>>,
     proof: Option<Bytes>,
+    /// Tables of stakes with their paths, the newest first.
+    stakes: VecDeque<(String, Bytes)>,
     /// By path.
     files: HashMap<String, Bytes>,
 }
@@ -77,6 +80,14 @@ impl Cache {
         self.state.lock().lists = lists.into_iter().map(|list| list.body.clone()).collect();
     }
 
+    pub(crate) fn add_stakes(&self, table: &StakeTable) {
+        let (path, stakes) = (hex::encode(table.hash()), &mut self.state.lock().stakes);
+        if stakes.iter().all(|(known, _)| *known != path) {
+            stakes.push_front((path, table.compress().into()));
+            stakes.truncate(TARGETS);
+        }
+    }
+
     pub(crate) fn set_proof(&self, proved: &ProvedVersion) {
         self.state.lock().proof = serde_json::to_vec(proved).ok().map(Bytes::from);
     }
@@ -94,7 +105,10 @@ impl Cache {
             "proof" => return self.state.lock().proof.clone().map(json),
             _ => {}
         }
-        let known = || self.state.lock().files.get(path).cloned();
+        let known = || {
+            let State { files, stakes, .. } = &*self.state.lock();
+            files.get(path).or_else(|| stakes.iter().find(|(name, _)| name == path).map(|(_, file)| file)).cloned()
+        };
         let bytes = known().or_else(|| {
             let _turn = self.compressing.lock();
             known().or_else(|| self.compress(path))

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use cosmwasm_std::HexBinary;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 use nym_network::TrustAnchor;
@@ -11,7 +12,7 @@ use nyxd_client::internals::{
     Answer, Doubt, Evidence, Policy, RelayedProof, Round, ensure_recent, last_state, with_witnesses,
 };
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, Commitment, Hash, SCORES_KEY};
+use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, Commitment, Hash, SCORES_KEY, STAKES_KEY};
 use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, NodeId, NymNode, Role, RoleAssignment};
 use nyxd_client::{AccountId, Block, ClientError, Config, LightClient, ProofError, QueryClient, redacted};
 use parking_lot::Mutex;
@@ -20,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
 use crate::body::{Committed, MOST_NODES};
+use crate::stakes::StakeTable;
 use crate::{ChainSource, TopologyError};
 
 const MAX_ENDPOINTS: usize = 8;
@@ -56,6 +58,8 @@ pub(crate) struct Head {
     pub(crate) digest: Option<Hash>,
     /// The hash of the approved descriptions, if the epoch has any.
     pub(crate) descriptions: Option<Hash>,
+    /// The hash of the table of stakes, if the contract keeps one.
+    pub(crate) stakes: Option<Hash>,
 }
 
 /// An epoch's bonds, roles and scores.
@@ -188,6 +192,20 @@ impl Chain {
         result
     }
 
+    /// The table with this hash, which the contract had after block `height`. Any endpoint will do.
+    pub(crate) async fn stakes(&self, hash: Hash, height: u64) -> Result<StakeTable, TopologyError> {
+        let order = self.order.lock().clone();
+        for endpoint in order.into_iter().map(|index| &self.endpoints[index]) {
+            for ledger in [endpoint.at(height)?, endpoint.clone()] {
+                let stored = ledger.raw_query(&self.contract, STAKES_KEY).await.ok();
+                if let Some(table) = stored.and_then(StakeTable::new).filter(|table| table.hash() == hash) {
+                    return Ok(table);
+                }
+            }
+        }
+        Err(TopologyError::Disagreement("nobody serves the table of stakes that the mixnet contract names".into()))
+    }
+
     pub(crate) async fn agreed<T: PartialEq + Send>(
         &self,
         policy: Policy,
@@ -297,19 +315,20 @@ fn at(mixnet: &Mixnet, height: Option<u64>) -> Read<Mixnet> {
 
 fn parse_head(stored: &[u8]) -> Read<Head> {
     let malformed = |reason: String| ClientError::Answer { what: "the directory's digest".into(), reason };
-    let Commitment { interval, key_rotation, digest, descriptions, .. } =
+    let Commitment { interval, key_rotation, digest, descriptions, stakes, .. } =
         serde_json::from_slice(stored).map_err(|error| malformed(error.to_string()))?;
-    let digest = digest.to_array().map_err(|error| malformed(error.to_string()))?;
-    let descriptions =
-        descriptions.map(|hash| hash.to_array()).transpose().map_err(|error| malformed(error.to_string()))?;
-    Ok(Head { epoch: Epoch { interval, key_rotation }, digest: Some(digest), descriptions })
+    let hash = |hash: Option<HexBinary>| {
+        hash.map(|hash| hash.to_array()).transpose().map_err(|error| malformed(error.to_string()))
+    };
+    let epoch = Epoch { interval, key_rotation };
+    Ok(Head { epoch, digest: hash(Some(digest))?, descriptions: hash(descriptions)?, stakes: hash(stakes)? })
 }
 
 async fn read_head(mixnet: Mixnet, height: Option<u64>) -> Read<Head> {
     let mixnet = at(&mixnet, height)?;
     let stored = mixnet.ledger().raw_query(mixnet.address(), COMMITMENT_KEY).await?;
     if stored.is_empty() {
-        Ok(Head { epoch: read_epoch(&mixnet).await?, digest: None, descriptions: None })
+        Ok(Head { epoch: read_epoch(&mixnet).await?, digest: None, descriptions: None, stakes: None })
     } else {
         parse_head(&stored)
     }

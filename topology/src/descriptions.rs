@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use nym_api_requests::directory::{AnnouncedNode, EntryDetails, NodeRole, SupportedRoles};
 use nym_contracts_common::Percent;
-use nym_node_requests::{Announcement, SignedDescription};
+use nym_node_requests::{Announcement, Roles, SignedDescription};
 use nyxd_client::mixnet::contract::directory::decode_scores;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode};
 use tokio::time::Instant;
@@ -81,6 +81,12 @@ impl Descriptions {
             performance: self.hinted_performance(node_id),
         };
         self.said.iter().map(announced).collect()
+    }
+
+    /// What a node has signed that it does. `None` for a short description, whose ports and services are the servers' word.
+    pub(crate) fn signed_roles(&self, node_id: NodeId) -> Option<Roles> {
+        let (said, announcement) = self.said.get(&node_id)?;
+        matches!(said, SignedDescription::Whole(_)).then_some(announcement.roles)
     }
 
     /// How many of these nodes are known by addresses and keys only.

@@ -4,6 +4,7 @@ mod approved;
 mod decision;
 mod gateway;
 mod reading;
+mod stakes;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,6 +21,7 @@ use tokio::time::Instant;
 use self::approved::HeldList;
 use self::decision::{Freshness, Role};
 use self::gateway::{OwnGateway, ProofSchedule};
+use self::stakes::HeldStakes;
 use crate::asking::Asker;
 use crate::body::List;
 use crate::chain::{Chain, Epoch};
@@ -27,6 +29,7 @@ use crate::descriptions::Descriptions;
 use crate::families::Families;
 use crate::known::{Known, Stored};
 use crate::mirrors::Mirrors;
+use crate::staked::StakedTopology;
 use crate::topology::now;
 use crate::{Cache, Node, Sources, Topology, TopologyError, lists};
 
@@ -89,6 +92,8 @@ pub struct Follower {
     list: HeldList,
     /// The chain names a list that could not be downloaded. Withholding it must not make the client take other descriptions.
     lacks_list: bool,
+    /// `None` if nobody needs them.
+    stakes: Option<HeldStakes>,
     read: Option<Instant>,
     /// Until the next look.
     pause: Duration,
@@ -170,6 +175,7 @@ impl Follower {
             proof_schedule: None,
             list: HeldList::default(),
             lacks_list: false,
+            stakes: None,
             read: None,
             changes: Changes::default(),
         };
@@ -180,7 +186,7 @@ impl Follower {
     /// Passes everything that it verifies on to `cache`, as gateways do.
     #[must_use]
     pub fn serving(self, cache: Arc<Cache>) -> Self {
-        Self { cache: Some(cache), ..self }
+        Self { cache: Some(cache), ..self.with_stakes() }
     }
 
     /// In words, how the last reading was verified.
@@ -258,14 +264,14 @@ impl Follower {
 
     /// Goes on reading for ever, in each epoch and whenever somebody `wants` it, and hands out what is new.
     pub async fn follow(self, wants: impl Fn() -> bool + Send, mut tell: impl FnMut(Arc<Topology>) + Send) {
-        self.follow_with_kind(wants, move |topology, _| tell(topology)).await;
+        self.follow_with_kind(wants, move |network, _| tell(network.topology)).await;
     }
 
-    /// Also tells whether the mixnet contract is upstream's.
+    /// Also tells the stakes, and whether the mixnet contract is upstream's.
     pub(crate) async fn follow_with_kind(
         mut self,
         wants: impl Fn() -> bool + Send,
-        mut tell: impl FnMut(Arc<Topology>, bool) + Send,
+        mut tell: impl FnMut(StakedTopology, bool) + Send,
     ) {
         let mut trusted = None;
         // Whoever has just read the network has nothing to ask yet.
@@ -279,7 +285,7 @@ impl Follower {
                     if trusted.replace(verification) != Some(verification) {
                         tracing::info!(nodes = topology.nodes.len(), status = %topology.status, verification, "loaded the topology");
                     }
-                    tell(topology, self.known.as_ref().is_some_and(|known| known.registry.is_upstream));
+                    tell(self.staked(topology), self.known.as_ref().is_some_and(|known| known.registry.is_upstream));
                 }
                 Ok(None) => {}
                 Err(error) => tracing::warn!(%error, "cannot update the topology"),
@@ -319,6 +325,7 @@ impl Follower {
                 topology
             }
         };
+        self.refresh_reported_stakes(topology.status.epoch).await;
         self.store().await;
         Ok(self.note_read(topology))
     }
@@ -365,6 +372,7 @@ impl Follower {
             self.families.name_operators(&mut nodes);
         }
         if let Some(cache) = &self.cache {
+            known.stakes.iter().for_each(|table| cache.add_stakes(table));
             let (bonds, roles, scores) = (registry.bonds.clone(), registry.lists.clone(), registry.scores.clone());
             cache.publish(
                 (epoch, known.height),

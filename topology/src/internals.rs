@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use futures::TryStreamExt as _;
+pub use nym_client_core::internals::{Floors, Pool, Stakes};
+pub use nym_client_core::topology::{HopKind, HopStake};
 use nyxd_client::internals::{Changes, Policy};
 use nyxd_client::mixnet::Mixnet;
 
@@ -10,7 +12,9 @@ pub use crate::agents::Agent;
 pub use crate::approved::{DescriptionList, Review};
 use crate::chain::Chain;
 pub use crate::entry_gateway::EntryGateway;
-use crate::{Agents, Cache, ChainSource, Follower, Settings, Sources, Topology, TopologyError};
+pub use crate::staked::{Service, StakedTopology};
+pub use crate::stakes::{StakeTable, reported_stakes};
+use crate::{Agents, Cache, ChainSource, Follower, NymTopology, Settings, Sources, Topology, TopologyError};
 
 /// The node versions in the mixnet contract, oldest first, as two endpoints report them.
 ///
@@ -35,11 +39,11 @@ pub fn woken_by(mut follower: Follower, changes: Changes) -> Follower {
     follower
 }
 
-/// [`Follower::follow`], which also tells whether the mixnet contract is upstream's. That has the evidence of the topology.
+/// [`Follower::follow`], which also tells the stakes, and whether the mixnet contract is upstream's. That has the evidence of the topology.
 pub fn follow_with_kind(
     follower: Follower,
     wants: impl Fn() -> bool + Send,
-    tell: impl FnMut(Arc<Topology>, bool) + Send,
+    tell: impl FnMut(StakedTopology, bool) + Send,
 ) -> impl Future<Output = ()> {
     follower.follow_with_kind(wants, tell)
 }
@@ -55,6 +59,36 @@ pub async fn read_agents(agents: &Agents) -> Result<Vec<Agent>, TopologyError> {
 /// Makes a cache serve these lists, instead of those that it was given before.
 pub fn serve_lists<'a>(cache: &Cache, lists: impl IntoIterator<Item = &'a DescriptionList>) {
     cache.set_lists(lists);
+}
+
+/// Makes a cache serve this table of stakes, beside those of the last epochs.
+pub fn serve_stakes(cache: &Cache, table: &StakeTable) {
+    cache.add_stakes(table);
+}
+
+/// Makes a follower read the stakes with every topology. It then uses no reading whose table it cannot get.
+pub fn with_stakes(follower: Follower) -> Follower {
+    follower.with_stakes()
+}
+
+/// Adds the stakes to the topology that this follower has just returned.
+pub fn staked(follower: &Follower, topology: Arc<Topology>) -> StakedTopology {
+    follower.staked(topology)
+}
+
+/// Reads the network once, with its stakes.
+///
+/// # Errors
+/// As [`Follower::read`].
+pub async fn read_staked(follower: Follower) -> Result<StakedTopology, TopologyError> {
+    let mut follower = follower.with_stakes();
+    let topology = follower.read().await?;
+    Ok(follower.staked(topology))
+}
+
+/// The stakes of nodes that an application has handed back unchanged. Any others are equally likely.
+pub fn stakes_of(nodes: &NymTopology) -> Arc<Stakes> {
+    nodes.stakes()
 }
 
 /// How a client follows the network through its gateway (`docs/protocol/topology.md` §7).

@@ -13,6 +13,7 @@ use nyxd_client::mixnet::contract::types::NodeId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::chain::{Epoch, Registry};
+use crate::stakes::StakeTable;
 use crate::{Confirmation, Status, UnsignedDetails};
 
 /// Seconds by which the chain's clock may be ahead of this machine's.
@@ -36,6 +37,9 @@ pub(crate) struct Known {
     /// The hash of the descriptions that are approved for its epoch.
     #[serde(default)]
     pub(crate) descriptions: Option<Hash>,
+    /// The table of its epoch, if the contract has one and the follower needs it.
+    #[serde(default)]
+    pub(crate) stakes: Option<StakeTable>,
 }
 
 impl Epoch {

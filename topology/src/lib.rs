@@ -42,6 +42,8 @@ mod names;
 pub mod provider_trait;
 mod routing;
 mod sources;
+mod staked;
+mod stakes;
 mod topology;
 mod unsigned;
 

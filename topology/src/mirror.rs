@@ -12,6 +12,7 @@ use url::Url;
 
 use crate::approved::DescriptionList;
 use crate::body::{Body, Contents, LONGEST_BODY, Latest, ProvedVersion};
+use crate::stakes::{MAX_TABLE_LENGTH, StakeTable};
 
 /// For a whole download over a slow line. The settings' timeout bounds each silence within it.
 const DOWNLOAD_PATIENCE: Duration = Duration::from_secs(120);
@@ -104,6 +105,11 @@ impl Mirror {
     ) -> Result<DescriptionList, MirrorError> {
         let (body, contents) = self.diff_or_whole(&hex::encode(hash), base.map(|list| &*list.body)).await?;
         Ok(DescriptionList { body: Arc::new(body), contents })
+    }
+
+    pub(crate) async fn stakes(&self, hash: Hash) -> Result<StakeTable, MirrorError> {
+        let table = StakeTable::decompress(&self.get(&hex::encode(hash), MAX_TABLE_LENGTH).await?);
+        table.filter(|table| table.hash() == hash).ok_or(MirrorError::Invalid("its table of stakes is not the chain's"))
     }
 
     async fn diff_or_whole(&self, version: &str, base: Option<&Body>) -> Result<(Body, Arc<Contents>), MirrorError> {

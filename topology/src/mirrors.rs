@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
 use nym_api_requests::{ClientError, NymApiClient};
 use nyxd_client::mixnet::contract::directory::{Hash, decode_scores};
@@ -18,6 +19,7 @@ use crate::chain::Registry;
 use crate::descriptions::Descriptions;
 use crate::entry_gateway::EntryGateway;
 use crate::mirror::{Base, Mirror, MirrorError};
+use crate::stakes::StakeTable;
 use crate::{Asker, Node, Settings, TopologyError, conflicts};
 
 /// Gateways that are asked when the nym-apis leave nodes out. A follower keeps them, so that few ever see its address.
@@ -83,23 +85,37 @@ impl Mirrors {
 
     /// The approved descriptions with this hash, from the first server that has them.
     pub(crate) async fn list(&mut self, hash: &Hash, base: Option<&DescriptionList>) -> Option<DescriptionList> {
+        let (hash, base) = (*hash, base.cloned());
+        self.first(|mirror| {
+            let base = base.clone();
+            Box::pin(async move { mirror.list(&hash, base.as_ref()).await })
+        })
+        .await
+    }
+
+    /// The same for the table of stakes.
+    pub(crate) async fn stakes(&mut self, hash: Hash) -> Option<StakeTable> {
+        self.first(|mirror| Box::pin(mirror.stakes(hash))).await
+    }
+
+    async fn first<T>(&mut self, download: impl Fn(&Mirror) -> BoxFuture<'_, Result<T, MirrorError>>) -> Option<T> {
         for mirror in &self.own {
-            if let Ok(list) = logged(mirror.list(hash, base).await, mirror) {
-                return Some(list);
+            if let Ok(file) = logged(download(mirror).await, mirror) {
+                return Some(file);
             }
         }
         for _ in 0..self.apis.len() {
             // Before the download, which the caller may give up: a slow server must not stay the first.
             self.apis.rotate_left(1);
             let (_, mirror) = self.apis.last()?;
-            if let Ok(list) = logged(mirror.list(hash, base).await, mirror) {
+            if let Ok(file) = logged(download(mirror).await, mirror) {
                 self.apis.rotate_right(1);
-                return Some(list);
+                return Some(file);
             }
         }
         for mirror in self.gateways.values() {
-            if let Ok(list) = logged(mirror.list(hash, base).await, mirror) {
-                return Some(list);
+            if let Ok(file) = logged(download(mirror).await, mirror) {
+                return Some(file);
             }
         }
         None

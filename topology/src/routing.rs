@@ -8,8 +8,10 @@ use std::borrow::Borrow;
 use std::collections::{BTreeMap, HashSet};
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
+use std::sync::Arc;
 
 use nym_api_requests::directory::{self, NodeRole, RewardedSet};
+use nym_client_core::internals::Stakes;
 use nym_client_core::{ed25519, x25519};
 use serde::{Deserialize, Serialize};
 pub use skimmed::SkimmedNodeV1;
@@ -24,6 +26,9 @@ pub struct NymTopology {
     metadata: NymTopologyMetadata,
     rewarded_set: EpochRewardedSet,
     node_details: BTreeMap<u32, RoutingNode>,
+    /// `None` once the application has added a node, which has no stake.
+    #[serde(skip)]
+    stakes: Option<Arc<Stakes>>,
 }
 
 /// For which time a topology holds.
@@ -139,7 +144,7 @@ impl NymTopology {
         nodes: Vec<RoutingNode>,
     ) -> Self {
         let node_details = nodes.into_iter().map(|node| (node.node_id, node)).collect();
-        Self { metadata, rewarded_set: rewarded_set.into(), node_details }
+        Self { metadata, rewarded_set: rewarded_set.into(), node_details, stakes: None }
     }
 
     /// Reads JSON.
@@ -152,7 +157,7 @@ impl NymTopology {
 
     /// Adds nodes, in the place of those with the same ids.
     pub fn add_routing_nodes<B: Borrow<RoutingNode>>(&mut self, nodes: impl IntoIterator<Item = B>) {
-        self.node_details.extend(nodes.into_iter().map(|node| (node.borrow().node_id, node.borrow().clone())));
+        nodes.into_iter().for_each(|node| self.insert_node_details(node.borrow().clone()));
     }
 
     /// The same for nodes as a nym-api lists them. Those without an address are left out.
@@ -223,6 +228,14 @@ impl NymTopology {
         ((1..=3).all(is_filled) && !self.rewarded_set.gateways().is_empty())
             .then_some(())
             .ok_or(NymTopologyError::InsufficientMixingNodes)
+    }
+
+    pub(crate) fn with_stakes(self, stakes: Arc<Stakes>) -> Self {
+        Self { stakes: Some(stakes), ..self }
+    }
+
+    pub(crate) fn stakes(&self) -> Arc<Stakes> {
+        self.stakes.clone().unwrap_or_else(|| Arc::new(Stakes::even()))
     }
 }
 

@@ -51,6 +51,7 @@ pub struct Client {
     #[serde(with = "empty_is_none")]
     pub gateway: Option<String>,
     pub force_tls: bool,
+    pub require_stake_floors: bool,
     pub no_cover: bool,
     /// Ticketbooks other than the client's own.
     #[serde(with = "empty_is_none")]
@@ -164,6 +165,7 @@ impl Default for Client {
             network: None,
             gateway: None,
             force_tls: false,
+            require_stake_floors: false,
             no_cover: false,
             credentials_store: None,
         }

@@ -9,6 +9,7 @@ use clap::Args;
 use futures::future::join_all;
 use nym_program::sentence;
 use nym_sdk::mixnet::ExitKind;
+use nym_topology::internals::{HopStake, Service, staked, with_stakes};
 use nym_topology::{ChainSource, Follower, Settings, Sources};
 use report::{Outcome, Report, Stage};
 use url::Url;
@@ -53,14 +54,21 @@ impl Diagnosis {
         self.chain(sources.chain.as_ref()).await;
         self.nym_apis(&sources.nym_apis).await;
         let read = async {
-            let mut follower = self.follower(sources)?;
-            Ok::<_, nym_topology::TopologyError>((follower.read().await?, follower.verification()))
+            let mut follower = with_stakes(self.follower(sources)?);
+            let topology = follower.read().await?;
+            Ok::<_, nym_topology::TopologyError>((staked(&follower, topology), follower.verification()))
         };
         let read = read.await.map_err(|error| sentence(&error));
-        let (topology, verification) = self.report.unless_failed(Stage::Nodes, read)?;
-        let found = format!("{} nodes; {}; {verification}", topology.nodes.len(), topology.status);
-        self.report.tried(Stage::Nodes, vec![Ok(found)]);
-        let gateway = self.packets(&topology).await?;
+        let (network, verification) = self.report.unless_failed(Stage::Nodes, read)?;
+        let hops = [Service::MixnetEntry, Service::Layer(1), Service::Layer(2), Service::Layer(3)];
+        let describe =
+            |stake: HopStake| stake.warning().map_or_else(|| stake.to_string(), |text| format!("warning: {text}"));
+        let mut stakes = Vec::from(hops.map(|service| describe(network.default_pool(service).report())));
+        stakes.dedup();
+        let (count, status) = (network.topology.nodes.len(), network.topology.status);
+        self.report
+            .tried(Stage::Nodes, vec![Ok(format!("{count} nodes; {status}; {verification}; {}", stakes.join("; ")))]);
+        let gateway = self.packets(&network).await?;
         self.setup.config.client.gateway = Some(base58(&gateway));
         self.exit(provider).await;
         Some(())

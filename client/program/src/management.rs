@@ -134,7 +134,7 @@ async fn init(kind: Kind, mut home: Home, connection: Connection, global: &Globa
         setup.resolve(provider).await?;
     }
     let gateway = register(&setup, storage.clone()).await?;
-    let topology = setup.topology().await.ok();
+    let topology = setup.topology().await.ok().map(|network| network.topology);
     home.config = setup.config;
     home.config.client.gateway = Some(gateway.to_string());
     home.save()?;
@@ -174,10 +174,8 @@ async fn add(home: &Home, connection: Connection, global: &Global) -> Result<Nod
     let known = storage.registered_gateways()?;
     let (is_named, wants_nearest) = (connection.gateway.is_some(), connection.latency_based_selection);
     let mut setup = connection.setup(global, home.config.clone(), Some(storage.clone())).await?;
-    if wants_nearest {
-        setup.config.client.gateway = Some(setup.nearest_gateway(&known).await?);
-    } else if !is_named {
-        let other = setup.gateways(&*setup.topology().await?, &known).first().map(|(node, _)| base58(&node.identity));
+    if !is_named {
+        let other = setup.choose_gateway(&known, wants_nearest).await?;
         let none = || Error::Failed("the client is registered with every gateway that it may use".to_owned());
         setup.config.client.gateway = Some(other.ok_or_else(none)?);
     }

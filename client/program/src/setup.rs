@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf, absolute};
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
@@ -11,9 +10,9 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nym_network::{ApiUrl, NetworkChoice, NetworkError, NymNetworkDetails, ValidatorDetails};
 use nym_sdk::mixnet::{AddressBook, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient};
-use nym_topology::{Follower, HardcodedTopologyProvider, Node, Settings, Sources, Topology};
+use nym_topology::internals::{Pool, Service, StakedTopology, read_staked};
+use nym_topology::{Follower, HardcodedTopologyProvider, Node, Settings, Sources};
 use nyxd_client::internals::{Relay, RelayOptions};
-use rand::seq::SliceRandom;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use url::Url;
@@ -22,22 +21,27 @@ use crate::Global;
 use crate::config::Config;
 use crate::error::{Error, Result};
 
-/// Gateways among which the nearest is taken. Each of them sees the client's IP address.
+/// Gateways among which a near one is taken. Each of them sees the client's IP address.
 const MEASURED: usize = 20;
 const MEASURING: Duration = Duration::from_secs(10);
+/// The near ones are the first to answer, until they have one in so many parts of the measured stake.
+const NEAR: u64 = 4;
 
 #[derive(Args, Default)]
 #[command(next_help_heading = "Connection")]
 pub struct Connection {
-    /// Identity key of the gateway [default: the client's active gateway, or a random one]
+    /// Identity key of the gateway [default: the client's active gateway, or one drawn by stake]
     #[arg(short, long, alias = "gateway-id", value_name = "BASE58")]
     pub gateway: Option<NodeIdentity>,
-    /// Choose the gateway by latency. The client's address then reveals its approximate location
+    /// Choose the gateway by stake among the nearest ones. The client's address then reveals its approximate location
     #[arg(long, conflicts_with = "gateway")]
     pub latency_based_selection: bool,
     /// Connect to the gateway over TLS (wss://) only
     #[arg(long)]
     force_tls_gateway: bool,
+    /// Stop instead of warning if a hop has less stake than the network's floor, or the stakes are unknown
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    require_stake_floors: Option<bool>,
     /// Pay the gateway with the client's own ticketbooks (see the ecash command)
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     enabled_credentials_mode: Option<bool>,
@@ -85,6 +89,7 @@ impl Connection {
         }
         client.gateway = self.gateway.map(|gateway| gateway.to_string()).or(client.gateway.take());
         client.force_tls |= self.force_tls_gateway;
+        client.require_stake_floors = self.require_stake_floors.unwrap_or(client.require_stake_floors);
         client.no_cover |= self.no_cover;
         client.credentials_store =
             self.credentials_store.map(absolute).transpose()?.or(client.credentials_store.take());
@@ -105,7 +110,7 @@ impl Connection {
         };
         let mut setup = Setup { network, config, storage, file_of_nodes: self.custom_mixnet };
         if self.latency_based_selection && setup.config.client.gateway.is_none() {
-            setup.config.client.gateway = Some(setup.nearest_gateway(&[]).await?);
+            setup.config.client.gateway = setup.choose_gateway(&[], true).await?;
         }
         Ok(setup)
     }
@@ -119,6 +124,7 @@ impl Setup {
             .network_details(self.network.clone().into())
             .debug_config(self.config.traffic()?)
             .force_tls(client.force_tls)
+            .require_stake_floors(client.require_stake_floors)
             .credentials_mode(!client.disabled_credentials_mode);
         if let Some(gateway) = &client.gateway {
             builder = builder.request_gateway(gateway.clone());
@@ -164,39 +170,66 @@ impl Setup {
         relay
     }
 
-    pub async fn topology(&self) -> Result<Arc<Topology>> {
+    pub async fn topology(&self) -> Result<StakedTopology> {
         let sources = Sources::of(&self.network)?;
         let settings = Settings::for_client(&sources);
-        Ok(self.relay().bind(|| Follower::new(sources, settings))?.read().await?)
+        Ok(read_staked(self.relay().bind(|| Follower::new(sources, settings))?).await?)
     }
 
-    /// The gateways that this client may use, with their websockets: in random order, but those last that are said to fail.
-    pub fn gateways<'t>(&self, topology: &'t Topology, except: &[NodeIdentity]) -> Vec<(&'t Node, SocketAddr)> {
-        let suitable = topology.nodes.iter().filter_map(|node| {
-            let entry = node.entry.as_ref().filter(|_| tls(node).is_some() || !self.config.client.force_tls)?;
-            let websocket = SocketAddr::new(*node.ip_addresses.first()?, entry.ws_port);
-            except.iter().all(|known| known.to_bytes() != node.identity).then_some((node, websocket))
-        });
-        let mut gateways = Vec::from_iter(suitable);
-        gateways.shuffle(&mut rand::thread_rng());
-        gateways.sort_by_key(|(node, _)| node.performance.value().is_zero());
-        gateways
+    /// The gateways that this client may use, with their websockets.
+    pub fn gateways<'t>(
+        &self,
+        network: &'t StakedTopology,
+        except: &[NodeIdentity],
+    ) -> Result<Pool<(&'t Node, SocketAddr)>> {
+        let is_allowed = |node: &&Node| {
+            (tls(node).is_some() || !self.config.client.force_tls)
+                && except.iter().all(|known| known.to_bytes() != node.identity)
+        };
+        let websocket = |node: &Node| Some(SocketAddr::new(*node.ip_addresses.first()?, node.entry.as_ref()?.ws_port));
+        let pool = network.pool(Service::MixnetEntry, self.config.traffic()?.topology.minimum_gateway_performance);
+        Ok(pool.narrowed(is_allowed).filter_map(|node| Some((node, websocket(node)?))))
     }
 
-    /// The identity of the one that takes a connection first.
-    pub async fn nearest_gateway(&self, except: &[NodeIdentity]) -> Result<String> {
-        let topology = self.topology().await?;
-        let calls = self.gateways(&topology, except).into_iter().take(MEASURED);
-        let calls =
-            calls.map(async |(node, websocket)| (node, timeout(MEASURING, TcpStream::connect(websocket)).await));
-        let mut calls = FuturesUnordered::from_iter(calls);
-        while let Some((node, call)) = calls.next().await {
-            if matches!(call, Ok(Ok(_))) {
-                return Ok(base58(&node.identity));
+    /// The identity of a gateway, drawn by stake: among all, or among those that take a connection first.
+    pub async fn choose_gateway(&self, except: &[NodeIdentity], is_near: bool) -> Result<Option<String>> {
+        let network = self.topology().await?;
+        let mut pool = self.gateways(&network, except)?;
+        match pool.report().warning() {
+            Some(warning) if self.config.client.require_stake_floors => {
+                return Err(Error::Failed(format!("{warning}; this client is set to require the stake floors")));
             }
+            warning => warning.inspect(|warning| tracing::warn!("{warning}")),
+        };
+        let mut order: Vec<(&Node, SocketAddr)> = pool.order(&mut rand::thread_rng()).into_iter().copied().collect();
+        if is_near {
+            order.truncate(MEASURED);
+            let near = nearest(&network, &order).await?;
+            order.retain(|(node, _)| near.contains(&node.node_id));
+            pool = pool.narrowed(|(node, _)| near.contains(&node.node_id));
+            tracing::info!("choosing by latency among {}", pool.report());
         }
-        Err(Error::Connection(nym_sdk::Error::new_unsupported("no gateway accepts a connection")))
+        Ok(order.first().map(|(node, _)| base58(&node.identity)))
     }
+}
+
+/// Counting stake and not gateways keeps a cheap one from winning by being close.
+async fn nearest(network: &StakedTopology, measured: &[(&Node, SocketAddr)]) -> Result<BTreeSet<u32>> {
+    let stake = |node: &Node| network.stakes.of(&node.identity).unwrap_or(0).max(1);
+    let calls =
+        measured.iter().map(async |(node, websocket)| (node, timeout(MEASURING, TcpStream::connect(websocket)).await));
+    let (mut calls, mut near) = (FuturesUnordered::from_iter(calls), BTreeSet::new());
+    let mut missing = measured.iter().map(|(node, _)| stake(node)).fold(0, u64::saturating_add).div_ceil(NEAR);
+    while missing > 0
+        && let Some((node, call)) = calls.next().await
+    {
+        if matches!(call, Ok(Ok(_))) {
+            near.insert(node.node_id);
+            missing = missing.saturating_sub(stake(node));
+        }
+    }
+    let silent = || Error::Connection(nym_sdk::Error::new_unsupported("no gateway accepts a connection"));
+    Some(near).filter(|near| !near.is_empty()).ok_or_else(silent)
 }
 
 pub async fn listen(host: &str, port: u16) -> Result<TcpListener> {

@@ -6,11 +6,11 @@ use std::collections::HashMap;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::DescribedNode;
 use nym_http_api_client::{Client, ClientBuilder};
-use rand::seq::SliceRandom;
+use nym_topology::internals::{HopKind, reported_stakes};
 
 use super::current::MIN_RELEASE_VERSION;
 use crate::mixnet::{ApiUrl, Recipient, ed25519};
-use crate::{Error, Result};
+use crate::{Error, Result, config};
 
 /// A router and how well its node works.
 #[derive(Clone, Debug)]
@@ -52,14 +52,15 @@ pub async fn retrieve_exit_nodes_with_performance(client: Client) -> Result<Vec<
     Ok(described.into_iter().filter_map(router).collect())
 }
 
-/// One of them, drawn by performance; any one where nothing has been measured yet.
+/// One of them, drawn by the stake that the nym-api reports. Low scores exclude up to a third of them.
 ///
 /// # Errors
 /// [`Error::NoGatewayAvailable`], [`Error::GatewayDirectoryError`].
 pub async fn get_best_ipr(client: Client) -> Result<Recipient> {
-    let routers = retrieve_exit_nodes_with_performance(client).await?;
-    let rng = &mut rand::thread_rng();
-    let drawn =
-        routers.choose_weighted(rng, |router| u64::from(router.performance)).ok().or_else(|| routers.choose(rng));
-    drawn.map(|router| router.address).ok_or(Error::NoGatewayAvailable)
+    let stakes = client.ask(|api| async move { reported_stakes(&api).await }).await.unwrap_or_default();
+    let routers = retrieve_exit_nodes_with_performance(client).await?.into_iter();
+    let routers = routers.map(|router| (router.address, router.identity.to_bytes(), router.performance));
+    let pool = stakes.pool(HopKind::Exit, routers, config::Topology::default().minimum_gateway_performance);
+    pool.report().warning().inspect(|warning| tracing::warn!("{warning}"));
+    pool.choose(&mut rand::thread_rng()).copied().ok_or(Error::NoGatewayAvailable)
 }

@@ -40,6 +40,7 @@ pub(super) struct Settings {
     pub(super) remember_me: Option<RememberMe>,
     pub(super) waits_for_gateway: bool,
     pub(super) waits_for_topology: bool,
+    pub(super) requires_floors: bool,
     pub(super) pays: bool,
     pub(super) goes_direct: bool,
     /// That of a program which has chosen the gateway itself.
@@ -180,7 +181,8 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     }
 
     /// The nodes of a program that follows the network anyway, as a node does. Connecting waits until they can carry packets, and
-    /// until the gateway of [`Self::custom_gateway_transceiver`] is among them.
+    /// until the gateway of [`Self::custom_gateway_transceiver`] is among them. They come without stakes, so the client chooses
+    /// evenly, and warns of that.
     #[must_use]
     pub fn follow_topology(
         mut self,
@@ -188,6 +190,26 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     ) -> Self {
         self.settings.provider = Some(Provider::Followed(network));
         self.with_wait_for_initial_topology(true)
+    }
+
+    /// The same with stakes. For this project's programs alone.
+    #[cfg(feature = "internals")]
+    #[must_use]
+    pub fn follow_staked_topology(
+        mut self,
+        network: tokio::sync::watch::Receiver<Option<nym_topology::internals::StakedTopology>>,
+    ) -> Self {
+        self.settings.provider = Some(Provider::Staked(network));
+        self.with_wait_for_initial_topology(true)
+    }
+
+    /// Whether the client refuses a hop that is below its stake floor, or whose stakes are unknown. Connecting then fails, a running
+    /// client ends, and no such exit is offered. By default it only warns, because a large staker could otherwise stop all clients
+    /// by leaving. See [`super::MixnetClient::hop_stakes`].
+    #[must_use]
+    pub fn require_stake_floors(mut self, is_required: bool) -> Self {
+        self.settings.requires_floors = is_required;
+        self
     }
 
     /// The client pays with the ticketbooks in this file, whatever its storage: so do the clients of a pool.

@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use nym_topology::{NymRouteProvider, NymTopology};
 use parking_lot::Mutex;
-use tokio::sync::{RwLock, RwLockReadGuard};
+use tokio::sync::{RwLock, RwLockReadGuard, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use super::directory::Listings;
 use super::ed25519::{KeyPair, Signature};
 use super::inbox::Inbox;
+use super::topology::HopStake;
 use super::work::Handles;
 use super::{
     ClientRequest, ClientRequestSender, ClientStatsEvents, ClientStatsSender, ConnectionCommandSender,
@@ -78,6 +79,12 @@ impl MixnetClient {
     /// How far its list of the network's nodes can be believed, and how old it is.
     pub fn network_status(&self) -> nym_topology::Status {
         self.listings.current().status
+    }
+
+    /// The stake behind each layer in this epoch, and behind its entry and its exit when it chose them. A gateway that the
+    /// application has named or the client has kept is not listed. [`HopStake::warning`] says whether a hop is too cheap to watch.
+    pub fn hop_stakes(&self) -> watch::Receiver<Vec<HopStake>> {
+        self.listings.stakes.subscribe()
     }
 
     /// All that it knows of the network's nodes; `None` while it goes by nodes that the program has chosen.

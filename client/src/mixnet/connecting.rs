@@ -29,6 +29,7 @@ use super::driver::Driver;
 use super::engine::Engine;
 use super::gateway::{Access, Account, Connection};
 use super::registrations::Registrations;
+use super::stakes::StakeReports;
 use super::storage::{Keeper, Store, derived_keys};
 use super::transport::Transport;
 use super::wallet::Wallet;
@@ -56,6 +57,7 @@ pub(super) struct Plan {
     access: Access,
     relay: Relay,
     purse: Purse,
+    stakes: Arc<StakeReports>,
     /// A store that keeps nothing would give others each time.
     keys: OnceCell<ClientKeys>,
     /// What `setup_gateway` has agreed on.
@@ -159,6 +161,7 @@ impl Plan {
         let network = if settings.goes_direct { network.with_gateways(&[]) } else { network };
         Ok(Self {
             relay: relay::of(&settings, &network, store.topology_file())?,
+            stakes: Arc::new(StakeReports::new(settings.requires_floors)),
             settings,
             network,
             gateway: gateway.transpose().map_err(ClientCoreError::UnableToCreatePublicKeyFromGatewayId)?,
@@ -276,8 +279,9 @@ impl Plan {
         let own = settings.transceiver.as_ref().and_then(|own| own.lock().as_ref().map(|own| own.gateway_identity()));
         let with_own =
             |listing: Listing| Ok(own.map_or(Ok(()), |own| listing.topology.check_gateway(own)).map(|()| listing)?);
+        let admitted = |listing: Listing| self.stakes.admit(listing.topology.layer_stakes()).map(|()| listing);
         loop {
-            match directory.read().await.and_then(with_own) {
+            match directory.read().await.and_then(with_own).and_then(admitted) {
                 Ok(listing) => return Ok(listing),
                 Err(error) => pause(directory, error, started, patience).await?,
             }
@@ -304,13 +308,14 @@ impl Plan {
                 Err(error) => pause(directory, error, started, self.patience_for_gateway()).await?,
             }
             listing = directory.read().await.unwrap_or(listing);
+            self.stakes.admit(listing.topology.layer_stakes())?;
         }
     }
 
     /// The first that takes the client. The error is that of the first choice.
     async fn try_gateways(&self, listing: &Listing, known: &Registrations) -> Result<(Account, Connection)> {
         let mut failure = None;
-        for gateway in known.candidates(listing, self.gateway, self.settings.choice)? {
+        for gateway in known.candidates(listing, self.gateway, self.settings.choice, &self.stakes)? {
             let identity = gateway.identity;
             match self.visit(gateway, known).await? {
                 Ok(entered) => return Ok(entered),
@@ -346,13 +351,13 @@ impl Plan {
             Duration::ZERO,
         )?;
         keeper.restore(&mut engine).await?;
-        let (address, listings) = (engine.address(), Arc::new(Listings::new(listing)));
+        let (address, ended, mut tasks) = (engine.address(), shutdown.child_shutdown_token(), JoinSet::new());
+        let listings = Arc::new(Listings::new(listing, self.stakes.clone(), ended.clone()));
         let (mut work, handles, to_say) =
             Work::new(engine, listings.subscribe(), keeper, stream_idle_timeout.unwrap_or(STREAM_IDLE_TIMEOUT));
         let forget_me = config.forget_me.any().then_some(ClientRequest::from(config.forget_me));
         let last_word = forget_me.or(config.remember_me.stats().then_some(config.remember_me.into()));
 
-        let (ended, mut tasks) = (shutdown.child_shutdown_token(), JoinSet::new());
         let (token, ending) = (ended.clone(), ended.clone().drop_guard());
         let programs_token = ends_tracker.then(|| shutdown.clone_shutdown_token());
         let to_cancel = programs_token.clone();

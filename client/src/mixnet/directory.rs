@@ -6,19 +6,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_client_core::gateways::GatewayListeners;
-use nym_client_core::topology::working;
 use nym_network::NymNetworkDetails;
-use nym_topology::internals::{EntryGateway, ThroughGateway as _};
+use nym_topology::internals::{
+    EntryGateway, HopKind, Pool, Service, StakedTopology, ThroughGateway as _, follow_with_kind, staked, stakes_of,
+    with_stakes,
+};
 use nym_topology::{Confirmation, Follower, NymTopology, RoutingNode, Settings, Sources, Status, TopologyProvider};
 use parking_lot::Mutex;
-use rand::seq::SliceRandom;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::NodeIdentity;
 use super::gateway::Access;
-use super::topology::{Topology, chosen_routes, percent, routes};
-use crate::{ClientCoreError, Result, config};
+use super::stakes::StakeReports;
+use super::topology::{Topology, chosen_routes, staked_routes};
+use crate::{ClientCoreError, Result, ShutdownToken, config};
 
 /// Between two looks whether an epoch has begun, at least.
 const SHORTEST_LOOK: Duration = Duration::from_secs(1);
@@ -30,6 +32,8 @@ const PROVIDER_PATIENCE: Duration = Duration::from_secs(60);
 pub(super) enum Provider {
     Asked(Arc<tokio::sync::Mutex<Box<dyn TopologyProvider + Send + Sync>>>),
     Followed(watch::Receiver<Option<Arc<nym_topology::Topology>>>),
+    #[cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
+    Staked(watch::Receiver<Option<StakedTopology>>),
 }
 
 /// Whoever tells of the network.
@@ -49,6 +53,9 @@ pub(super) struct Listings {
     used: watch::Sender<Arc<Listing>>,
     /// The directory's latest one, while the program has put another in its place.
     set_aside: Mutex<Option<Arc<Listing>>>,
+    pub(super) stakes: Arc<StakeReports>,
+    /// Ends the client.
+    ended: ShutdownToken,
 }
 
 /// What they say.
@@ -58,9 +65,9 @@ pub(super) struct Listing {
     pub(super) nodes: NymTopology,
     /// What it was made of, unless the program has chosen the nodes.
     pub(super) network: Option<Arc<nym_topology::Topology>>,
-    /// Those first that are said to work.
     gateways: Vec<Gateway>,
-    working: usize,
+    /// Those of them that a new client chooses from.
+    entries: Pool<Gateway>,
     pub(super) status: Status,
 }
 
@@ -90,7 +97,8 @@ impl Directory {
         let request_timeout = settings.topology_resolution_timeout;
         let settings_of_follower =
             Settings { look: refresh, refresh, request_timeout, file, user_agent, ..Settings::for_client(&sources) };
-        Ok(Self { source: Source::Network(Box::new(Follower::new(sources, settings_of_follower)?)), settings })
+        let follower = with_stakes(Follower::new(sources, settings_of_follower)?);
+        Ok(Self { source: Source::Network(Box::new(follower)), settings })
     }
 
     pub(super) fn of_program(provider: Provider, settings: config::Topology) -> Self {
@@ -122,8 +130,15 @@ impl Directory {
     /// Nobody knows the network, or it cannot carry packets.
     pub(super) async fn read(&mut self) -> Result<Listing> {
         match &mut self.source {
-            Source::Network(follower) => Listing::new(follower.read().await?, &self.settings),
+            Source::Network(follower) => {
+                let network = follower.read().await?;
+                Listing::new(staked(follower, network), &self.settings)
+            }
             Source::Program(Provider::Followed(network)) => {
+                let network = network.borrow_and_update().clone().ok_or(ClientCoreError::NoTopologyProvided)?;
+                Listing::new(StakedTopology::without_stakes(network), &self.settings)
+            }
+            Source::Program(Provider::Staked(network)) => {
                 let network = network.borrow_and_update().clone().ok_or(ClientCoreError::NoTopologyProvided)?;
                 Listing::new(network, &self.settings)
             }
@@ -138,7 +153,8 @@ impl Directory {
     pub(super) async fn follow(mut self, listings: Arc<Listings>) {
         let settings = self.settings;
         if let Source::Network(follower) = self.source {
-            return follower.follow(|| false, |network| listings.take(Listing::new(network, &settings))).await;
+            let take = |network: StakedTopology, _| listings.take(Listing::new(network, &settings));
+            return follow_with_kind(*follower, || false, take).await;
         }
         loop {
             self.pause(settings.topology_refresh_rate.max(SHORTEST_LOOK)).await;
@@ -148,17 +164,23 @@ impl Directory {
 
     /// Waits so long, or until there is something new if the source tells that.
     pub(super) async fn pause(&mut self, longest: Duration) {
-        let Source::Program(Provider::Followed(network)) = &mut self.source else { return sleep(longest).await };
+        let changed = async {
+            match &mut self.source {
+                Source::Program(Provider::Followed(network)) => network.changed().await.ok(),
+                Source::Program(Provider::Staked(network)) => network.changed().await.ok(),
+                _ => None,
+            }
+        };
         tokio::select! {
-            Ok(()) = network.changed() => {}
+            Some(()) = changed => {}
             () = sleep(longest) => {}
         }
     }
 }
 
 impl Listings {
-    pub(super) fn new(first: Listing) -> Self {
-        Self { used: watch::Sender::new(Arc::new(first)), set_aside: Mutex::new(None) }
+    pub(super) fn new(first: Listing, stakes: Arc<StakeReports>, ended: ShutdownToken) -> Self {
+        Self { used: watch::Sender::new(Arc::new(first)), set_aside: Mutex::new(None), stakes, ended }
     }
 
     pub(super) fn current(&self) -> Arc<Listing> {
@@ -172,49 +194,65 @@ impl Listings {
     pub(super) fn overwrite(&self, nodes: NymTopology, own: NodeIdentity, settings: &config::Topology) -> Result<()> {
         let listing = Listing::chosen(nodes, settings)?;
         listing.topology.check_gateway(own)?;
-        self.set_aside.lock().get_or_insert(self.used.send_replace(Arc::new(listing)));
+        self.set_aside.lock().get_or_insert(self.replace(Arc::new(listing)));
         Ok(())
     }
 
     pub(super) fn restore(&self) {
         if let Some(listing) = self.set_aside.lock().take() {
-            self.used.send_replace(listing);
+            self.replace(listing);
         }
     }
 
     fn take(&self, listing: Result<Listing>) {
         match (listing.map(Arc::new), &mut *self.set_aside.lock()) {
             (Ok(listing), Some(set_aside)) => *set_aside = listing,
-            (Ok(listing), None) => drop(self.used.send_replace(listing)),
+            (Ok(listing), None) => drop(self.replace(listing)),
             (Err(error), _) => tracing::warn!(%error, "the network is not usable at the moment"),
         }
+    }
+
+    /// Returns the listing that was in use. The client ends instead if it may not use the new one's layers.
+    fn replace(&self, listing: Arc<Listing>) -> Arc<Listing> {
+        if let Err(error) = self.stakes.admit(listing.topology.layer_stakes()) {
+            tracing::error!(%error, "stopping the client");
+            self.ended.cancel();
+            return self.current();
+        }
+        self.used.send_replace(listing)
     }
 }
 
 impl Listing {
-    fn new(network: Arc<nym_topology::Topology>, settings: &config::Topology) -> Result<Self> {
-        let (topology, nodes) = (routes(&network, settings)?, NymTopology::from(&*network));
-        let gateways =
-            network.nodes.iter().filter_map(|node| Some((node, Gateway::new(nodes.find_node(node.node_id)?)?)));
-        let (mut eligible, others): (Vec<_>, Vec<_>) =
-            gateways.partition(|(node, _)| settings.ignore_ingress_epoch_role || !node.supported_roles.mixnode);
-        let working =
-            working(&mut eligible, |(node, _)| node.performance, percent(settings.minimum_gateway_performance));
-        let gateways = eligible.into_iter().chain(others).map(|(_, gateway)| gateway).collect();
-        Ok(Self { topology, nodes, gateways, working, status: network.status, network: Some(network) })
+    fn new(network: StakedTopology, settings: &config::Topology) -> Result<Self> {
+        let (topology, nodes) = (staked_routes(&network.topology, &network.stakes, settings)?, network.routing());
+        let gateways = nodes.nodes().filter_map(Gateway::new).collect();
+        let entries = network.pool(Service::MixnetEntry, settings.minimum_gateway_performance);
+        let entries = entries.narrowed(|node| settings.ignore_ingress_epoch_role || !node.supported_roles.mixnode);
+        let entries = entries.filter_map(|node| Gateway::new(nodes.find_node(node.node_id)?));
+        Ok(Self {
+            topology,
+            nodes,
+            gateways,
+            entries,
+            status: network.topology.status,
+            network: Some(network.topology),
+        })
     }
 
     fn chosen(nodes: NymTopology, settings: &config::Topology) -> Result<Self> {
         let (topology, metadata) = (chosen_routes(&nodes, settings)?, nodes.metadata());
         let gateways: Vec<_> = nodes.entry_capable_nodes().filter_map(Gateway::new).collect();
+        let candidates = gateways.iter().map(|gateway| (gateway.clone(), gateway.identity.to_bytes(), ()));
+        let entries = stakes_of(&nodes).pool(HopKind::Entry, candidates, ());
         let read_at = metadata.refreshed_at.unix_timestamp().try_into().unwrap_or(0);
         let status = Status { epoch: metadata.absolute_epoch_id, confirmation: Confirmation::Program, read_at };
-        Ok(Self { topology, nodes, working: gateways.len(), gateways, status, network: None })
+        Ok(Self { topology, nodes, gateways, entries, status, network: None })
     }
 
-    /// The gateways that are said to work, in random order.
-    pub(super) fn random_gateways(&self) -> impl Iterator<Item = &Gateway> {
-        self.gateways[..self.working].choose_multiple(&mut rand::thread_rng(), self.working)
+    /// The gateways that a new client chooses from.
+    pub(super) fn entries(&self, force_tls: bool) -> Pool<Gateway> {
+        self.entries.clone().narrowed(|gateway| !force_tls || gateway.tls.is_some())
     }
 
     pub(super) fn gateway(&self, wanted: NodeIdentity) -> Option<&Gateway> {

@@ -6,15 +6,15 @@ use std::sync::Arc;
 use futures::future::{BoxFuture, FutureExt};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{DescribedNode, NodeRole};
-use nym_client_core::topology::working;
 use nym_node_requests::Exits;
 use nym_topology::Node;
-use rand::seq::SliceRandom;
+use nym_topology::internals::{HopKind, stakes_of};
 use url::Url;
 
 use super::directory::Listings;
 use super::topology::percent;
 use super::{MixnetClient, Recipient};
+use crate::Result;
 
 /// What an exit does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,10 +34,14 @@ pub(super) struct ExitDirectory {
 }
 
 impl MixnetClient {
-    /// The exits of the client's network in random order, those first that have this role and are said to work. There are none
-    /// where the program has chosen the nodes. The published SDK does not have this.
+    /// The exits of the client's network, drawn one after another by stake; those that their scores exclude come last. There are none
+    /// where the program has chosen the nodes, or requires a stake floor that they miss. The published SDK does not have this.
     pub fn exits(&self, kind: ExitKind) -> BoxFuture<'_, Vec<Recipient>> {
-        async move { ExitDirectory::of(self).await.list(kind, None) }.boxed()
+        self.try_exits(kind).map(Result::unwrap_or_default).boxed()
+    }
+
+    pub(crate) async fn try_exits(&self, kind: ExitKind) -> Result<Vec<Recipient>> {
+        ExitDirectory::of(self).await.list(kind, None)
     }
 }
 
@@ -49,30 +53,32 @@ impl ExitDirectory {
         Self { listings: client.listings.clone(), hearsay, minimum_performance }
     }
 
-    /// Bonding a node is cheap, and a role is drawn by stake: so the role counts first.
-    pub(super) fn list(&self, kind: ExitKind, countries: Option<&[String]>) -> Vec<Recipient> {
-        let (listing, rng) = (self.listings.current(), &mut rand::thread_rng());
+    /// In the order in which to try them.
+    pub(super) fn list(&self, kind: ExitKind, countries: Option<&[String]>) -> Result<Vec<Recipient>> {
+        let listing = self.listings.current();
         let nodes = listing.network.iter().flat_map(|network| &network.nodes);
-        let exits = nodes.filter_map(|node| Some((node, self.address(node, kind, countries)?)));
-        let reachable = exits.filter(|(_, address)| listing.topology.check_gateway(address.gateway()).is_ok());
-        let mut groups: [Vec<_>; 2] = reachable.partition(|(node, _)| node.role == NodeRole::ExitGateway).into();
-        for group in &mut groups {
-            let working = working(group, |(node, _)| node.performance, percent(self.minimum_performance));
-            group[..working].shuffle(rng);
-        }
-        groups.into_iter().flatten().map(|(_, address)| address).collect()
+        let exits = nodes.filter_map(|node| Some((self.exit(node, kind)?, node.identity, node.performance)));
+        let reachable = exits.filter(|((address, _), ..)| listing.topology.check_gateway(address.gateway()).is_ok());
+        let is_wanted = |(_, location): &(Recipient, Option<&str>)| {
+            let is_in = |country: &String| nym_input::country(country).is_ok_and(|code| Some(code) == *location);
+            countries.is_none_or(|countries| countries.iter().any(is_in))
+        };
+        let pool = stakes_of(&listing.nodes).pool(HopKind::Exit, reachable, percent(self.minimum_performance));
+        let pool = pool.narrowed(is_wanted);
+        let order: Vec<Recipient> = pool.order(&mut rand::thread_rng()).into_iter().map(|(exit, _)| *exit).collect();
+        self.listings.stakes.admit(order.first().map(|_| pool.report()))?;
+        Ok(order)
     }
 
-    fn address(&self, node: &Node, kind: ExitKind, countries: Option<&[String]>) -> Option<Recipient> {
+    /// Its address, and the country that its operator names.
+    fn exit(&self, node: &Node, kind: ExitKind) -> Option<(Recipient, Option<&'static str>)> {
         let exits = if is_unsigned_exit(node) { self.hearsay.get(&node.identity)? } else { &node.exits };
         let address: Recipient = match kind {
             ExitKind::NetworkRequester => exits.network_requester.as_ref()?.parse().ok()?,
             ExitKind::IpPacketRouter => exits.ip_packet_router.as_ref()?.parse().ok()?,
         };
         let location = exits.location.as_deref().and_then(|text| nym_input::country(text).ok());
-        let is_in = |country: &String| nym_input::country(country).is_ok_and(|code| Some(code) == location);
-        let is_wanted = countries.is_none_or(|countries| countries.iter().any(is_in));
-        (is_wanted && address.gateway().to_bytes() == node.identity).then_some(address)
+        (address.gateway().to_bytes() == node.identity).then_some((address, location))
     }
 }
 

@@ -1,6 +1,7 @@
 //! A provider of topologies for programs to wrap.
 
 use nym_api_requests::directory::NodeRole;
+use nym_topology::internals::read_staked;
 use nym_topology::provider_trait::async_trait;
 use nym_topology::{Follower, NymTopology, Settings, Sources, TopologyError, TopologyProvider};
 use url::Url;
@@ -45,14 +46,14 @@ impl NymApiTopologyProvider {
     async fn read(&self) -> Result<NymTopology, TopologyError> {
         let (sources, config) = (Sources { nym_apis: self.nym_apis.clone(), chain: None }, self.config);
         let settings = Settings::for_client(&sources);
-        let mut network = std::sync::Arc::unwrap_or_clone(Follower::new(sources, settings)?.read().await?);
-        network.nodes.retain(|node| match node.role {
+        let mut network = read_staked(Follower::new(sources, settings)?).await?;
+        std::sync::Arc::make_mut(&mut network.topology).nodes.retain(|node| match node.role {
             NodeRole::Mixnode { .. } => node.performance >= percent(config.min_mixnode_performance),
             _ if node.performance < percent(config.min_gateway_performance) => false,
             NodeRole::EntryGateway | NodeRole::ExitGateway => true,
             _ => config.use_extended_topology || config.ignore_egress_epoch_role && node.entry.is_some(),
         });
-        Ok(NymTopology::from(&network))
+        Ok(network.routing())
     }
 }
 

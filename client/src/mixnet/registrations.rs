@@ -5,6 +5,7 @@ use nym_packets::SessionKey;
 
 use super::NodeIdentity;
 use super::directory::{Gateway, Listing};
+use super::stakes::StakeReports;
 use crate::{ClientCoreError, Result};
 
 /// How many of the gateways that know the client are tried at a start, and how many others.
@@ -38,25 +39,33 @@ impl Registrations {
         self.find(gateway)?.details.shared_key().map(SessionKey::from)
     }
 
-    /// The gateways to try, in order: the requested or else the active one, those that know the client, random others.
+    /// The gateways to try, in order: the requested or else the active one, those that know the client, others by stake.
     ///
     /// The gateway is a part of the address, and whoever can block one could drive the client to a gateway of their own. So a
     /// client that has a gateway goes to another one only with [`GatewayChoice::may_move`].
     ///
     /// # Errors
-    /// The network has none of them.
+    /// The network has none of them, or `stakes` refuses the entries and there are no others.
     pub(super) fn candidates(
         &self,
         listing: &Listing,
         requested: Option<NodeIdentity>,
         GatewayChoice { may_move, force_tls }: GatewayChoice,
+        stakes: &StakeReports,
     ) -> Result<Vec<Gateway>> {
         let wanted = requested.or(self.active);
         let mut candidates = Vec::from_iter(wanted.and_then(|wanted| listing.gateway(wanted)));
+        let entries = listing.entries(force_tls);
         if wanted.is_none() || may_move {
             let suits = |gateway: &&Gateway| !force_tls || gateway.tls.is_some();
             let known = self.gateways().filter_map(|known| listing.gateway(known)).filter(suits).take(MOST_TRIED);
-            for gateway in known.chain(listing.random_gateways().filter(suits).take(MOST_TRIED)) {
+            let known: Vec<&Gateway> = known.collect();
+            let others = match stakes.admit([entries.report()]) {
+                Ok(()) => entries.order(&mut rand::thread_rng()),
+                Err(error) if candidates.is_empty() && known.is_empty() => return Err(error),
+                Err(_) => Vec::new(),
+            };
+            for gateway in known.into_iter().chain(others.into_iter().take(MOST_TRIED)) {
                 if !candidates.contains(&gateway) {
                     candidates.push(gateway);
                 }

@@ -174,7 +174,7 @@ impl Socks5MixnetClient {
                 tracing::warn!(%address, "anyone who can reach the proxy can use it, and connections to it are not encrypted");
             }
             let candidates = Candidates::new(selector, &client).await;
-            let first = candidates.best().ok_or(ClientCoreError::NoNetworkRequester(socks5.provider_mix_address))?;
+            let first = candidates.best()?.ok_or(ClientCoreError::NoNetworkRequester(socks5.provider_mix_address))?;
             let manners = Manners {
                 sender: client.split_sender(),
                 versions: Versions {
@@ -223,6 +223,11 @@ impl Socks5MixnetClient {
         self.proxy.leaving.notify_one();
         self.ended().await;
         self.client.disconnect().await;
+    }
+
+    /// As [`MixnetClient::hop_stakes`].
+    pub fn hop_stakes(&self) -> tokio::sync::watch::Receiver<Vec<super::topology::HopStake>> {
+        self.client.hop_stakes()
     }
 
     /// As [`MixnetClient::shared_lane_queue_lengths`].

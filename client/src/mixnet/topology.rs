@@ -4,24 +4,34 @@ use std::time::Duration;
 
 use nym_api_requests::directory::NodeRole;
 use nym_client_core::topology::Node;
-pub use nym_client_core::topology::{Topology, TopologyError};
+pub use nym_client_core::topology::{HopKind, HopStake, Topology, TopologyError};
 use nym_contracts_common::Percent;
 use nym_packets::NodeAddress;
 use nym_topology::NymTopology;
+use nym_topology::internals::{Stakes, stakes_of};
 
 use crate::config;
 
 /// A program's topology does not say how long its epoch is.
 const USUAL_EPOCH: Duration = Duration::from_secs(3600);
 
-/// The routes through a network. Nodes without an address or a key for this rotation are left out.
+/// The routes through a network. Nodes without an address or a key for this rotation are left out. It has no stakes, so the nodes
+/// of a layer are equally likely; a client's own routes follow the stakes.
 ///
 /// # Errors
 /// Layers without nodes.
 pub fn routes(network: &nym_topology::Topology, settings: &config::Topology) -> Result<Topology, TopologyError> {
+    staked_routes(network, &Stakes::even(), settings)
+}
+
+pub(super) fn staked_routes(
+    network: &nym_topology::Topology,
+    stakes: &Stakes,
+    settings: &config::Topology,
+) -> Result<Topology, TopologyError> {
     let nodes: Vec<_> = network.nodes.iter().filter_map(usable).map(|node| in_its_role(node, settings)).collect();
     let (rotation, minimum) = (&network.rotation, percent(settings.minimum_mixnode_performance));
-    Topology::new(&nodes, rotation.progress.current_key_rotation_id, rotation.epoch_duration, minimum)
+    Topology::by_stake(&nodes, stakes, rotation.progress.current_key_rotation_id, rotation.epoch_duration, minimum)
 }
 
 /// The routes through the nodes that a program has chosen.
@@ -35,7 +45,7 @@ pub(super) fn chosen_routes(chosen: &NymTopology, settings: &config::Topology) -
         performance: (),
     });
     let nodes: Vec<_> = nodes.map(|node| in_its_role(node, settings)).collect();
-    Topology::new(&nodes, chosen.metadata().key_rotation_id, USUAL_EPOCH, ())
+    Topology::by_stake(&nodes, &stakes_of(chosen), chosen.metadata().key_rotation_id, USUAL_EPOCH, ())
 }
 
 fn in_its_role<P>(node: Node<P>, settings: &config::Topology) -> Node<P> {

@@ -10,6 +10,7 @@ pub mod engine;
 mod error;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod gateways;
+mod hops;
 #[cfg(feature = "internals")]
 pub mod internals;
 mod key_forms;

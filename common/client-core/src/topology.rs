@@ -5,17 +5,19 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use nym_packets::{Hop, Identity, KeyRotation, NodeAddress, PublicKey, SphinxKey};
-use rand::seq::SliceRandom;
 use rand::{CryptoRng, RngCore};
 
 use super::NodeIdentity;
 use super::engine::exponential;
+pub use crate::hops::{HopKind, HopStake};
+use crate::hops::{Pool, Stakes};
 use crate::{Error, Result};
 
 /// The nodes that carry packets in an epoch.
 #[derive(Clone, Debug)]
 pub struct Topology {
-    layers: [Vec<Relay>; 3],
+    /// Three, or none if routes have nothing but their gateway.
+    layers: Vec<Pool<Relay>>,
     gateways: HashMap<Identity, Relay>,
     rotation_id: u32,
     epoch: Duration,
@@ -53,7 +55,7 @@ struct Relay {
 }
 
 impl Topology {
-    /// Puts the network together from what is known of its nodes.
+    /// Puts the network together from what is known of its nodes. Those of a layer are equally likely.
     ///
     /// Mixnodes that are said to deliver less than `minimum` are left out, as far as [`working`] lets them.
     ///
@@ -65,13 +67,44 @@ impl Topology {
         epoch: Duration,
         minimum: P,
     ) -> Result<Self, TopologyError> {
-        let mut layers: [Vec<Relay>; 3] = Default::default();
-        for (index, layer) in (1..).zip(&mut layers) {
-            let mut nodes: Vec<_> = nodes.iter().filter(|node| node.layer == Some(index)).collect();
-            let working = working(&mut nodes, |node| node.performance, minimum);
-            layer.extend(nodes[..working].iter().copied().map(Relay::new));
-        }
-        if let Some(empty) = layers.iter().position(Vec::is_empty) {
+        Self::weighted(nodes, &Stakes::even(), rotation_id, epoch, minimum)
+    }
+
+    /// The same with mixnodes that are chosen by stake. For this project's programs alone.
+    ///
+    /// # Errors
+    /// Layers without nodes.
+    #[cfg(feature = "internals")]
+    pub fn by_stake<P: Copy + Ord>(
+        nodes: &[Node<P>],
+        stakes: &Stakes,
+        rotation_id: u32,
+        epoch: Duration,
+        minimum: P,
+    ) -> Result<Self, TopologyError> {
+        Self::weighted(nodes, stakes, rotation_id, epoch, minimum)
+    }
+
+    /// The stake of each layer. For this project's programs alone.
+    #[cfg(feature = "internals")]
+    pub fn layer_stakes(&self) -> impl Iterator<Item = HopStake> {
+        self.layers.iter().map(Pool::report)
+    }
+
+    fn weighted<P: Copy + Ord>(
+        nodes: &[Node<P>],
+        stakes: &Stakes,
+        rotation_id: u32,
+        epoch: Duration,
+        minimum: P,
+    ) -> Result<Self, TopologyError> {
+        let pool = |layer: u8| {
+            let nodes = nodes.iter().filter(|node| node.layer == Some(layer));
+            let nodes = nodes.map(|node| (Relay::new(node), node.identity, node.performance));
+            stakes.pool(HopKind::Layer(layer), nodes, minimum)
+        };
+        let layers: Vec<Pool<Relay>> = (1..=3).map(pool).collect();
+        if let Some(empty) = layers.iter().position(|layer| layer.weights().next().is_none()) {
             return Err(TopologyError::EmptyLayer(empty + 1));
         }
         let gateways = nodes.iter().filter(|node| node.takes_clients);
@@ -113,7 +146,7 @@ impl Topology {
         if mixes { self } else { Self { layers: Default::default(), ..self } }
     }
 
-    /// A random mixnode of each layer, then the gateway, with random delays.
+    /// A mixnode of each layer, then the gateway, with random delays.
     pub(super) fn route(
         &self,
         gateway: Identity,

@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_topology::internals::StakedTopology;
 use nym_topology::{Topology, is_allowed};
 use nym_tunnels::Tunnels;
 use tokio::sync::watch;
@@ -38,9 +39,9 @@ impl Listed {
     }
 
     /// Follows the network for ever.
-    pub(super) async fn follow(&self, mut topology: watch::Receiver<Option<Arc<Topology>>>, tunnels: &Tunnels) {
+    pub(super) async fn follow(&self, mut topology: watch::Receiver<Option<StakedTopology>>, tunnels: &Tunnels) {
         loop {
-            let latest = topology.borrow_and_update().clone();
+            let latest = topology.borrow_and_update().as_ref().map(|network| network.topology.clone());
             if let Some(latest) = latest {
                 self.replace(&latest, tunnels);
             }

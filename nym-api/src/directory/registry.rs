@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use futures::TryStreamExt as _;
 use nym_api_requests::directory::RewardedSet;
+use nym_topology::internals::StakeTable;
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, SCORES_KEY};
+use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, SCORES_KEY, STAKES_KEY};
 use nyxd_client::mixnet::contract::msg::{PagedNymNodeBondsResponse, QueryMsg};
 use nyxd_client::mixnet::contract::types::{
     Interval, KeyRotationState, NodeId, NymNodeBond, NymNodeDetails, RewardingParams, Role, RoleAssignment,
@@ -37,6 +38,9 @@ pub(crate) struct Registry {
     /// The contract's digest and epoch, as it stores them; empty if it keeps none.
     #[serde(default)]
     pub(crate) commitment: Vec<u8>,
+    /// The epoch's table of stakes, if the contract keeps one.
+    #[serde(default)]
+    pub(crate) stakes: Option<StakeTable>,
 }
 
 impl Registry {
@@ -60,6 +64,7 @@ impl Registry {
             interval,
             commitment: mixnet.ledger().stored(mixnet.address(), COMMITMENT_KEY).await?,
             scores: mixnet.ledger().stored(mixnet.address(), SCORES_KEY).await?,
+            stakes: StakeTable::new(mixnet.ledger().stored(mixnet.address(), STAKES_KEY).await?),
             key_rotation: mixnet.key_rotation_state().await?,
             rewarding_params: mixnet.rewarding_params().await?,
             rewarded_set: RewardedSet {

@@ -298,6 +298,7 @@ mod tests {
             "epoch_reward_budget":"1","stake_saturation_point":"1","sybil_resistance":"0.3","active_set_work_factor":"10",
             "interval_pool_emission":"0.02"},"rewarded_set":{"entry_gateways":1,"exit_gateways":0,"mixnodes":3,"standby":0}}"#;
         let registry = Registry {
+            stakes: None,
             // The second epoch of the second interval.
             interval: (0..4)
                 .fold(Interval::beginning(3, Duration::from_secs(60), 0).unwrap(), |epoch, _| epoch.advanced()),

@@ -90,7 +90,7 @@ impl State<'_> {
         } else if self.outweighs(head.evidence) {
             return Decision::Keep;
         }
-        let Head { epoch, digest, descriptions } = head.value;
+        let Head { epoch, digest, descriptions, .. } = head.value;
         let pins = self.role.is_anonymous() && descriptions.is_some();
         let download = Decision::Accept { origin: digest.map_or(Origin::Pages, Origin::Body), takes_list: pins };
         let Some(known) = self.known else { return download };
@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn a_reading_is_accepted_kept_or_refused() {
         let registry = Registry::new(epoch(5), Committed::default());
-        let head = Head { epoch: epoch(5), digest: Some(registry.digest()), descriptions: Some([1; 32]) };
+        let head = Head { epoch: epoch(5), digest: Some(registry.digest()), descriptions: Some([1; 32]), stakes: None };
         let base = Case {
             known: Some(Proof),
             freshness: Freshness::Fresh,
@@ -224,6 +224,7 @@ mod tests {
                 read_at: 5 * 3600,
                 height: 10,
                 descriptions: head.descriptions,
+                stakes: None,
             });
             let state = State { known: known.as_ref(), freshness, role, is_local, now: case.hour * 3600 };
             let reading = Agreed { value: case.head, evidence: case.evidence, height: 20 };

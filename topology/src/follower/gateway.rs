@@ -13,6 +13,7 @@ use crate::chain::{Agreed, Chain, Head, Registry};
 use crate::descriptions::Descriptions;
 use crate::entry_gateway::EntryGateway;
 use crate::mirror::{Base, Mirror, MirrorError};
+use crate::stakes::StakeTable;
 use crate::topology::now;
 use crate::{Topology, TopologyError};
 
@@ -153,12 +154,22 @@ impl Follower {
         if Some(served.digest) != head.digest {
             return Err(GatewayError::Refused("its list does not have the chain's digest"));
         }
+        let stakes = match (&mut self.stakes, head.stakes) {
+            (Some(held), Some(hash)) => {
+                if held.of(&head).is_none() {
+                    held.table = Some(mirror.stakes(hash).await?);
+                }
+                held.table.clone()
+            }
+            _ => None,
+        };
         self.list.compare(&head, &served);
         let registry = Registry::new(head.epoch, served.committed.clone());
         self.descriptions = Descriptions::of(&approved.contents.list, &registry, &self.asker);
         self.accept(
             &head,
             Agreed { value: registry, evidence: Evidence::Proof, height: block.height.saturating_sub(1) },
+            stakes,
         );
         Ok(())
     }
@@ -174,6 +185,7 @@ impl Follower {
             epoch: known.registry.epoch,
             digest: Some(known.registry.digest()),
             descriptions: known.descriptions,
+            stakes: known.stakes.as_ref().map(StakeTable::hash),
         };
         let (height, before) = (known.height, self.list.before(&head).cloned());
         let serving = async {

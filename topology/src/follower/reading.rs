@@ -9,6 +9,7 @@ use crate::chain::{Agreed, Chain, Head, Registry};
 use crate::descriptions::Descriptions;
 use crate::known::Known;
 use crate::mirrors::Search;
+use crate::stakes::StakeTable;
 use crate::topology::now;
 
 impl Follower {
@@ -66,11 +67,13 @@ impl Follower {
         if self.state().outweighs(registry.evidence) {
             self.keep(&head.value);
             return Ok(Some(()));
-        } else if takes_list {
+        }
+        let stakes = self.require_stakes(chain, &head).await?;
+        if takes_list {
             let list = self.require_list(&head.value, &registry.value).await?;
             self.descriptions = Descriptions::of(&list.contents.list, &registry.value, &self.asker);
         }
-        self.accept(&head.value, registry);
+        self.accept(&head.value, registry, stakes);
         Ok(Some(()))
     }
 
@@ -81,7 +84,8 @@ impl Follower {
         (self.freshness, self.has_digest) = (Freshness::Unconfirmed(head.epoch), head.digest.is_some());
     }
 
-    pub(super) fn accept(&mut self, head: &Head, Agreed { value: registry, evidence, height }: Agreed<Registry>) {
+    pub(super) fn accept(&mut self, head: &Head, registry: Agreed<Registry>, stakes: Option<StakeTable>) {
+        let Agreed { value: registry, evidence, height } = registry;
         let is_first = self.read.is_none() && head.digest.is_some() && self.role.is_anonymous();
         if (is_first || self.is_pinned()) && head.descriptions.is_none() {
             tracing::warn!("the quorum has approved no node descriptions for this epoch: using the newest signed ones");
@@ -91,7 +95,8 @@ impl Follower {
             self.use_gateway(None);
         }
         (self.freshness, self.has_digest, self.lacks_list) = (Freshness::Fresh, head.digest.is_some(), false);
-        self.known = Some(Known { registry, evidence, read_at: now(), height, descriptions: head.descriptions });
+        self.known =
+            Some(Known { registry, evidence, read_at: now(), height, descriptions: head.descriptions, stakes });
     }
 
     /// The registry with the chain's digest: from a server if possible, and otherwise from the chain.

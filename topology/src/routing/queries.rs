@@ -23,6 +23,7 @@ impl NymTopology {
     /// Adds a node, in the place of one with the same id.
     pub fn insert_node_details(&mut self, node: RoutingNode) {
         self.node_details.insert(node.node_id, node);
+        self.stakes = None;
     }
 
     /// Gives a node this role, and no other.

@@ -2,7 +2,7 @@
 
 use nym_client_core::NodeIdentity;
 use nym_client_core::sphinx::Node as Hop;
-use rand::seq::IteratorRandom;
+use nym_client_core::topology::HopKind;
 use rand::{CryptoRng, Rng};
 
 use super::{NymRouteProvider, NymTopology, NymTopologyError, RoutingNode};
@@ -10,7 +10,8 @@ use super::{NymRouteProvider, NymTopology, NymTopologyError, RoutingNode};
 type Result<T> = std::result::Result<T, NymTopologyError>;
 
 impl NymTopology {
-    /// A node of each layer, all of a layer equally likely, and then the egress.
+    /// A node of each layer, and then the egress. The choice is by stake in a topology that a client has read from the network, and
+    /// even in one to which the application has added nodes.
     ///
     /// # Errors
     /// As [`Self::egress_by_identity`] and [`Self::random_mix_route`].
@@ -60,8 +61,17 @@ impl NymTopology {
 
     fn random_mixnodes<R: Rng + ?Sized>(&self, rng: &mut R) -> Result<Vec<&RoutingNode>> {
         self.ensure_not_empty()?;
-        let of = |layer| self.nodes().filter(move |node| self.rewarded_set.layer(node.node_id) == Some(layer));
-        (1..=3).map(|layer| of(layer).choose(rng).ok_or(NymTopologyError::NoMixnodesAvailable)).collect()
+        let stakes = self.stakes();
+        let choose = |layer: u8| {
+            let nodes = self.nodes().filter(|node| self.rewarded_set.layer(node.node_id) == Some(layer));
+            let nodes = nodes.map(|node| (node, node.identity_key.to_bytes(), ()));
+            stakes
+                .pool(HopKind::Layer(layer), nodes, ())
+                .choose(rng)
+                .copied()
+                .ok_or(NymTopologyError::NoMixnodesAvailable)
+        };
+        (1..=3).map(choose).collect()
     }
 }
 

@@ -14,7 +14,7 @@ use std::time::Duration;
 use nym_keyfiles::FileLock;
 use nym_netstack::Stack;
 use nym_netstack::internals::Mask;
-use nym_topology::Topology;
+use nym_topology::internals::{HopStake, StakedTopology};
 use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
 use outage::Connections;
@@ -72,7 +72,9 @@ pub(crate) struct Client {
     pub(crate) exports: bool,
     /// A gateway was topped up.
     pub(crate) spent: Notify,
-    pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
+    pub(crate) topology: watch::Receiver<Option<StakedTopology>>,
+    /// Behind the hops of the last choice.
+    pub(crate) stakes: RefCell<Vec<HopStake>>,
     /// Tickets of this run, for entries and for exits,
     pub(crate) paid: [Cell<u64>; 2],
     /// and how many of each the person has asked for.
@@ -193,6 +195,7 @@ impl Client {
             exports,
             spent: Notify::new(),
             topology: directory.topology.subscribe(),
+            stakes: RefCell::default(),
             witnesses: RefCell::default(),
             lacks_gateways: Cell::default(),
             paid: Default::default(),

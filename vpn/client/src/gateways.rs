@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use listing::Listed;
 use nym_network::NymNetworkDetails;
-use nym_topology::{Follower, Node, Sources, Topology};
+use nym_topology::internals::{HopKind, Pool, StakedTopology, Stakes, with_stakes};
+use nym_topology::{Follower, Node, Sources};
 use nyxd_client::internals::Relay;
 use rand::Rng;
 use serde::{Deserialize, Serialize};
@@ -92,7 +92,7 @@ pub struct Directory {
     /// Keeps the last list of features.
     features: PathBuf,
     /// As last read. A way into the mixnet takes it, instead of asking nodes for one of its own.
-    pub(crate) topology: watch::Sender<Option<Arc<Topology>>>,
+    pub(crate) topology: watch::Sender<Option<StakedTopology>>,
 }
 
 impl Directory {
@@ -108,7 +108,7 @@ impl Directory {
         let (sources, file) = (Sources::of(network)?, Some(home.path("nodes.json")));
         let settings = nym_topology::Settings { with_vpn: true, file, ..nym_topology::Settings::for_client(&sources) };
         let (apis, features) = (sources.nym_apis.clone(), home.path("features.json"));
-        let follower = relay.bind(|| Follower::new(sources, settings))?;
+        let follower = with_stakes(relay.bind(|| Follower::new(sources, settings))?);
         Ok(Self { follower, relay, apis, features, topology: watch::Sender::default() })
     }
 
@@ -123,7 +123,8 @@ impl Directory {
 }
 
 impl Choice {
-    /// An entry and an exit: by their standing, and among equals by lot, weighted by performance.
+    /// An entry and an exit: by their standing, and among equals by lot. A [`Gateway`] has no stake, so this lot is weighted by
+    /// performance, and cheap bonds can win it. [`crate::Vpn`] chooses by stake.
     ///
     /// # Errors
     /// None is as wished, or all pairs are related.
@@ -133,14 +134,18 @@ impl Choice {
         standing: &dyn Fn(Kind, &Gateway) -> Standing,
         rng: &mut impl Rng,
     ) -> Result<[&'a Gateway; 2]> {
-        let exits = gateways.iter().filter(|gateway| gateway.vpn.is_exit);
-        self.pair_among([gateways.iter().collect(), exits.collect()], ["for WireGuard"; 2], standing, rng)
+        let weights = Stakes::reported(gateways.iter().map(|gateway| (gateway.key, gateway.performance.into())));
+        let able = [HopKind::Entry, HopKind::Exit].map(|hop| {
+            let able = gateways.iter().filter(|gateway| hop == HopKind::Entry || gateway.vpn.is_exit);
+            weights.pool(hop, able.map(|gateway| (gateway, gateway.key, ())), ())
+        });
+        self.pair_among(able, ["for WireGuard"; 2], standing, rng)
     }
 
     /// Of the gateways that are `able` to be entry and exit. `demands` tell errors what that takes.
     fn pair_among<'a>(
         &self,
-        able: [Vec<&'a Gateway>; 2],
+        able: [Pool<&'a Gateway>; 2],
         demands: [&str; 2],
         standing: &dyn Fn(Kind, &Gateway) -> Standing,
         rng: &mut impl Rng,
@@ -166,18 +171,17 @@ impl Wish {
     fn candidates<'a>(
         &self,
         (kind, demand): (Kind, &str),
-        able: &[&'a Gateway],
+        able: &Pool<&'a Gateway>,
         standing: &dyn Fn(Kind, &Gateway) -> Standing,
         rng: &mut impl Rng,
     ) -> Result<Vec<&'a Gateway>> {
-        let able = able.iter().copied();
-        // The largest of such lots falls to each in proportion to its weight (Efraimidis and Spirakis).
-        let mut lot = |gateway: &Gateway| rng.r#gen::<f64>().powf(f64::from(gateway.performance).recip());
+        let able = able.order(rng).into_iter().copied();
         let wished = able.clone().filter(|gateway| self.is_met_by(gateway));
-        let mut ranked: Vec<_> = wished.map(|gateway| (standing(kind, gateway), lot(gateway), gateway)).collect();
-        ranked.sort_by(|one, other| one.0.cmp(&other.0).then(other.1.total_cmp(&one.1)));
+        let mut ranked: Vec<_> = wished.map(|gateway| (standing(kind, gateway), gateway)).collect();
+        // Among equals, the order of the draw stays.
+        ranked.sort_by(|one, other| one.0.cmp(&other.0));
         Err(Error::NoGateway(match (ranked.first(), self) {
-            (Some((Standing::Barred(reason), _, gateway)), _) => format!("the {kind} {} {reason}", gateway.identity()),
+            (Some((Standing::Barred(reason), gateway)), _) => format!("the {kind} {} {reason}", gateway.identity()),
             (Some(_), _) => {
                 ranked.retain(|(standing, ..)| !matches!(standing, Standing::Barred(_)));
                 return Ok(ranked.into_iter().map(|(.., gateway)| gateway).collect());

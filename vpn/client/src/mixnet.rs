@@ -14,6 +14,8 @@ use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
 use nym_ticketbooks::internals::{FEW_TICKETS, Occasion};
+use nym_topology::internals::{HopKind, HopStake};
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::driver::Client;
@@ -110,13 +112,14 @@ pub(crate) async fn enter(
     // Tickets that the check has skipped were not paid.
     let before = account.left(V1MixnetEntry).await?;
     client.mixnet.stock.set(before);
+    let requires_floors = home.options()?.require_stake_floors;
     let connecting = async {
         let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
         let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.identity());
         // A hostname would be resolved through the tunnel.
-        let builder = builder.no_hostname(true).debug_config(config).follow_topology(client.topology.clone());
+        let builder = builder.no_hostname(true).debug_config(config).follow_staked_topology(client.topology.clone());
         let builder = if pays { builder.with_shared_ticket_store(account.store.clone()) } else { builder };
-        let builder = builder.with_shared_relay(account.relay.clone());
+        let builder = builder.with_shared_relay(account.relay.clone()).require_stake_floors(requires_floors);
         builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
     };
     let late = ClientCoreError::Deadline { stage: "connecting to the gateway", limit: PATIENCE };
@@ -150,6 +153,7 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
         Err(error) => return Err(refusal(client, &entry.gateway, error).await?),
     };
     client.note(|machine, _| machine.registered());
+    let layers = mixnet.hop_stakes();
     let patience = Patience { connect: PATIENCE, ..Patience::default() };
     let stream = IpMixStream::connect(mixnet, exit.router.into_iter().collect(), patience).await;
     let stream = stream.map_err(|error| exit.gateway.fault(Kind::Exit, format_args!("gives no tunnel: {error}")))?;
@@ -159,7 +163,7 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
     client.mixnet.is_paying.set(pays);
 
     let hop = |kind: Kind, gateway: &Gateway| HopStatus {
-        warning: client.role_warning(kind, gateway).map(str::to_owned),
+        warning: warning(client, kind, gateway),
         identity: gateway.identity(),
         country: gateway.country(),
         ..Default::default()
@@ -169,10 +173,33 @@ async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> 
     });
     client.open(stack.clone(), &exit.gateway, None);
     tokio::select! {
+        // If a floor has ended the client, the exit is not to blame.
+        biased;
+        Err(error) = follow_layers(client, layers, &exit.gateway) => return Err(error),
         () = broken(client, &stack) => {}
         Err(error) = keep_stock(client, timing), if pays => return Err(error),
     }
     Err(exit.gateway.fault(Kind::Exit, "has stopped answering through the mixnet, or the entry has stopped carrying"))
+}
+
+/// Keeps the status up to date with the layers' stakes, which change in every epoch.
+async fn follow_layers(client: &Client, mut layers: watch::Receiver<Vec<HopStake>>, exit: &Gateway) -> Result<()> {
+    let requires_floors = client.account.home.options()?.require_stake_floors;
+    while layers.changed().await.is_ok() {
+        let mut stakes = client.stakes.borrow().clone();
+        stakes.retain(|stake| !matches!(stake.hop, HopKind::Layer(_)));
+        stakes.extend(layers.borrow_and_update().iter());
+        client.admit(stakes, requires_floors)?;
+        let warning = warning(client, Kind::Exit, exit);
+        client.status.send_if_modified(|status| {
+            status.exit.as_mut().is_some_and(|exit| std::mem::replace(&mut exit.warning, warning) != exit.warning)
+        });
+    }
+    Ok(())
+}
+
+fn warning(client: &Client, kind: Kind, gateway: &Gateway) -> Option<String> {
+    client.warnings(kind, gateway).into_iter().reduce(|first, second| format!("{first}; {second}"))
 }
 
 async fn broken(client: &Client, stack: &Stack) {

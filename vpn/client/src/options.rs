@@ -30,6 +30,8 @@ pub(crate) struct Options {
     pub(crate) residential_exit: bool,
     /// Empty for any.
     pub(crate) exit_region: String,
+    /// Whether a hop below its stake floor is refused instead of reported.
+    pub(crate) require_stake_floors: bool,
     pub(crate) allow_lan: bool,
     pub(crate) ad_block: bool,
     pub(crate) custom_dns: bool,
@@ -60,6 +62,7 @@ pub(crate) struct Route {
     pub(crate) uses_bridge: bool,
     pub(crate) is_residential: bool,
     pub(crate) region: String,
+    pub(crate) requires_floors: bool,
 }
 
 impl Default for Options {
@@ -73,6 +76,7 @@ impl Default for Options {
             direct_requests: false,
             residential_exit: false,
             exit_region: String::new(),
+            require_stake_floors: false,
             allow_lan: false,
             ad_block: false,
             custom_dns: false,
@@ -104,6 +108,7 @@ impl Options {
             uses_bridge: self.two_hop && self.circumvention_transports,
             is_residential: self.residential_exit,
             region: self.exit_region.clone(),
+            requires_floors: self.require_stake_floors,
         }
     }
 

@@ -45,7 +45,7 @@ pub(crate) async fn register(
         Err(error) if may_fall_back => {
             let warning = "the registration uses the mixnet, so this tunnel has no post-quantum pre-shared key";
             tracing::warn!(%error, "{warning}");
-            entry.warnings.insert(warning);
+            entry.warnings.insert(warning.to_owned());
             return Box::pin(mixnet::register(entry, exit)).await;
         }
         Err(error) if bridge.is_some() => return Err(entry.fault(format_args!("does not register by QUIC: {error}"))),

@@ -89,7 +89,10 @@ impl Restrictions {
     pub(crate) fn settings(&self, allow_related: bool) -> (Choice, Route) {
         let Self { wishes: [entry, exit], region, is_residential, uses_bridge, uses_mixnet } = self.clone();
         let mixnet = uses_mixnet.then(Default::default);
-        (Choice { entry, exit, allow_related }, Route { mixnet, uses_bridge, is_residential, region })
+        (
+            Choice { entry, exit, allow_related },
+            Route { mixnet, uses_bridge, is_residential, region, ..Route::default() },
+        )
     }
 }
 

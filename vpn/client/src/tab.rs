@@ -31,7 +31,7 @@ pub(crate) struct Tab<'a> {
     /// Traffic may flow that the disk does not know of.
     pub(crate) is_carrying: bool,
     /// The risks to the user's anonymity that `status` shows for this hop.
-    pub(crate) warnings: BTreeSet<&'static str>,
+    pub(crate) warnings: BTreeSet<String>,
 }
 
 impl<'a> Tab<'a> {
@@ -39,7 +39,7 @@ impl<'a> Tab<'a> {
     pub(crate) fn open(client: &'a Client, kind: Kind, gateway: &'a Gateway) -> Self {
         let (identity, now) = (gateway.identity(), machine_time());
         let session = client.sessions.borrow().open(kind, identity, client.exports, now);
-        let warnings = client.role_warning(kind, gateway).into_iter().collect();
+        let warnings = client.warnings(kind, gateway);
         Self { client, gateway, kind, session, is_carrying: false, warnings }
     }
 

@@ -180,7 +180,7 @@ impl<'a> Keeper<'a> {
         let is_paid = paid.is_ok();
         self.shown.warning = match paid {
             Ok(()) => {
-                let risks = self.tab.warnings.iter().copied().map(str::to_owned);
+                let risks = self.tab.warnings.iter().cloned();
                 let warnings = self.shortage().await?.into_iter().chain(risks);
                 warnings.reduce(|first, second| format!("{first}; {second}"))
             }

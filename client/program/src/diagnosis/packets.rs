@@ -9,6 +9,7 @@ use nym_packets::KeyRotation;
 use nym_program::sentence;
 use nym_sdk::mixnet::NodeIdentity;
 use nym_sdk::mixnet::probe::{Probe, Session, Tickets, Waypoint};
+use nym_topology::internals::StakedTopology;
 use nym_topology::{Node, Topology};
 use rand::seq::IteratorRandom;
 
@@ -32,15 +33,14 @@ struct Loops<'p> {
 
 impl Diagnosis {
     /// The gateway's identity, if packets get from it through all layers.
-    pub(super) async fn packets(&mut self, topology: &Topology) -> Option<[u8; 32]> {
-        let client = &self.setup.config.client;
+    pub(super) async fn packets(&mut self, network: &StakedTopology) -> Option<[u8; 32]> {
+        let (client, topology) = (&self.setup.config.client, &*network.topology);
         let is_wanted = |node: &Node| client.gateway.as_ref().is_none_or(|wanted| *wanted == base58(&node.identity));
-        let found = self
-            .setup
-            .gateways(topology, &[])
-            .into_iter()
-            .filter(|(node, _)| is_wanted(node))
-            .find_map(|(node, websocket)| Some((node, websocket, NodeIdentity::from_bytes(&node.identity).ok()?)));
+        let gateways = self.setup.gateways(network, &[]).map_err(|error| error.to_string());
+        let gateways = self.report.unless_failed(Stage::Gateway, gateways)?;
+        let found = gateways.order(&mut rand::thread_rng()).into_iter().copied().find(|(node, _)| is_wanted(node));
+        let found =
+            found.and_then(|(node, websocket)| Some((node, websocket, NodeIdentity::from_bytes(&node.identity).ok()?)));
         let found = found.ok_or_else(|| "the network lists no such gateway".to_owned());
         let (gateway, websocket, identity) = self.report.unless_failed(Stage::Gateway, found)?;
 

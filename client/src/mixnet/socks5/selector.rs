@@ -90,20 +90,21 @@ impl Candidates {
     }
 
     /// The best that has not fallen silent, or else the one that did so first.
-    pub(super) fn best(&self) -> Option<Recipient> {
+    pub(super) fn best(&self) -> Result<Option<Recipient>> {
         let countries = match &self.selector {
-            NetworkRequesterSelector::Exact(address) => return Some(**address),
+            NetworkRequesterSelector::Exact(address) => return Ok(Some(**address)),
             NetworkRequesterSelector::InCountries(countries) => Some(&countries[..]),
             NetworkRequesterSelector::Any => None,
         };
-        let listed = self.directory.as_ref()?.list(ExitKind::NetworkRequester, countries);
-        listed.into_iter().min_by_key(|exit| self.silent.iter().position(|silent| silent == exit))
+        let Some(directory) = &self.directory else { return Ok(None) };
+        let listed = directory.list(ExitKind::NetworkRequester, countries)?;
+        Ok(listed.into_iter().min_by_key(|exit| self.silent.iter().position(|silent| silent == exit)))
     }
 
     /// The best, now that this one has fallen silent.
     pub(super) fn after(&mut self, silent: Recipient) -> Option<Recipient> {
         self.silent.retain(|earlier| *earlier != silent);
         self.silent.push(silent);
-        self.best()
+        self.best().ok()?
     }
 }

@@ -1,8 +1,11 @@
 //! Choosing the gateways of an attempt, if possible without contacting anybody but the entry (`docs/protocol/topology.md` §7).
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use nym_program::Exit;
+use nym_topology::internals::{HopKind, HopStake};
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
 
@@ -11,7 +14,7 @@ use crate::access::has_route;
 use crate::gateways::{Choice, Directory, Gateway, Listed, Standing, Wish};
 use crate::options::Route;
 use crate::roles::{Consent, Restrictions, opposite};
-use crate::{Kind, Result, State, mixnet};
+use crate::{Error, Kind, Result, State, mixnet};
 
 /// For so long a stored list serves WireGuard, whose keys do not rotate, if the entry gives no newer one.
 const MAX_LIST_AGE: Duration = Duration::from_secs(48 * 3600);
@@ -49,6 +52,7 @@ impl Client {
         };
         self.record_consent(self.restrictions(choice, route), pair.as_ref().ok());
         let pair = pair?;
+        self.admit(route.stakes(choice, &directory.last_list()), route.requires_floors)?;
         self.record_role(Kind::Entry, &pair[0].gateway);
         let lacks = |kind: Kind, wish: &Wish| {
             let is_barred = |one: &Listed| wish.is_met_by(&one.gateway) && self.is_barred(kind, &one.gateway, true);
@@ -79,12 +83,29 @@ impl Client {
         relay.restrict(route.uses_bridge, exits);
     }
 
-    /// What the user must know if their choice has put this gateway into this role.
-    pub(crate) fn role_warning(&self, kind: Kind, gateway: &Gateway) -> Option<&'static str> {
-        let warning = self.has_conflict(kind, &gateway.identity()).then_some(
+    /// Takes note of the stake behind the hops that are about to be used, and logs the warnings that are new.
+    pub(crate) fn admit(&self, stakes: Vec<HopStake>, requires_floors: bool) -> Result<()> {
+        let warnings = |stakes: &[HopStake]| BTreeSet::from_iter(stakes.iter().filter_map(HopStake::warning));
+        let (new, old) = (warnings(&stakes), warnings(&self.stakes.replace(stakes)));
+        new.difference(&old).for_each(|warning| tracing::warn!("{warning}"));
+        match new.first().filter(|_| requires_floors) {
+            Some(warning) => Err(Error::because(
+                Exit::Node,
+                format_args!("{warning}: wait, or accept that with `nym-vpnc gateway set --require-stake-floors off`"),
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// What the user must know about this gateway in this role. The exit also gets the warnings about the layers before it.
+    pub(crate) fn warnings(&self, kind: Kind, gateway: &Gateway) -> BTreeSet<String> {
+        let conflict = self.has_conflict(kind, &gateway.identity()).then_some(
             "this gateway has been both entry and exit within an hour, so it could link your IP address to your traffic",
         );
-        warning.inspect(|warning| tracing::warn!(%kind, "{warning}"))
+        let conflict = conflict.inspect(|warning| tracing::warn!(%kind, "{warning}")).map(str::to_owned);
+        let stakes = self.stakes.borrow();
+        let own = stakes.iter().filter(|stake| (stake.hop == HopKind::Entry) == (kind == Kind::Entry));
+        own.filter_map(HopStake::warning).chain(conflict).collect()
     }
 
     /// Call it before an entry is contacted, and before an exit sees traffic or a key that has carried some.

@@ -12,7 +12,9 @@ use nym_api_requests::client::http_client;
 use nym_keyfiles::{read, write_private};
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
-use nym_topology::internals::{EntryGateway, ThroughGateway as _};
+use nym_topology::internals::{
+    EntryGateway, HopStake, Pool, Service, StakedTopology, Stakes, ThroughGateway as _, staked,
+};
 use nym_topology::{Node, Topology};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
@@ -42,6 +44,8 @@ pub(crate) struct Listed {
     pub(crate) router: Option<Recipient>,
     pub(crate) declared: Declaration,
     pub(crate) bridge: Option<Bridge>,
+    /// The list that it is from.
+    network: StakedTopology,
 }
 
 impl Directory {
@@ -55,8 +59,8 @@ impl Directory {
 
     /// The same as they were last read.
     pub(crate) fn last_list(&self) -> Vec<Listed> {
-        let topology = self.topology.borrow().clone();
-        topology.map(|topology| self.listed(topology, self.stored_features())).unwrap_or_default()
+        let network = self.topology.borrow().clone();
+        network.map(|network| Listed::all(&network, self.stored_features())).unwrap_or_default()
     }
 
     /// The same from the folder, with its age, if an entry could prove a newer list. Nothing is sent.
@@ -83,10 +87,10 @@ impl Directory {
         self.follower.set_gateway(http);
     }
 
-    fn listed(&self, topology: Arc<Topology>, mut features: Features) -> Vec<Listed> {
-        let listed =
-            topology.nodes.iter().filter_map(|node| Listed::of(node, features.remove(&node.identity))).collect();
-        self.topology.send_replace(Some(topology));
+    fn listed(&self, topology: Arc<Topology>, features: Features) -> Vec<Listed> {
+        let network = staked(&self.follower, topology);
+        let listed = Listed::all(&network, features);
+        self.topology.send_replace(Some(network));
         listed
     }
 
@@ -98,10 +102,10 @@ impl Directory {
     /// Keeps [`Self::topology`] up to date.
     pub(crate) async fn follow(&mut self) -> Infallible {
         loop {
-            let epoch = self.topology.borrow().as_ref().map(|topology| topology.rotation.epoch_duration);
+            let epoch = self.topology.borrow().as_ref().map(|network| network.topology.rotation.epoch_duration);
             tokio::time::sleep((epoch.unwrap_or_default() / 4).clamp(LOOKS[0], LOOKS[1])).await;
             match self.follower.look().await {
-                Ok(Some(topology)) => drop(self.topology.send_replace(Some(topology))),
+                Ok(Some(topology)) => drop(self.topology.send_replace(Some(staked(&self.follower, topology)))),
                 Ok(None) => {}
                 Err(error) => tracing::warn!(%error, "cannot update the topology"),
             }
@@ -129,7 +133,12 @@ impl Directory {
 }
 
 impl Listed {
-    fn of(node: &Node, features: Option<GatewayFeatures>) -> Option<Self> {
+    fn all(network: &StakedTopology, mut features: Features) -> Vec<Self> {
+        let nodes = network.topology.nodes.iter();
+        nodes.filter_map(|node| Self::of(node, features.remove(&node.identity), network)).collect()
+    }
+
+    fn of(node: &Node, features: Option<GatewayFeatures>, network: &StakedTopology) -> Option<Self> {
         let (gateway, features) = (Gateway::of(node)?, features.unwrap_or_default());
         let router = node.exits.ip_packet_router.as_ref().and_then(|text| Recipient::try_from_base58_string(text).ok());
         // Neither may lead to another machine than the one that was chosen.
@@ -149,7 +158,13 @@ impl Listed {
             router,
             declared,
             bridge,
+            network: network.clone(),
         })
+    }
+
+    /// In NYM, capped at saturation.
+    pub(crate) fn stake(&self) -> Option<u64> {
+        self.network.stakes.of(&self.gateway.key)
     }
 
     /// Its HTTP routes for clients. Whoever needs a bridge must not send them in plain text.
@@ -192,8 +207,7 @@ impl Route {
         standing: &dyn Fn(Kind, &Gateway) -> Standing,
     ) -> Option<&'a Listed> {
         let is_wished_exit = |one: &Listed| matches!(choice.exit, Wish::Id(_)) && choice.exit.is_met_by(&one.gateway);
-        let able = listed.iter().filter(|one| one.serves(Kind::Entry, self) && !is_wished_exit(one));
-        let able: Vec<_> = able.map(|one| &one.gateway).collect();
+        let able = self.pool(Kind::Entry, listed, |one| !is_wished_exit(one));
         let best = *choice.entry.candidates((Kind::Entry, ""), &able, standing, &mut OsRng).ok()?.first()?;
         listed.iter().find(|one| one.gateway.key == best.key)
     }
@@ -205,9 +219,7 @@ impl Route {
         listed: &'a [Listed],
         standing: &dyn Fn(Kind, &Gateway) -> Standing,
     ) -> Result<[&'a Listed; 2]> {
-        let able = [Kind::Entry, Kind::Exit].map(|kind| {
-            listed.iter().filter(|listed| listed.serves(kind, self)).map(|listed| &listed.gateway).collect()
-        });
+        let able = [Kind::Entry, Kind::Exit].map(|kind| self.pool(kind, listed, |_| true));
         let mode = if self.mixnet.is_some() { "for the mixnet" } else { "for WireGuard" };
         let entry = if self.uses_bridge { "with a QUIC bridge" } else { mode };
         let network = if self.is_residential { " in a residential network" } else { "" };
@@ -215,6 +227,32 @@ impl Route {
         let pair = choice.pair_among(able, [entry, &format!("{mode}{network}{region}")], standing, &mut OsRng)?;
         Ok(pair
             .map(|gateway| listed.iter().find(|one| one.gateway.key == gateway.key).expect("it was taken from there")))
+    }
+
+    /// The stake behind each hop that the client chooses by itself. A gateway that the user has named has no figure.
+    pub(crate) fn stakes(&self, choice: &Choice, listed: &[Listed]) -> Vec<HopStake> {
+        let wishes = [(Kind::Entry, &choice.entry), (Kind::Exit, &choice.exit)].into_iter();
+        let drawn = wishes.filter(|(_, wish)| !matches!(wish, Wish::Id(_)));
+        let gateways = drawn.map(|(kind, wish)| self.pool(kind, listed, |one| wish.is_met_by(&one.gateway)).report());
+        let mixing = listed.first().filter(|_| self.mixnet.is_some()).into_iter();
+        let layers =
+            mixing.flat_map(|one| (1..=3).map(|layer| one.network.default_pool(Service::Layer(layer)).report()));
+        gateways.chain(layers).collect()
+    }
+
+    /// Scores and the floor apply to all gateways of the network. Only then do `listed` and the settings narrow the choice.
+    fn pool<'a>(&self, kind: Kind, listed: &'a [Listed], is_allowed: impl Fn(&Listed) -> bool) -> Pool<&'a Gateway> {
+        let service = match (kind, self.mixnet) {
+            (Kind::Entry, None) => Service::VpnEntry,
+            (Kind::Exit, None) => Service::VpnExit,
+            (Kind::Entry, Some(_)) => Service::MixnetEntry,
+            (Kind::Exit, Some(_)) => Service::PacketRouter,
+        };
+        let Some(first) = listed.first() else { return Stakes::even().pool(service.hop(), [], ()) };
+        let able = listed.iter().filter(|one| one.serves(kind, self) && is_allowed(one));
+        let able: BTreeMap<[u8; 32], &Gateway> = able.map(|one| (one.gateway.key, &one.gateway)).collect();
+        let pool = first.network.default_pool(service).narrowed(|node| able.contains_key(&node.identity));
+        pool.filter_map(|node| able.get(&node.identity).copied())
     }
 }
 

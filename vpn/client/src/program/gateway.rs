@@ -68,6 +68,9 @@ pub struct Set {
     /// Allow entry and exit to share an operator or subnet, which lets one party link you to your traffic; for test networks
     #[arg(long, value_name = "SWITCH", num_args = 0..=1, default_missing_value = "on")]
     allow_related: Option<Switch>,
+    /// Make no tunnel while a hop has less stake than the network's floor, or the stakes are unknown; otherwise `status` warns
+    #[arg(long, value_name = "SWITCH", num_args = 0..=1, default_missing_value = "on")]
+    require_stake_floors: Option<Switch>,
 }
 
 impl Command {
@@ -97,6 +100,9 @@ impl Command {
                     check(&directory.list(route.needs_features()).await?)?;
                 }
                 let (sessions, listed) = (Sessions::load(&context.home).unwrap_or_default(), directory.last_list());
+                for stake in route.stakes(&choice, &listed).iter().filter(|stake| stake.narrowed.is_some()) {
+                    context.note(&format!("stake of {stake}"));
+                }
                 let contacts = relay.contacts();
                 let keeps_role = |kind: Kind, gateway: &Gateway| {
                     let has_relayed = kind == Kind::Exit && contacts.contains_key(&gateway.identity());
@@ -125,13 +131,17 @@ impl Command {
         }
         let choice @ Choice { entry, exit, allow_related } = &context.settings.gateways;
         let related = if *allow_related { "\nentry and exit may share an operator or subnet" } else { "" };
-        let Options { residential_exit, exit_region, .. } = context.home.options()?;
+        let Options { residential_exit, exit_region, require_stake_floors, .. } = context.home.options()?;
         let region = Some(exit_region).filter(|region| !region.is_empty());
         let there = region.as_ref().map(|region| format!(" in {region}")).unwrap_or_default();
         let residential = if residential_exit { ", residential" } else { "" };
         let mut object = json!(choice);
         (object["residential_exit"], object["exit_region"]) = (json!(residential_exit), json!(region));
-        context.output.print(format_args!("entry    {entry}\nexit     {exit}{there}{residential}{related}"), &object);
+        object["require_stake_floors"] = json!(require_stake_floors);
+        let floors = if require_stake_floors { "\nno tunnel is made while a hop is below its stake floor" } else { "" };
+        context
+            .output
+            .print(format_args!("entry    {entry}\nexit     {exit}{there}{residential}{related}{floors}"), &object);
         Ok(())
     }
 }
@@ -142,6 +152,7 @@ impl Set {
             options.exit_region = self.exit_region.clone().unwrap_or_default();
         }
         options.residential_exit = self.residential_exit.map_or(options.residential_exit, Switch::is_on);
+        options.require_stake_floors = self.require_stake_floors.map_or(options.require_stake_floors, Switch::is_on);
     }
 
     fn exit(&self) -> Option<Wish> {
@@ -181,6 +192,7 @@ async fn list(context: &Context, listing: Listing) -> Result<()> {
             "identity": identity, "country": country, "performance": performance, "addresses": addresses,
             "is_exit": is_exit, "demands_tickets": vpn.demands_tickets, "operator": vpn.operator,
             "has_bridge": bridge.is_some(), "is_residential": declared.is_residential(), "region": declared.region(),
+            "stake": listed.stake(),
         }));
     }
     context

@@ -1,0 +1,295 @@
+//! How a client chooses every hop: mixnodes, entries and exits (`docs/protocol/hops.md` §2).
+
+#![cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::fmt;
+
+use rand::Rng;
+use rand::seq::SliceRandom as _;
+
+use crate::topology::working;
+
+/// A place on a route.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum HopKind {
+    /// The gateway that the client connects to.
+    Entry,
+    /// A mix layer, from 1 to 3.
+    Layer(u8),
+    /// The gateway that reaches the internet.
+    Exit,
+}
+
+/// The stake among which a client chooses a hop. Amounts are whole NYM, and each node's is capped at saturation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HopStake {
+    /// Which hop.
+    pub hop: HopKind,
+    /// The stake of the nodes in use, as far as it counts towards the floor. `None` if they are chosen evenly.
+    pub stake: Option<u64>,
+    /// The least stake that the network demands of this hop; 0 if it demands none.
+    pub floor: u64,
+    /// What is left of `stake` if a setting, such as a country, narrows the choice.
+    pub narrowed: Option<u64>,
+    is_missing: bool,
+}
+
+/// What a client knows of the nodes' stakes in an epoch.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Stakes {
+    source: Source,
+    /// By identity.
+    nodes: HashMap<[u8; 32], NodeStake>,
+}
+
+/// A node's weight, and the hops whose floor it helps to hold. It does so only where the node itself has signed that it serves
+/// there, with a current key: otherwise the signers could fill a floor with stake that carries nothing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct NodeStake {
+    /// In NYM, capped at saturation.
+    pub amount: u64,
+    /// Whether it counts in a mix layer.
+    pub counts_in_layer: bool,
+    /// Whether it counts among the entries.
+    pub counts_as_entry: bool,
+    /// Whether it counts among the exits.
+    pub counts_as_exit: bool,
+}
+
+/// The least stake of each hop, in NYM.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Floors {
+    /// Of each mix layer.
+    pub layer: u64,
+    /// Of the entries.
+    pub entry: u64,
+    /// Of the exits.
+    pub exit: u64,
+}
+
+/// The nodes of one hop, with the probability of each.
+#[derive(Clone, Debug)]
+pub struct Pool<T> {
+    /// Those that are chosen from.
+    used: Vec<Member<T>>,
+    /// The running sums of their weights.
+    sums: Vec<u64>,
+    /// Those that their scores exclude.
+    reserve: Vec<Member<T>>,
+    report: HopStake,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Source {
+    #[default]
+    Missing,
+    /// The application has chosen the nodes.
+    Program,
+    NymApi,
+    Chain(Floors),
+}
+
+#[derive(Clone, Debug)]
+struct Member<T> {
+    node: T,
+    weight: u64,
+    /// The weight, or 0 if it does not count towards the floor.
+    counted: u64,
+}
+
+impl Stakes {
+    /// From the mixnet contract's table.
+    pub fn committed(floors: Floors, nodes: impl IntoIterator<Item = ([u8; 32], NodeStake)>) -> Self {
+        Self { source: Source::Chain(floors), nodes: nodes.into_iter().collect() }
+    }
+
+    /// From a nym-api, where no contract commits to any. They weigh gateways, and layers stay even as for upstream's clients.
+    pub fn reported(nodes: impl IntoIterator<Item = ([u8; 32], u64)>) -> Self {
+        let stake =
+            |amount: u64| NodeStake { amount, counts_in_layer: false, counts_as_entry: true, counts_as_exit: true };
+        let nodes = nodes.into_iter().map(|(identity, amount)| (identity, stake(amount)));
+        Self { source: Source::NymApi, nodes: nodes.collect() }
+    }
+
+    /// For nodes that the application has chosen. They are equally likely, and that is no reason for a warning.
+    pub fn even() -> Self {
+        Self { source: Source::Program, nodes: HashMap::new() }
+    }
+
+    /// A node's stake in NYM, if it is known.
+    pub fn of(&self, identity: &[u8; 32]) -> Option<u64> {
+        self.nodes.get(identity).map(|stake| stake.amount)
+    }
+
+    /// The choice among all nodes that can serve as this hop, each given with its identity and its score. A score below `minimum`
+    /// excludes a node only while the rest holds the floor, or two thirds of the nodes if there is no floor.
+    pub fn pool<T, P: Copy + Ord>(
+        &self,
+        hop: HopKind,
+        nodes: impl IntoIterator<Item = (T, [u8; 32], P)>,
+        minimum: P,
+    ) -> Pool<T> {
+        let (is_even, floor) = match (self.source, hop) {
+            (Source::Program, _) | (Source::NymApi, HopKind::Layer(_)) => (true, 0),
+            (Source::Missing | Source::NymApi, _) => (false, 0),
+            (Source::Chain(floors), HopKind::Layer(_)) => (false, floors.layer),
+            (Source::Chain(floors), HopKind::Entry) => (false, floors.entry),
+            (Source::Chain(floors), HopKind::Exit) => (false, floors.exit),
+        };
+        let member = |(node, identity, score): (T, [u8; 32], P)| {
+            let stake = self.nodes.get(&identity).filter(|_| !is_even).copied().unwrap_or_default();
+            let counted = if stake.counts_for(hop) { stake.amount } else { 0 };
+            (Member { node, weight: stake.amount, counted }, score)
+        };
+        let mut scored: Vec<(Member<T>, P)> = nodes.into_iter().map(member).collect();
+        let count = match floor {
+            0 => working(&mut scored, |(_, score)| *score, minimum),
+            _ => holding(&mut scored, floor, minimum),
+        };
+        let mut used: Vec<Member<T>> = scored.into_iter().map(|(member, _)| member).collect();
+        let reserve = used.split_off(count);
+        let is_weighted = floor > 0 || used.iter().any(|member| member.weight > 0);
+        let (stake, is_missing) = (is_weighted.then(|| counted(&used)), !is_weighted && !is_even && count > 0);
+        Pool::new(used, reserve, HopStake { hop, stake, floor, narrowed: None, is_missing })
+    }
+}
+
+impl NodeStake {
+    fn counts_for(self, hop: HopKind) -> bool {
+        match hop {
+            HopKind::Entry => self.counts_as_entry,
+            HopKind::Layer(_) => self.counts_in_layer,
+            HopKind::Exit => self.counts_as_exit,
+        }
+    }
+}
+
+impl<T> Pool<T> {
+    /// How much stake it has.
+    pub fn report(&self) -> HopStake {
+        self.report
+    }
+
+    /// The nodes that are chosen from, each with its weight.
+    pub fn weights(&self) -> impl Iterator<Item = (&T, u64)> {
+        self.used.iter().map(|member| (&member.node, member.weight))
+    }
+
+    /// Keeps the nodes that the user's settings allow, with their weights. If scores exclude all of them, they are used anyway.
+    #[must_use]
+    pub fn narrowed(self, is_allowed: impl Fn(&T) -> bool) -> Self {
+        let Self { mut used, mut reserve, mut report, .. } = self;
+        let before = used.len();
+        used.retain(|member| is_allowed(&member.node));
+        reserve.retain(|member| is_allowed(&member.node));
+        let is_narrowed = used.len() < before;
+        if used.is_empty() {
+            used = std::mem::take(&mut reserve);
+        }
+        if is_narrowed {
+            report.narrowed = report.stake.map(|_| counted(&used));
+        }
+        Self::new(used, reserve, report)
+    }
+
+    /// The same choice among other forms of the nodes. One that has no such form is left out, as if it were down.
+    pub fn filter_map<U>(self, convert: impl Fn(T) -> Option<U>) -> Pool<U> {
+        let member =
+            |Member { node, weight, counted }: Member<T>| Some(Member { node: convert(node)?, weight, counted });
+        let [used, reserve] = [self.used, self.reserve].map(|group| group.into_iter().filter_map(member).collect());
+        Pool::new(used, reserve, self.report)
+    }
+
+    /// One node, in proportion to its stake.
+    pub fn choose<R: Rng + ?Sized>(&self, rng: &mut R) -> Option<&T> {
+        let member = match self.sums.last() {
+            None | Some(0) => self.used.choose(rng),
+            Some(&total) => {
+                let point = rng.gen_range(0..total);
+                self.used.get(self.sums.partition_point(|sum| *sum <= point))
+            }
+        };
+        member.map(|member| &member.node)
+    }
+
+    /// All nodes in the order in which to try them. Each is drawn from the remaining ones as by [`Self::choose`], so a client that
+    /// passes over dead nodes still chooses by stake. Those that their scores exclude come last.
+    pub fn order<R: Rng + ?Sized>(&self, rng: &mut R) -> Vec<&T> {
+        let mut order = Vec::with_capacity(self.used.len() + self.reserve.len());
+        for group in [&self.used, &self.reserve] {
+            // Of exponential waiting times, each is the shortest in proportion to its rate (Efraimidis and Spirakis).
+            let mut wait = |weight: u64| (weight == 0, -(1.0 - rng.r#gen::<f64>()).ln() / weight.max(1) as f64);
+            let mut drawn: Vec<((bool, f64), &T)> = group.iter().map(|one| (wait(one.weight), &one.node)).collect();
+            drawn.sort_by(|(one, _), (other, _)| one.0.cmp(&other.0).then(one.1.total_cmp(&other.1)));
+            order.extend(drawn.into_iter().map(|(_, node)| node));
+        }
+        order
+    }
+
+    fn new(used: Vec<Member<T>>, reserve: Vec<Member<T>>, report: HopStake) -> Self {
+        let add = |sum: &mut u64, member: &Member<T>| {
+            *sum = sum.saturating_add(member.weight);
+            Some(*sum)
+        };
+        Self { sums: used.iter().scan(0, add).collect(), used, reserve, report }
+    }
+}
+
+impl HopStake {
+    /// Why stake does not protect this hop as the network promises: it is below its floor, or no stakes are known.
+    pub fn warning(&self) -> Option<String> {
+        let Self { hop, floor, .. } = *self;
+        match self.stake {
+            None if self.is_missing => Some(
+                "the nodes' stakes are unknown, so nodes are chosen evenly, and many cheap bonds can attract your traffic".to_owned(),
+            ),
+            Some(stake) if stake < floor => Some(format!(
+                "the usable stake of {hop} is {stake} NYM, below the floor of {floor} NYM, so watching your traffic costs less \
+                 than it should"
+            )),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for HopStake {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { hop, floor, .. } = self;
+        let Some(stake) = self.stake else { return write!(formatter, "{hop}: chosen evenly") };
+        match floor {
+            0 => write!(formatter, "{hop}: {stake} NYM, no floor"),
+            _ => write!(formatter, "{hop}: {stake} NYM, floor {floor} NYM"),
+        }?;
+        self.narrowed.map_or(Ok(()), |left| write!(formatter, "; your settings leave {left} NYM"))
+    }
+}
+
+impl fmt::Display for HopKind {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Entry => formatter.write_str("the entries"),
+            Self::Layer(layer) => write!(formatter, "layer {layer}"),
+            Self::Exit => formatter.write_str("the exits"),
+        }
+    }
+}
+
+/// Sorts nodes by score, and returns how many to use: those with at least `minimum`, and the next best until the floor is held.
+fn holding<T, P: Copy + Ord>(scored: &mut [(Member<T>, P)], floor: u64, minimum: P) -> usize {
+    scored.sort_by_key(|(_, score)| Reverse(*score));
+    let mut held: u64 = 0;
+    let is_used = |(member, score): &&(Member<T>, P)| {
+        let is_needed = held < floor;
+        held = held.saturating_add(member.counted);
+        is_needed || *score >= minimum
+    };
+    scored.iter().take_while(is_used).count()
+}
+
+fn counted<T>(members: &[Member<T>]) -> u64 {
+    members.iter().fold(0, |sum, member| sum.saturating_add(member.counted))
+}
