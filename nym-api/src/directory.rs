@@ -7,6 +7,7 @@
 mod approved;
 mod asking;
 mod document;
+pub(crate) mod hops;
 mod lists;
 pub(crate) mod node_status;
 mod ports;
@@ -88,6 +89,7 @@ pub(crate) struct Directory {
     /// What clients download.
     pub(crate) topology: Arc<Cache>,
     lists: approved::HeldLists,
+    hops: hops::HopsCache,
     nym_apis: Vec<url::Url>,
     records: Mutex<Records>,
     scores: RwLock<Arc<Scores>>,
@@ -120,6 +122,7 @@ impl Directory {
             height: AtomicU64::default(),
             topology: Arc::default(),
             lists: approved::HeldLists::default(),
+            hops: hops::HopsCache::default(),
             nym_apis: network.iter().flat_map(|network| network.details.nym_apis()).cloned().collect(),
             context,
             metrics,
@@ -179,6 +182,7 @@ impl Directory {
         tokio::select! {
             () = self.follow_contract(mixnet, watcher.changes([mixnet.address()]), look) => {}
             () = self.follow_approved(look) => {}
+            () = self.follow_hops(look) => {}
             () = self.ask_nodes() => {}
             () = self.keep_saved(mixnet.address().as_ref(), look, &shutdown) => {}
         }

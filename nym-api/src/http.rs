@@ -130,6 +130,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(directory::described_v1))
         .routes(route!(directory::announced))
         .routes(route!(directory::gateway_features))
+        .routes(route!(directory::hops))
         .routes(route!(profiles::profiles))
         .routes(route!(profiles::profile))
         .routes(route!(directory::noise))

@@ -68,6 +68,7 @@ pub struct Metrics {
     pub(crate) share_backed_up: IntGauge,
     pub(crate) waiting_payouts: IntGauge,
     pub(crate) history: crate::history::Gauges,
+    pub(crate) hops: crate::directory::hops::Gauges,
     pub(crate) solvency: crate::solvency::Gauges,
     pub(crate) availability: crate::availability::Gauges,
     /// Ticketbooks that the monitor has bought, and attempts that gave none.
@@ -313,6 +314,7 @@ impl Metrics {
                 IntGauge::new("nym_api_payouts_waiting", "payouts that have passed and are not executed"),
             ),
             history: crate::history::Gauges::new(&registry),
+            hops: crate::directory::hops::Gauges::new(&registry),
             solvency: crate::solvency::Gauges::new(&registry),
             availability: crate::availability::Gauges::new(&registry),
             monitor_purchases: counter("monitor_purchases_total", "ticketbooks that the monitor has bought"),

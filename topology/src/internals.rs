@@ -12,6 +12,7 @@ pub use crate::agents::Agent;
 pub use crate::approved::{DescriptionList, Review};
 use crate::chain::Chain;
 pub use crate::entry_gateway::EntryGateway;
+pub use crate::price::{GroupStake, HopReport, HopsReport, NodeWeight, OperatorStake, Price, report_hops};
 pub use crate::staked::{Service, StakedTopology};
 pub use crate::stakes::{StakeTable, reported_stakes};
 use crate::{Agents, Cache, ChainSource, Follower, NymTopology, Settings, Sources, Topology, TopologyError};

@@ -104,6 +104,13 @@ pub(super) async fn gateway_features(State(roles): State<Arc<Roles>>, wanted: Wa
     Ok(wanted.answer(&roles.directory.snapshot()?.gateway_features))
 }
 
+/// Each hop's stake and floor in NYM, its largest operators, subnets and countries, and the price of seeing 1% of the traffic.
+/// The status is 404 if the mixnet contract has no table of stakes.
+#[utoipa::path(get, path = "/hops", tag = "nodes", responses((status = 200, body = Value), Refusal))]
+pub(super) async fn hops(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
+    Ok(wanted.answer(&*roles.directory.hops()?))
+}
+
 /// Nodes' self-descriptions in the v1 format.
 #[utoipa::path(get, path = "/described", tag = "nodes", params(OutputQuery), responses((status = 200, body = Value), Refusal))]
 pub(super) async fn described_v1(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
