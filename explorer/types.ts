@@ -52,6 +52,11 @@ declare global {
     monitors: { monitor: string; mean: number | null; observations: { epoch: number; value: number | null; measurement: Measurement }[] }[];
   };
 
+  // The answer of `/v1/nym-nodes/hops`. Amounts are whole NYM. A hop without `stake` is chosen evenly, and a `floor` of 0 is not set.
+  type StakeGroup = { name: string | null; node_id?: number | null; stake: number };
+  type Hop = Record<"operators" | "subnets" | "countries", StakeGroup[]> & { hop: string; stake: number | null; floor: number; nodes: { node_id: number; stake: number }[] };
+  type Hops = { epoch: number; hops: Hop[]; price: Record<"routes" | "tunnels" | "routes_with_signers" | "tunnels_with_signers", number | null> };
+
   // The answers of `/v1/history` (common/history/src/types.rs), as far as they are used. Times are in seconds.
   type Coverage = { denom: string; first_height: number; first_time: number; height: number; time: number; checked_height: number | null; differences: number; gaps: { from_time: number; to_time: number }[] };
   type Holdings = Record<"balance" | "vesting" | "staked" | "rewards", string>;

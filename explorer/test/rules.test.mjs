@@ -166,6 +166,11 @@ test("a move is described only for the mixnet contract, and only if it has one r
   for (const other of [source.replace(":2,", ':2,"to_node_id":3,'), "null", '"redelegate"', "{"]) assert.equal(meaning("mixnet", btoa(other)), undefined);
 });
 
+test("new floors are described with their unit", () => {
+  assert.match(meaning("mixnet", btoa('{"update_stake_floors":{"layer":"5000000","entry":"7","exit":"0"}}')),
+    /^set the least stake .* in base units.* \(layer: 5000000, entry: 7, exit: 0\)$/);
+});
+
 test("only a rise of costs counts, within the contract's limits; moves are asked for from version 1.7.0", async () => {
   globalThis.location = new URL("file:///");
   const [{ costRise, costTerms }, { known }, { waiting }] = await Promise.all(["rewards", "reading", "mixnet"].map((name) => import(`../web/read/${name}.js`)));

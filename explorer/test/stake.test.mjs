@@ -9,6 +9,7 @@ globalThis.location = new URL("file:///");
 const [{ chances }, { monthlyEarnings }, { beginsTooLate, realisedYields }, { breakdown, weakness }, { Refusal }, { roles, waiting }, { Reading, known }, { settings }] =
   await Promise.all(["draw", "earnings", "history", "holdings", "http", "mixnet", "reading", "settings"].map((name) => import(`../web/read/${name}.js`)));
 Object.assign(settings, { rpc: new URL("http://127.0.0.1/"), history: location });
+const { shareOf, standing } = await import("../web/read/hops.js");
 known.mixnet = "n1m";
 const coin = (amount, denom = "unym") => ({ amount: String(amount), denom });
 
@@ -117,4 +118,19 @@ test("nodes without weight share the places that are left, and a node without of
   const active = (mixnodes) => [...chances([node("0.3"), node("0"), node("0"), node("1", null)], { entry_gateways: 0, exit_gateways: 0, mixnodes, standby: 0 }).values()]
     .map((chance) => Number(chance.active.toFixed(3)));
   assert.deepEqual([0, 2, 9].map(active), [[0, 0, 0, 0], [1, 0.5, 0.5, 0], [1, 1, 1, 0]]);
+});
+
+test("a hop is below its floor only with less stake, and a service that nobody offers is not", () => {
+  const one = [{ node_id: 1, stake: 500 }];
+  for (const [hop, stake, floor, nodes, expected] of [
+    ["layer1", 100, 100, one, "held"], ["vpn_exit", 99, 100, one, "below"], ["layer1", 100, 0, one, "unset"], ["layer1", null, 0, one, "unset"],
+    ["layer3", 0, 100, [], "below"], ["mixnet_entry", 0, 100, [], "below"], ["layer2", null, 0, [], "empty"],
+    ["vpn_entry", 0, 100, [], "not offered"], ["packet_router", null, 0, [], "not offered"],
+  ]) assert.equal(standing({ hop, stake, floor, nodes }), expected, `${hop}: ${stake} of ${floor}`);
+});
+
+test("a node's share is of all weights, not of the stake that counts for the floor, and is even without weights", () => {
+  const shares = (...weights) => [0, 1, 2, 3].map((id) => shareOf({ stake: 10, nodes: weights.map((stake, node_id) => ({ node_id, stake })) }, id));
+  assert.deepEqual(shares(10, 30, 0), [0.25, 0.75, 0, undefined]);
+  assert.deepEqual(shares(0, 0), [0.5, 0.5, undefined, undefined]);
 });

@@ -10,7 +10,7 @@ import { refresh } from "./view/panel.js";
 
 /** Each is a module in `pages/`, and stands under an entry of the navigation. */
 const PAGES = new Map(Object.entries({
-  overview: "", nodes: "nodes", node: "nodes", blocks: "blocks", block: "blocks", tx: "blocks", contracts: "contracts",
+  overview: "", nodes: "nodes", node: "nodes", hops: "hops", blocks: "blocks", block: "blocks", tx: "blocks", contracts: "contracts",
   contract: "contracts", quorum: "quorum", governance: "governance", tickets: "tickets", names: "names", validators: "validators",
   sources: "sources", account: undefined, search: undefined,
 }));

@@ -30,6 +30,7 @@ test("every page shows its facts with their source and age, and is accessible: l
     [`account/${addresses["user-1"]}`]: [written((await chain.getBalance(addresses["user-1"], "unym")).amount), name],
     nodes: ["Node 7", "Layer 2", "Loop packets returned"],
     "node/1": [(await bondOf(1)).node.identity_key, "EpochPerformance", "nym-node ", "Since (UTC)"],
+    hops: ["1\u00a0% of routes", "Layer 3", "127.0.0.0/16"],
     contracts: ["mixnet “", "dkg “"],
     "contracts/1": [(await chain.getContract((await chain.getContracts(1))[0])).label],
     [`contract/${contracts.group}`]: ["crates.io:cw4-group", `members / ${addresses["signer-1"].slice(0, 7)}`],

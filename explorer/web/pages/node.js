@@ -12,6 +12,7 @@ import { button, clip, fill, h } from "../view/elements.js";
 import { favouriteButton } from "../view/favourites.js";
 import { coins, count, countryName, nym, percent, words } from "../view/format.js";
 import { nodeHistory } from "../view/history.js";
+import { expectedShares } from "../view/hops.js";
 import { addressLink, expect, txLink } from "../view/links.js";
 import { pagedPanel, panel } from "../view/panel.js";
 import { badge, facts, figures, roleBadge, saturation, waitingTable } from "../view/parts.js";
@@ -33,6 +34,7 @@ export default function (argument) {
     parts: [
       panel("Bond", (ask) => bond(ask, id), { every: 10 }),
       panel("Profile and yield", (ask) => profile(ask, id, name, outlook(ask)), { every: 60 }),
+      panel("Expected share of clients", async (ask) => (await notBonded(ask, id)) ?? expectedShares(ask, id), { every: 30 }),
       nodeHistory(id, async (ask) => (await outlook(ask))?.expected),
       panel("Score", async (ask) => (await notBonded(ask, id)) ?? explainedScore(ask, id), { half: true, every: 15 }),
       panel("Self-description", async (ask) => (await notBonded(ask, id)) ?? description(ask, id), { half: true, every: 300 }),

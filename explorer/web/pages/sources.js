@@ -11,7 +11,7 @@ import { facts } from "../view/parts.js";
 /** @returns {Page} */
 export default () => ({
   title: "Sources",
-  lead: "The explorer has no database. Your browser queries one RPC node, and a nym-api for scores, spent tickets and history.",
+  lead: "The explorer has no database. Your browser queries one RPC node, and a nym-api for scores, hops, spent tickets and history.",
   parts: [settings.problem && h("p.problem", settings.problem), settings.rpc && panel("In use", inUse, { half: true, every: 60 }), choice()],
 });
 

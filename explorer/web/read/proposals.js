@@ -18,6 +18,7 @@ const MEANINGS = new Map(Object.entries({
   "mixnet update_key_validity": "change how long Sphinx keys are valid",
   "mixnet update_contract_state_params": "change the limits for operators and delegators",
   "mixnet update_current_nym_node_semver": "set the release that nodes are scored against",
+  "mixnet update_stake_floors": "set the least stake that clients demand of each mix layer, the entries and the exits; amounts are in base units, and 0 demands nothing",
   "mixnet carry_out_node_removal": "unbond a node",
   "mixnet undelegate_part": "return a part of a delegation, and its rewards, at the end of the epoch",
   "mixnet redelegate": "move stake to another node at the end of the epoch; without an amount, all of it with its rewards",
