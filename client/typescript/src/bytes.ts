@@ -14,6 +14,10 @@ export const random = (length: number): Bytes => crypto.getRandomValues(new Uint
 export const digest = async (hash: string, bytes: Bytes) =>
   btoa(toLatin1(new Uint8Array(await crypto.subtle.digest(hash, bytes))));
 
+/** In hex. */
+export const sha256 = async (bytes: Bytes): Promise<string> =>
+  toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", bytes)));
+
 export function concat(parts: ArrayLike<number>[]): Bytes {
   const whole = new Collector(Infinity);
   for (const part of parts) whole.add(part);

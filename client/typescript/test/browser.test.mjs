@@ -6,11 +6,12 @@ import { messages } from "./messages.mjs";
 import { playground } from "./playground.mjs";
 import { published } from "./published.mjs";
 import { socks } from "./socks.mjs";
+import { stakes } from "./stakes.mjs";
 import { stop } from "./support.mjs";
 import { tunnel } from "./tunnel.mjs";
 
 describe("in a browser", () => {
   after(stop);
-  for (const suite of [messages, tunnel, applications, playground, published, socks])
+  for (const suite of [messages, stakes, tunnel, applications, playground, published, socks])
     describe(suite.name, { timeout: 400_000 }, suite);
 });

@@ -4,7 +4,7 @@ import type { SetupMixTunnelOpts } from "./options.js";
 import { Remote } from "./remote.js";
 import type { IMixTunnelWorker, TunnelState } from "./tunnel-types.js";
 
-export type { NetworkOptions, SetupMixTunnelOpts, Trace, TracedHop } from "./options.js";
+export type { HopStake, NetworkOptions, SetupMixTunnelOpts, Trace, TracedHop } from "./options.js";
 export * from "./tunnel-types.js";
 
 /** Resolves once a router has given the tunnel its addresses. It succeeds once in the life of a page. */

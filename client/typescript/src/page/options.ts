@@ -20,6 +20,8 @@ export interface CommonOptions extends NetworkOptions {
   storagePassphrase?: string;
   /** This gateway and no other, by its identity. */
   preferredGateway?: string;
+  /** Refuses to start, or stops, instead of using a hop that has a warning (`HopStake`). Default: false. */
+  requireStakeFloors?: boolean;
   /** For the whole start, for each connection, and for each silence of a server that should answer. Default: 60000. */
   connectTimeoutMs?: number;
   /** The Rust SDK's `DebugConfig` in camel case, times in milliseconds: `{traffic: {averagePacketDelayMs: 50}}`. */
@@ -28,6 +30,21 @@ export interface CommonOptions extends NetworkOptions {
   debug?: boolean;
   /** Is told of every packet that is not cover traffic. */
   onTrace?: (trace: Trace) => void;
+  /** Is told the stake of all hops that the client has chosen by itself, whenever a figure changes. */
+  onHopStakes?: (hops: HopStake[]) => void;
+}
+
+/** The stake among which a client chooses a hop. Amounts are whole NYM, and each node's is capped at saturation. */
+export interface HopStake {
+  hop: "entry" | "layer1" | "layer2" | "layer3" | "exit";
+  /** Of the nodes in use, as far as it counts towards the floor. `null` if they are chosen evenly. */
+  stake: number | null;
+  /** The least stake that the network demands of this hop; 0 if it demands none. */
+  floor: number;
+  /** What is left of `stake` if `forceTls` narrows the choice. */
+  narrowed: number | null;
+  /** Set if the hop is below its floor, or if the stakes are unknown. */
+  warning: string | null;
 }
 
 /** For `start` of the `sdk` package. */
@@ -38,7 +55,7 @@ export interface ClientOpts extends CommonOptions {
 
 /** For `setupMixTunnel`. */
 export interface SetupMixTunnelOpts extends CommonOptions {
-  /** The address of an IP packet router. Default: a random one, and another when it falls silent. */
+  /** The address of an IP packet router. Default: one drawn by stake, and another when it falls silent. */
   preferredIpr?: string;
   /** Packets leave as soon as they are made: faster, and visible. */
   disablePoissonTraffic?: boolean;

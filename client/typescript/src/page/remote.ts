@@ -5,6 +5,8 @@ import type { CommonOptions } from "./options.js";
 
 const LOADING_MS = 120_000;
 
+/** Which callbacks the page has. */
+export type Subscriptions = { trace: boolean; hopStakes: boolean };
 type Service = Record<string, (...args: any[]) => unknown>;
 
 export class Remote<S extends Service> {
@@ -40,12 +42,15 @@ export class Remote<S extends Service> {
   }
 
   /** Options as they can cross over: with the page's defaults, whole URLs, and no function. */
-  settings<O extends CommonOptions>(options?: O): O & { trace: boolean } {
+  settings<O extends CommonOptions>(options?: O): O & Subscriptions {
     const given = Object.fromEntries(Object.entries(options ?? {}).filter(([, value]) => value != null));
     // Two networks are never mixed.
-    const { onTrace, ...all } = { ...(given.nymApiUrl ? {} : Reflect.get(globalThis, "nymNetwork")), ...given };
+    const defaults = given.nymApiUrl ? {} : Reflect.get(globalThis, "nymNetwork");
+    const { onTrace, onHopStakes, ...all } = { ...defaults, ...given };
     if (onTrace) this.listeners.set("trace", onTrace);
+    if (onHopStakes) this.listeners.set("hopStakes", onHopStakes);
+    const subscriptions: Subscriptions = { trace: Boolean(onTrace), hopStakes: Boolean(onHopStakes) };
     const whole = (urls: string | string[] = []) => [urls].flat().map((url) => new URL(url, location.href).href);
-    return { ...all, nymApiUrl: whole(all.nymApiUrl), nyxdUrl: whole(all.nyxdUrl), trace: Boolean(onTrace) };
+    return { ...all, nymApiUrl: whole(all.nymApiUrl), nyxdUrl: whole(all.nyxdUrl), ...subscriptions };
   }
 }

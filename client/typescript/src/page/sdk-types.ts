@@ -67,7 +67,7 @@ export type OnRawPayloadFn = (payload: Uint8Array) => void;
 export interface Events {
   subscribeToLoaded: EventHandlerSubscribeFn<LoadedEvent>;
   subscribeToConnected: EventHandlerSubscribeFn<ConnectedEvent>;
-  /** The client was stopped, or its gateway stayed away. */
+  /** The client was stopped, its gateway stayed away, or `requireStakeFloors` has stopped it. */
   subscribeToDisconnected: EventHandlerSubscribeFn<DisconnectedEvent>;
   subscribeToTextMessageReceivedEvent: EventHandlerSubscribeFn<StringMessageReceivedEvent>;
   subscribeToBinaryMessageReceivedEvent: EventHandlerSubscribeFn<BinaryMessageReceivedEvent>;

@@ -5,7 +5,7 @@ import { Remote } from "./remote.js";
 import { EventKinds, MimeTypes } from "./sdk-types.js";
 import type { Client, EventHandlerFn, NymMixnetClient, NymMixnetClientOptions, Payload } from "./sdk-types.js";
 
-export type { ClientOpts, NetworkOptions, Trace, TracedHop } from "./options.js";
+export type { ClientOpts, HopStake, NetworkOptions, Trace, TracedHop } from "./options.js";
 export * from "./sdk-types.js";
 
 /** A client in a worker of its own. It does nothing before `client.start`. */

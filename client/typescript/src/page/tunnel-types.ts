@@ -1,7 +1,7 @@
-import type { SetupMixTunnelOpts } from "./options.js";
+import type { HopStake, SetupMixTunnelOpts } from "./options.js";
 
 export type TaskName = "bridge" | "reactor";
-/** `task_exited` with `bridge`: the gateway stayed away. */
+/** `task_exited` with `bridge`: the gateway stayed away, or `requireStakeFloors` has stopped the tunnel. */
 export type FailureReason = { kind: "task_exited"; task: TaskName } | { kind: "task_panicked" };
 
 type Unfailed<Name> = { state: Name; reason?: undefined };
@@ -10,7 +10,10 @@ export type TunnelReady = Unfailed<"ready">;
 export type TunnelShuttingDown = Unfailed<"shutting_down">;
 export type TunnelShutdown = Unfailed<"shutdown">;
 export type TunnelFailed = { state: "failed"; reason: FailureReason };
-export type TunnelState = TunnelConnecting | TunnelReady | TunnelShuttingDown | TunnelShutdown | TunnelFailed;
+export type TunnelState = (TunnelConnecting | TunnelReady | TunnelShuttingDown | TunnelShutdown | TunnelFailed) & {
+  /** What `onHopStakes` was last told. Absent until the set-up has succeeded. */
+  hops?: HopStake[];
+};
 export type TunnelStateName = TunnelState["state"];
 
 /** A whole response, in a form that a worker can hand over. */

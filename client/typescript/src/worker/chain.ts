@@ -1,21 +1,29 @@
 // What the mixnet contract says: who is bonded, and what for.
-import { type Bytes, concat, decode, encode, fromLatin1, toHex } from "../bytes.js";
+import { type Bytes, concat, decode, encode, fromLatin1, sha256, toHex } from "../bytes.js";
 import { MOST_PAGES, ask } from "./asking.js";
+import { type StakeTable, decodeStakes } from "./stakes.js";
 import { firstOf, reasonOf } from "./waiting.js";
 
 export interface Registry {
   identities: Record<number, string>;
   layers: number[][];
   gateways: number[];
-  /** Those of them that have the role of an exit. */
-  exits: number[];
   rotation: number;
   epochSeconds: number;
   /** The hash of the descriptions that are approved for this epoch, if any are. */
   descriptions?: string;
   /** The approved scores, as fractions. */
   scores: Record<number, number>;
+  /** The table that the contract commits to. Ours before 1.8.0 and upstream's have none. */
+  stakes?: StakeTable;
+  isUpstream: boolean;
 }
+
+/** An epoch may begin between the answers for the commitment and for its table. */
+const MAX_TABLE_READS = 2;
+
+/** The contract has refused a query, as opposed to an endpoint that could not run it. */
+class Refusal extends Error {}
 
 /** What the only endpoint says, or what two say alike. A block may come between their answers, so they have three tries. */
 export function readRegistry(endpoints: string[], contract: string, signal: AbortSignal): Promise<Registry> {
@@ -48,24 +56,42 @@ async function read(endpoint: string, contract: string, signal: AbortSignal): Pr
     }
     return identities;
   };
-  const [identities, layers, gateways, { rotation_id }, { interval }, commitment, scores] = await Promise.all([
+  const commitment = async (): Promise<Pick<Registry, "descriptions" | "stakes">> => {
+    for (let reads = 0; reads < MAX_TABLE_READS; reads++) {
+      const [json, table] = await Promise.all([stored("directory"), stored("directory_stakes")]);
+      const { descriptions, stakes: hash } = JSON.parse(decode(json) || "{}");
+      if (!hash) return { descriptions };
+      if (hash === (await sha256(table))) return { descriptions, stakes: decodeStakes(table) };
+    }
+    throw new Error(`${endpoint} does not serve the table of stakes that the contract commits to: use another nyxdUrl`);
+  };
+  // As in nyxd-client/src/upstream.rs: only our contract has this key, or answers this query.
+  const isUpstream = async (): Promise<boolean> => {
+    if ((await stored("totals")).length > 0) return false;
+    return query({ get_totals: {} }).then(
+      () => false,
+      (error) => error instanceof Refusal || Promise.reject(error),
+    );
+  };
+  const [identities, layers, gateways, { rotation_id }, { interval }, { descriptions, stakes }, scores] = await Promise.all([
     bonds(),
     Promise.all(["l1", "l2", "l3"].map(role)),
     Promise.all(["eg", "xg"].map(role)),
     query({ get_key_rotation_id: {} }),
     query({ get_current_interval_details: {} }),
-    stored("directory"),
+    commitment(),
     stored("directory_scores"),
   ]);
   return {
     identities,
     layers,
     gateways: gateways.flat(),
-    exits: gateways[1],
     rotation: rotation_id,
     epochSeconds: interval.epoch_length.secs,
-    descriptions: commitment.length > 0 ? JSON.parse(decode(commitment)).descriptions : undefined,
+    descriptions,
     scores: decodeScores(scores),
+    stakes,
+    isUpstream: !stakes && (await isUpstream()),
   };
 }
 
@@ -93,8 +119,11 @@ async function queryContract(
   const params = { path: `/cosmwasm.wasm.v1.Query/${kind}ContractState`, data: toHex(request), prove: false };
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "abci_query", params });
   const { result, error } = await ask(endpoint, signal, { method: "POST", body });
-  if (!result || result.response.code || (kind === "Smart" && !result.response.value))
-    throw new Error(`${endpoint} has no mixnet contract ${contract}: ${result?.response.log ?? error?.message}`);
+  if (!result || result.response.code || (kind === "Smart" && !result.response.value)) {
+    const reason = result?.response.log ?? error?.message;
+    const isRefused = result?.response.code && !/out of gas|failed to load state|unknown query path/.test(reason);
+    throw new (isRefused ? Refusal : Error)(`${endpoint} has no mixnet contract ${contract}: ${reason}`);
+  }
   const answer = fromLatin1(atob(result.response.value ?? ""));
   const endOfLength = answer.findIndex((byte, index) => index > 0 && byte < 128);
   return answer.subarray(endOfLength + 1);

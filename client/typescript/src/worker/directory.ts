@@ -1,9 +1,10 @@
 // The network's nodes. docs/sdk.md says who is trusted for what.
-import { decode, toHex } from "../bytes.js";
-import type { NetworkOptions } from "../page/options.js";
+import { decode, sha256 } from "../bytes.js";
+import type { HopStake, NetworkOptions } from "../page/options.js";
 import { ask, askList, download } from "./asking.js";
 import { readRegistry } from "./chain.js";
 import type { Core } from "./core.js";
+import { type NodeStake, type StakeReports, type Stakes, reportedStakes } from "./stakes.js";
 import { firstOf } from "./waiting.js";
 
 export interface Node {
@@ -23,12 +24,14 @@ export interface Node {
 
 export interface Listing {
   nodes: Node[];
-  /** The nodes to which the chain gives the role of an exit. */
-  exits?: number[];
+  stakes: Stakes;
   rotation: number;
   epochSeconds: number;
   checkedBy: "nobody" | "one endpoint of the chain" | "two endpoints of the chain";
 }
+
+/** A listing that the core has taken, with the stake of its layers. */
+export type UsedListing = Listing & { layers: HopStake[] };
 
 const NO_NETWORK = "no network is configured: pass the option nymApiUrl, or set globalThis.nymNetwork";
 const EVERY_ROTATION = 2 ** 32 - 1;
@@ -37,10 +40,13 @@ export class Directory {
   private readonly apis: string[];
   private readonly endpoints: string[];
   private readonly contract?: string;
+  /** What a nym-api has last said of the stakes, and when to ask again. */
+  private reported: { stakes: Stakes; until: number } = { stakes: "unknown", until: 0 };
 
   constructor(
     { nymApiUrl = [], nyxdUrl = [], mixnetContract }: NetworkOptions,
     private readonly core: Core,
+    private readonly reports: StakeReports,
   ) {
     this.apis = [nymApiUrl].flat().map((url) => url.replace(/\/$/, ""));
     this.endpoints = [...new Set([nyxdUrl].flat())];
@@ -49,46 +55,43 @@ export class Directory {
       throw new Error("mixnetContract requires nyxdUrl");
   }
 
-  /** Reads the network, and hands it to the core, which refuses one that carries no packets. */
-  read(signal: AbortSignal): Promise<Listing> {
+  /** Reads the network, and hands it to the core, which refuses one that carries no packets. The caller admits `layers`. */
+  read(signal: AbortSignal): Promise<UsedListing> {
     return firstOf(this.apis, NO_NETWORK, async (api) => {
       const listing = await (this.contract ? this.checked(api, this.contract, signal) : this.believed(api, signal));
-      this.core.call("client.network", listing);
-      return listing;
+      return { ...listing, layers: this.core.call<HopStake[]>("client.network", listing).value };
     });
   }
 
   /** Addresses of packet routers at listed gateways, in the order to try them. */
-  async routers({ nodes, exits: drawn = [] }: Listing, signal: AbortSignal): Promise<string[]> {
-    if (this.contract) {
-      const exits = nodes.filter((node) => node.router?.endsWith(`@${node.identity}`));
-      // Bonding a node is cheap, and a role is drawn by stake: so the role counts first.
-      const groups = [true, false].map((hasRole) => exits.filter((node) => drawn.includes(node.id) === hasRole));
-      return groups.flatMap((group) => this.choose(group)).map((node) => node.router!);
-    }
-    return firstOf(this.apis, NO_NETWORK, async (api) => {
-      const { items } = await askList(`${api}/v2/nym-nodes/described`, signal);
-      const addresses = new Map<number, string>(
-        items.map((node) => [node.node_id, node.description.ip_packet_router?.address]),
-      );
-      const exits = nodes.filter((node) => addresses.get(node.id)?.endsWith(`@${node.identity}`));
-      return this.choose(exits).map((node) => addresses.get(node.id)!);
-    });
+  async routers({ nodes }: Listing, signal: AbortSignal): Promise<string[]> {
+    const addresses = this.contract
+      ? new Map(nodes.map((node) => [node.id, node.router]))
+      : await firstOf(this.apis, NO_NETWORK, async (api) => {
+          const { items } = await askList(`${api}/v2/nym-nodes/described`, signal);
+          return new Map<number, string>(items.map((node) => [node.node_id, node.description.ip_packet_router?.address]));
+        });
+    const exits = nodes.filter((node) => addresses.get(node.id)?.endsWith(`@${node.identity}`));
+    return this.order("exit", exits, () => true).map((node) => addresses.get(node.id)!);
   }
 
-  /** Those that are said to work, in random order. */
-  choose(nodes: Node[]): Node[] {
-    const performances = nodes.map((node) => node.performance);
-    return this.core.call<number[]>("client.choose", { performances }).value.map((index) => nodes[index]);
+  /** The allowed gateways among these nodes, drawn one after another by stake. Throws if the hop's stake is not admitted. */
+  order(hop: "entry" | "exit", nodes: Node[], isAllowed: (node: Node) => boolean): Node[] {
+    const gateways = nodes.filter((node) => node.websockets.length > 0);
+    const candidates = gateways.map((node) => ({ ...node, isAllowed: isAllowed(node) }));
+    const { value } = this.core.call<{ order: number[]; report: HopStake }>("client.order", { hop, candidates });
+    if (value.order.length > 0) this.reports.admit([value.report]);
+    return value.order.map((index) => gateways[index]);
   }
 
   private async checked(api: string, contract: string, signal: AbortSignal): Promise<Listing> {
     const registry = await readRegistry(this.endpoints, contract, signal);
-    const { identities, layers, gateways, exits, rotation, epochSeconds, descriptions, scores } = registry;
+    const { identities, layers, gateways, rotation, epochSeconds, descriptions, scores, stakes: table } = registry;
     const items = descriptions
       ? await this.approved(api, descriptions, signal)
       : (await askList(`${api}/v1/nym-nodes/announced`, signal)).items;
     const announced = new Map(items.map((node) => [node.node_id, node]));
+    const weights: Record<string, NodeStake> = {};
     const nodes = Object.entries(identities).flatMap(([number, identity]) => {
       const id = Number(number);
       const { said = null, performance: hint = 1 } = announced.get(id) ?? {};
@@ -100,12 +103,15 @@ export class Directory {
       const packetKey = told.find((key) => [rotation, EVERY_ROTATION].includes(key?.rotation_id))?.public_key;
       const layer = layers.findIndex((layer) => layer.includes(id)) + 1 || undefined;
       const entry = signed.roles.gateway_enabled || gateways.includes(id) ? { hostname, ...signed.websockets } : null;
-      return usable(
-        { id, identity, layer, packetKey, performance, router: signed.exits?.ip_packet_router },
-        ip_address,
-        signed.mix_port,
-        entry,
-      );
+      const router = signed.exits?.ip_packet_router;
+      // Only what the node has signed counts towards a floor, not its role on the chain. A short description offers nothing.
+      weights[identity] = {
+        amount: table?.amounts[id] ?? 0,
+        countsInLayer: signed.roles.mixnode_enabled,
+        countsAsEntry: signed.roles.gateway_enabled,
+        countsAsExit: Boolean(router),
+      };
+      return usable({ id, identity, layer, packetKey, performance, router }, ip_address, signed.mix_port, entry);
     });
     // Otherwise a nym-api could choose the route by leaving out all nodes but its friends.
     for (const role of [...layers, gateways]) {
@@ -118,9 +124,12 @@ export class Directory {
           `${api} has signed descriptions of only ${known} of ${bonded} nodes of a role: use another nym-api`,
         );
     }
+    let stakes: Stakes = "unknown";
+    if (table) stakes = { committed: { floors: table.floors, nodes: weights } };
+    else if (registry.isUpstream) stakes = await this.unverifiedStakes(api, epochSeconds, signal);
     return {
       nodes,
-      exits,
+      stakes,
       rotation,
       epochSeconds,
       checkedBy: this.endpoints.length > 1 ? "two endpoints of the chain" : "one endpoint of the chain",
@@ -130,7 +139,7 @@ export class Directory {
   /** The descriptions that all clients hold in this epoch. */
   private async approved(api: string, hash: string, signal: AbortSignal): Promise<any[]> {
     const list = await download(`${api}/v1/topology/${hash}`, signal);
-    if (toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", list))) !== hash)
+    if ((await sha256(list)) !== hash)
       throw new Error(`${api} serves other node descriptions than the approved ones: use another nym-api`);
     const lines = decode(list).split("\n").slice(1, -1);
     return lines.map((line) => ({ node_id: parseInt(line), said: JSON.parse(line.slice(line.indexOf(" "))).said }));
@@ -146,7 +155,18 @@ export class Directory {
       const layer = (node.role ?? node.epoch_role).Mixnode?.layer;
       return usable({ id, identity, layer, packetKey, performance }, node.ip_addresses, node.mix_port, node.entry);
     });
-    return { nodes, rotation, epochSeconds: epoch_duration.secs, checkedBy: "nobody" };
+    const stakes = await this.unverifiedStakes(api, epoch_duration.secs, signal);
+    return { nodes, stakes, rotation, epochSeconds: epoch_duration.secs, checkedBy: "nobody" };
+  }
+
+  /** Read once in an epoch, from this nym-api or else another. After a failure the last ones stay. */
+  private async unverifiedStakes(api: string, epochSeconds: number, signal: AbortSignal): Promise<Stakes> {
+    if (Date.now() < this.reported.until) return this.reported.stakes;
+    const apis = [...new Set([api, ...this.apis])];
+    const stakes = await firstOf(apis, NO_NETWORK, (api) => reportedStakes(api, signal)).catch(() => undefined);
+    signal.throwIfAborted();
+    if (stakes) this.reported = { stakes, until: Date.now() + 1000 * epochSeconds };
+    return this.reported.stakes;
   }
 }
 

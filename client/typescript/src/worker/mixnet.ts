@@ -1,13 +1,15 @@
 // Carries frames between the engine and the gateway, follows the network, and looks for the gateway when it has gone away.
 import type { Bytes } from "../bytes.js";
 import type { CommonOptions, Trace } from "../page/options.js";
+import type { Subscriptions } from "../page/remote.js";
 import type { Core } from "./core.js";
-import { Directory, type Listing, type Node } from "./directory.js";
+import { Directory, type Node, type UsedListing } from "./directory.js";
 import { CLAIM, LOW_BANDWIDTH, enter, type Link } from "./gateway.js";
+import { StakeReports } from "./stakes.js";
 import type { Account, Store } from "./storage.js";
 import { Changes, firstOf, pause, reasonOf, within } from "./waiting.js";
 
-export type Settings = CommonOptions & { trace: boolean };
+export type Settings = CommonOptions & Subscriptions;
 /** `answeredBy` was given the reply block that has brought the message. */
 type Origin = { senderTag: string | null; answeredBy: string | null };
 type OnMessage = (bytes: Bytes, origin: Origin) => void;
@@ -27,9 +29,10 @@ const BURST = 2;
 
 export class Mixnet {
   readonly directory: Directory;
+  readonly stakes: StakeReports;
   /** After every turn of the engine. */
   readonly changes = new Changes();
-  listing!: Listing;
+  listing!: UsedListing;
   private readonly refreshMs: number;
   private link?: Link;
   private timer?: number;
@@ -47,7 +50,10 @@ export class Mixnet {
   ) {
     const config = engineSettings(settings.clientOverride ?? {});
     this.refreshMs = core.call<number>("new.client", { config, trace: settings.trace }, store.account.secret).value;
-    this.directory = new Directory(settings, core);
+    this.stakes = new StakeReports(Boolean(settings.requireStakeFloors), (data) => {
+      if (settings.hopStakes) postMessage({ topic: "hopStakes", data });
+    });
+    this.directory = new Directory(settings, core, this.stakes);
     this.waking.port1.onmessage = () => {
       this.isWoken = false;
       try {
@@ -66,12 +72,10 @@ export class Mixnet {
   /** Returns the client's address. Messages come after that. */
   async start(signal: AbortSignal, onMessage: OnMessage): Promise<string> {
     this.listing = await this.directory.read(signal);
+    this.stakes.admit(this.listing.layers);
     const { preferredGateway, forceTls } = this.settings;
-    const usable = this.listing.nodes.filter((node) => this.urls(node).length > 0);
-    const own = usable.filter((node) => node.identity === (preferredGateway ?? this.store.account.gateway));
-    const candidates = preferredGateway ? own : [...new Set([...own, ...this.directory.choose(usable)])];
     const none = `the network lists no gateway ${preferredGateway ?? "for clients"}${forceTls ? " that offers TLS: see forceTls" : ""}`;
-    await firstOf(candidates.slice(0, GATEWAYS_TRIED), none, (node) => this.connect(node, signal));
+    await firstOf(this.gateways().slice(0, GATEWAYS_TRIED), none, (node) => this.connect(node, signal));
     const address = this.core.call<string>("client.start", { gateway: this.store.account.gateway }).value;
     setTimeout(() =>
       Promise.all([this.stayConnected(onMessage), this.followNetwork()]).catch((error) => this.ending.abort(error)),
@@ -106,6 +110,22 @@ export class Mixnet {
     const waitMs = hasRoom() ? Math.min(value.waitMs ?? Infinity, tunnelMs, 1000) : 250;
     this.timer = setTimeout(() => this.wake(), Math.ceil(waitMs));
     this.changes.notify();
+  }
+
+  /** In the order to try them: the named one alone, or the stored one and then others by stake. */
+  private gateways(): Node[] {
+    const [{ nodes }, { preferredGateway }] = [this.listing, this.settings];
+    const isAllowed = (node: Node): boolean => this.urls(node).length > 0;
+    const wanted = preferredGateway ?? this.store.account.gateway;
+    const own = nodes.filter((node) => node.identity === wanted && isAllowed(node));
+    if (preferredGateway) return own;
+    try {
+      return [...new Set([...own, ...this.directory.order("entry", nodes, isAllowed)])];
+    } catch (error) {
+      // `requireStakeFloors` forbids a new choice, not the gateway that the client has.
+      if (own.length === 0) throw error;
+      return own;
+    }
   }
 
   private urls(node: Node): string[] {
@@ -183,6 +203,8 @@ export class Mixnet {
       } catch (error) {
         this.note("cannot update the topology: using the last one", error);
       }
+      // A refusal ends the client before the engine's next turn.
+      this.stakes.admit(this.listing.layers);
     }
   }
 }

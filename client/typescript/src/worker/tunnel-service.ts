@@ -1,5 +1,6 @@
 // The worker's half of `mix-tunnel`.
 import type { SetupMixTunnelOpts } from "../page/options.js";
+import type { Subscriptions } from "../page/remote.js";
 import type { TunnelState } from "../page/tunnel-types.js";
 import { fetchThrough, type FetchRequest } from "./fetch.js";
 import { Tunnel } from "./tunnel.js";
@@ -14,9 +15,9 @@ const requests = new Map<number, AbortController>();
 const websockets = new Map<number, TunnelledWebSocket>();
 
 export const tunnelService = {
-  state: () => state,
+  state: (): TunnelState => (tunnel ? { ...state, hops: tunnel.mixnet.stakes.latest } : state),
 
-  async setup(options: SetupMixTunnelOpts & { trace: boolean }) {
+  async setup(options: SetupMixTunnelOpts & Subscriptions) {
     if (ending) throw new Error("tunnel already initialised: a page has one, until it is loaded again");
     const { signal } = (ending = new AbortController());
     try {

@@ -1,5 +1,6 @@
 // A client at an IP packet router, and the names that it has learnt there.
 import type { SetupMixTunnelOpts } from "../page/options.js";
+import type { Subscriptions } from "../page/remote.js";
 import { Core } from "./core.js";
 import { CONNECT_MS, Mixnet } from "./mixnet.js";
 import { openStore } from "./storage.js";
@@ -36,7 +37,7 @@ export class Tunnel {
     this.ended = mixnet.ending.signal;
   }
 
-  static open(options: SetupMixTunnelOpts & { trace: boolean }, ending: AbortController): Promise<Tunnel> {
+  static open(options: SetupMixTunnelOpts & Subscriptions, ending: AbortController): Promise<Tunnel> {
     const clientOverride = {
       ...options.clientOverride,
       traffic: {

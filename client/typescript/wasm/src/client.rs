@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use nym_client_core::engine::{Engine, Received, Sphinx};
-use nym_client_core::topology::{self, Topology, working};
+use nym_client_core::internals::Stakes;
+use nym_client_core::topology::{self, Topology};
 use nym_client_core::{
     AnonymousSenderTag, ClientKeys, DebugConfig, InputMessage, NodeIdentity, TransmissionLane, ed25519, x25519,
 };
@@ -13,11 +14,11 @@ use nym_node_requests::{
 };
 use nym_packets::{AckKey, ForwardForm, SecretKey, SessionKey};
 use rand::SeedableRng;
-use rand::seq::SliceRandom;
 use rand_chacha::ChaCha20Rng;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::stakes::{self, Candidate, GatewayHop, ReadStakes};
 use crate::trace::{Traced, Traces};
 use crate::{Answer, Result, milliseconds, parse, value};
 
@@ -34,6 +35,8 @@ pub struct Client {
     traces: Traces,
     registration: Option<ClientRegistration>,
     session_key: Option<SessionKey>,
+    /// Of the latest network.
+    stakes: Stakes,
     /// Until the engine has it.
     topology: Option<Topology>,
     engine: Option<Engine<Traced>>,
@@ -47,12 +50,15 @@ pub enum Call {
         identity: String,
         said: Value,
     },
-    /// The indices of gateways that are said to work, in random order.
-    Choose {
-        performances: Vec<u8>,
+    /// See [`stakes::order`].
+    Order {
+        hop: GatewayHop,
+        candidates: Vec<Candidate>,
     },
+    /// The stake of each layer.
     Network {
         nodes: Vec<Node>,
+        stakes: ReadStakes,
         rotation: u32,
         epoch_seconds: u32,
     },
@@ -115,6 +121,7 @@ impl Client {
             traces: Traces::new(trace),
             registration: None,
             session_key: None,
+            stakes: Stakes::default(),
             topology: None,
             engine: None,
         })
@@ -128,9 +135,12 @@ impl Client {
                 let both = SignedDescription::deserialize(said).ok().zip(identity.parse::<NodeIdentity>().ok());
                 value(both.and_then(|(said, identity)| said.verified(&identity.to_bytes())))
             }
-            Call::Choose { performances } => value(self.choose(&performances)),
-            Call::Network { nodes, rotation, epoch_seconds } => {
-                self.set_network(&nodes, rotation, Duration::from_secs(epoch_seconds.into()))
+            Call::Order { hop, candidates } => {
+                let minimum = self.config.topology.minimum_gateway_performance;
+                value(stakes::order(&self.stakes, hop, &candidates, minimum, &mut self.rng))
+            }
+            Call::Network { nodes, stakes, rotation, epoch_seconds } => {
+                self.set_network(&nodes, stakes.into(), rotation, Duration::from_secs(epoch_seconds.into()))
             }
             Call::Hello { gateway } => {
                 let (registration, hello) = ClientRegistration::begin(identity, gateway.verifying_key(), &mut self.rng);
@@ -187,23 +197,17 @@ impl Client {
         value(())
     }
 
-    fn choose(&mut self, performances: &[u8]) -> Vec<usize> {
-        let mut chosen: Vec<_> = (0..performances.len()).collect();
-        let count =
-            working(&mut chosen, |index| performances[*index], self.config.topology.minimum_gateway_performance);
-        chosen.truncate(count);
-        chosen.shuffle(&mut self.rng);
-        chosen
-    }
-
-    fn set_network(&mut self, nodes: &[Node], rotation: u32, epoch: Duration) -> Answer {
+    fn set_network(&mut self, nodes: &[Node], stakes: Stakes, rotation: u32, epoch: Duration) -> Answer {
         let nodes: Vec<_> = nodes.iter().filter_map(Node::usable).collect();
-        let topology = Topology::new(&nodes, rotation, epoch, self.config.topology.minimum_mixnode_performance)?;
+        let minimum = self.config.topology.minimum_mixnode_performance;
+        let topology = Topology::by_stake(&nodes, &stakes, rotation, epoch, minimum)?;
+        let layers: Vec<Value> = topology.layer_stakes().map(stakes::report).collect();
         match &mut self.engine {
             Some(engine) => engine.set_topology(topology, self.started.elapsed())?,
             None => self.topology = Some(topology),
         }
-        value(())
+        self.stakes = stakes;
+        value(layers)
     }
 
     fn start(&mut self, gateway: NodeIdentity) -> Answer {

@@ -6,6 +6,7 @@
 mod client;
 mod http;
 mod socket;
+mod stakes;
 mod trace;
 mod tunnel;
 mod websocket;
