@@ -234,6 +234,14 @@ groups:
           summary: "this epoch has no approved node descriptions, or this API lacks them: a list server could give each client other keys"
           what_to_do: "check that two thirds of the rewarders run this release, and reach each other and the nodes"
           runbook: "docs/troubleshooting.md#epochs-are-late-or-unpaid"
+      - alert: HopBelowFloor
+        expr: nym_api_hop_stake < nym_api_hop_floor
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "the stake of {{ $labels.hop }} is below its floor: clients warn, and watching them costs less than it should"
+          what_to_do: "find out whether nodes are down, have left or are kept out by the signers; nym-cli network check shows each hop"
+          runbook: "docs/troubleshooting.md#a-hop-is-below-its-floor"
       - alert: TopologyStale
         expr: nym_api_topology_age_seconds > 600
         for: 2m

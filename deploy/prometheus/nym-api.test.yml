@@ -503,3 +503,21 @@ tests:
               summary: "hanging cannot update its history"
               what_to_do: "its log says whether the RPC node or the database fails"
               runbook: "docs/troubleshooting.md#the-history-is-wrong-or-stalled"
+  - interval: 1m
+    input_series:
+      - { series: 'nym_api_hop_stake{instance="a", hop="layer2"}', values: "900x9 599x20" }
+      - { series: 'nym_api_hop_floor{instance="a", hop="layer2"}', values: "600x30" }
+      - { series: 'nym_api_hop_stake{instance="a", hop="vpn_exit"}', values: "600x30" }
+      - { series: 'nym_api_hop_floor{instance="a", hop="vpn_exit"}', values: "600x30" }
+      - { series: 'nym_api_hop_stake{instance="unset", hop="layer2"}', values: "0x30" }
+      - { series: 'nym_api_hop_floor{instance="unset", hop="layer2"}', values: "0x30" }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: HopBelowFloor, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: HopBelowFloor
+        exp_alerts:
+          - exp_labels: { severity: page, instance: a, hop: layer2 }
+            exp_annotations:
+              summary: "the stake of layer2 is below its floor: clients warn, and watching them costs less than it should"
+              what_to_do: "find out whether nodes are down, have left or are kept out by the signers; nym-cli network check shows each hop"
+              runbook: "docs/troubleshooting.md#a-hop-is-below-its-floor"
