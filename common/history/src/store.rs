@@ -1,5 +1,6 @@
 //! The database (`docs/protocol/history.md` §3). The same statements run on SQLite and PostgreSQL.
 
+mod lowest;
 mod rows;
 mod series;
 mod statement;

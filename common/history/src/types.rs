@@ -122,6 +122,34 @@ pub struct Statement {
     pub coverage: Coverage,
 }
 
+/// The days that [`LowestStakes`] looks back.
+pub const LOWEST_STAKE_DAYS: u16 = 30;
+
+/// The stake that nodes have had without interruption.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LowestStakes {
+    /// The first day whose end counts: 30 days ago, or the first day of the history if that is later.
+    #[schema(format = Date)]
+    pub since: String,
+    /// The nodes that have been bonded since then, by ascending ID. All others count as 0.
+    pub nodes: Vec<LowestStake>,
+    /// What the server has read.
+    pub coverage: Coverage,
+}
+
+/// A node's lowest stake at the end of a day, or now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LowestStake {
+    /// Which node.
+    pub node_id: u32,
+    /// Pledged and delegated, with unpaid rewards. It is not capped at saturation.
+    #[serde(with = "amount")]
+    #[schema(value_type = String)]
+    pub stake: i128,
+}
+
 /// A page of figures, oldest first. Days and epochs of which nothing is known are left out.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Series<T> {

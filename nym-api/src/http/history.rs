@@ -8,7 +8,8 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse as _, Response};
 use nym_api_requests::ErrorCode;
 use nym_history::{
-    Coverage, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Period, Series, Statement, Store, Yields, parse_date,
+    Coverage, LowestStakes, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Period, Series, Statement, Store, Yields,
+    parse_date,
 };
 use nym_io::clock::SECONDS_PER_DAY;
 use nyxd_client::parse_address;
@@ -33,6 +34,7 @@ pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(history_status))
         .routes(route!(statement))
         .routes(route!(node_yields))
+        .routes(route!(lowest_stakes))
         .routes(route!(node_days))
         .routes(route!(node_epochs))
         .routes(route!(network_days))
@@ -109,6 +111,15 @@ async fn node_yields(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResu
     let (document, left) = roles.yields.get(store(&roles)?).await?;
     let max_age = left.as_secs().min(PAST_MAX_AGE.into());
     Ok(([(CACHE_CONTROL, format!("public, max-age={max_age}"))], wanted.answer(&document)).into_response())
+}
+
+/// Every node's lowest stake of the last 30 days.
+#[utoipa::path(get, path = "/v1/history/nodes/lowest-stakes", tag = "history",
+    responses((status = 200, body = LowestStakes), Refusal))]
+async fn lowest_stakes(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
+    let turn = Turn::wait(&roles).await?;
+    let stakes = turn.store.lowest_stakes().await?;
+    turn.respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&stakes)).await
 }
 
 /// A node's stake, roles and rewards by day.
