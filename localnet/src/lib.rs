@@ -31,6 +31,7 @@ mod custodian;
 mod deploy;
 mod deprecated;
 mod error;
+mod floors;
 mod funds;
 mod home;
 mod monitors;

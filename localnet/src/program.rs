@@ -39,10 +39,8 @@ use crate::error::LocalnetError;
 use crate::network::Localnet;
 use crate::setup::{Setup, parse_pause};
 use crate::steps::Steps;
-use crate::{artefacts, home, parameters};
+use crate::{artefacts, floors, home, parameters};
 
-/// Epochs turned at once, so that there is something to see: the first assigns roles, the second rewards them.
-const FIRST_EPOCHS: u32 = 2;
 /// Epochs for which a packet key is valid at least: they change when the first ones are over.
 const SHORTEST_ROTATION: u32 = 3;
 /// Enough to tell a node that loses 30 % from a good one. The usual number is a fifth of the walk's work.
@@ -247,9 +245,10 @@ async fn walk(network: &mut Localnet, leaving: bool) -> Result<(), LocalnetError
     }
     // Who withdraws and leaves counts to the unit, so no epoch may end in between. In real time the signers would not wait.
     appoint_rewarders(network, !network.signers.is_empty() && (network.setup.warp || !leaving)).await?;
-    for _ in 0..FIRST_EPOCHS {
-        next_epoch(network).await?;
-    }
+    // The first epoch's end executes the delegations and assigns roles. The second rewards them, and puts the floors in force.
+    next_epoch(network).await?;
+    network.steps.run("floors", floors::set(network)).await?;
+    next_epoch(network).await?;
     let has_signers = !network.signers.is_empty();
     let mut example = None;
     if has_signers {

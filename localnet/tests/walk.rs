@@ -53,7 +53,7 @@ fn read(file: &Path) -> Option<Value> {
 }
 
 /// Every step of a walk with a quorum, in order.
-const WALK: [&str; 42] = [
+const WALK: [&str; 43] = [
     "chain",
     "fund accounts",
     "mixnet contract",
@@ -72,6 +72,7 @@ const WALK: [&str; 42] = [
     "vesting account",
     "signers",
     "epoch 0",
+    "floors",
     "epoch 1",
     "directory",
     "ceremony",
