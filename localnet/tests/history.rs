@@ -3,6 +3,7 @@
 
 mod contracts;
 mod dashboards;
+mod floors;
 mod random;
 mod released;
 mod servers;

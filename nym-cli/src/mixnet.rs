@@ -3,6 +3,7 @@
 pub(crate) mod costs;
 pub mod delegators;
 pub(crate) mod exits;
+pub(crate) mod floors;
 pub(crate) mod listing;
 pub(crate) mod moments;
 pub(crate) mod moves;
@@ -10,7 +11,7 @@ pub mod operators;
 mod overview;
 pub(crate) mod portfolio;
 pub mod query;
-mod realised;
+pub(crate) mod realised;
 pub(crate) mod statement;
 
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails};

@@ -1,6 +1,7 @@
 //! Founding a network, and checking one.
 
 mod code;
+mod hops;
 mod registry;
 
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, Subcommand};
 use nym_founding::internals::{advice, duration, renewed};
-use nym_founding::{Draft, Finding, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm};
+use nym_founding::{Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm};
 use nym_input::Kind;
 use nym_io::health;
 use nym_io::http::{BodyError, read_body, send};
@@ -19,6 +20,7 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 use url::Url;
 
+use self::hops::Row;
 use super::Ran;
 use crate::keys::{Keyring, address_or_key};
 use crate::output::{Output, moment, progress, say, table};
@@ -67,7 +69,7 @@ pub(super) enum Command {
         #[arg(default_value = "genesis.json")]
         genesis: PathBuf,
     },
-    /// Check that a network is safe and works. Needs no account
+    /// Check that a network is safe and works, and show what it costs to watch its users. Needs no account
     Check {
         /// The network's genesis, to check the deployment against its plan too
         genesis: Option<PathBuf>,
@@ -187,7 +189,8 @@ impl Command {
             Self::Deploy { genesis } => deploy(session, &read_genesis(&genesis)?).await,
             Self::Check { genesis, wait } => {
                 let founding = genesis.as_deref().map(read_genesis).transpose()?;
-                check(&network(session, founding.as_ref())?, founding.as_ref(), wait.unwrap_or_default()).await
+                let (network, file) = (network(session, founding.as_ref())?, session.network.env_file.as_deref());
+                check(&network, file, founding.as_ref(), wait.unwrap_or_default()).await
             }
             Self::Code { proposal, contracts } => code::compare(session, &contracts.folder(), proposal).await,
             Self::Registry { genesis, rest, testnet, out } => {
@@ -400,15 +403,19 @@ async fn deploy(session: &Session, founding: &Founding) -> Ran {
     }
 }
 
-async fn check(network: &Network, founding: Option<&Founding>, patience: Duration) -> Ran {
+async fn check(network: &Network, file: Option<&Path>, founding: Option<&Founding>, timeout: Duration) -> Ran {
     let (start, mut awaited) = (Instant::now(), String::new());
     loop {
         let findings = nym_founding::check(network, founding).await?;
         let failed: Vec<_> =
             findings.iter().filter(|one| one.verdict == Verdict::Failed).map(|one| one.check).collect();
-        if failed.is_empty() || start.elapsed() >= patience {
-            let text = findings.iter().map(line).collect::<Vec<_>>().join("\n");
-            return Output::list(&findings, text)?.if_it_holds(failed.is_empty());
+        if failed.is_empty() || start.elapsed() >= timeout {
+            let is_deployed = findings.iter().any(|one| one.check == "contracts" && one.verdict != Verdict::Failed);
+            let (more, overview) =
+                if is_deployed { Box::pin(hops::check(network, file)).await } else { Default::default() };
+            let rows: Vec<Row> = findings.into_iter().map(Row::from).chain(more).collect();
+            let text = rows.iter().map(line).collect::<Vec<_>>().join("\n") + &overview;
+            return Output::list(&rows, text)?.if_it_holds(failed.is_empty());
         }
         if awaited != failed.join(", ") {
             awaited = failed.join(", ");
@@ -418,7 +425,7 @@ async fn check(network: &Network, founding: Option<&Founding>, patience: Duratio
     }
 }
 
-fn line(finding: &Finding) -> String {
+fn line(finding: &Row) -> String {
     let verdict = match finding.verdict {
         Verdict::Ok => health::Verdict::Good,
         Verdict::Warning => health::Verdict::Doubtful,

@@ -8,6 +8,7 @@ use futures::future::join_all;
 use nym_history::{Coverage, NodeYield, WINDOWS, Yields};
 use nym_mixnet_contract::types::NodeId;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use url::Url;
 
 use super::listing::{ask, percent};
@@ -57,12 +58,24 @@ impl Realised {
     }
 }
 
-/// From the server that covers the most of the last `days`. Each request may take `timeout`.
+/// As [`from_best_history`].
 pub(super) async fn download(
     apis: &[Url],
     days: u16,
     timeout: Duration,
 ) -> Result<BTreeMap<NodeId, Vec<Realised>>, String> {
+    let yields: Yields = from_best_history(apis, days, "v1/history/nodes/yields", "list of yields", timeout).await?;
+    Ok(yields.nodes.iter().map(|node| (node.node_id, Realised::in_each_window(node))).collect())
+}
+
+/// From the server that covers the most of the last `days`. Each request may take `timeout`.
+pub(crate) async fn from_best_history<T: DeserializeOwned>(
+    apis: &[Url],
+    days: u16,
+    route: &str,
+    what: &str,
+    timeout: Duration,
+) -> Result<T, String> {
     let statuses = join_all(apis.iter().map(|api| ask::<Coverage>(api, "v1/history/status", "status", timeout))).await;
     let (mut servers, mut failure) = (Vec::new(), "the network names no nym-api".to_owned());
     for (api, status) in apis.iter().zip(statuses) {
@@ -75,10 +88,8 @@ pub(super) async fn download(
     let [.., longest] = WINDOWS;
     servers.sort_by_key(|(_, coverage)| [days, longest].map(|days| unknown_in_last_days(coverage, days, now)));
     for (api, _) in servers {
-        match ask::<Yields>(api, "v1/history/nodes/yields", "list of yields", timeout).await {
-            Ok(yields) => {
-                return Ok(yields.nodes.iter().map(|node| (node.node_id, Realised::in_each_window(node))).collect());
-            }
+        match ask(api, route, what, timeout).await {
+            Ok(answer) => return Ok(answer),
             Err(reason) => failure = reason,
         }
     }

@@ -118,6 +118,18 @@ pub(in crate::args) enum Change {
     SharedKey,
     /// Propose how many nodes get each role, from the next interval on
     Places(Places),
+    /// Propose the least stake that clients demand of each hop, from the next epoch on. `network check` advises the amounts
+    Floors {
+        /// Of each mix layer, like 500000nym; 0 demands nothing
+        #[arg(long, value_name = "AMOUNT")]
+        layer: Amount,
+        /// Of all entry gateways
+        #[arg(long, value_name = "AMOUNT")]
+        entry: Amount,
+        /// Of all exits
+        #[arg(long, value_name = "AMOUNT")]
+        exit: Amount,
+    },
     /// Propose the release that nodes are expected to be compatible with
     NodeVersion {
         /// Like 1.31.0
@@ -320,6 +332,11 @@ impl Change {
                     "mixnet",
                     json!({"update_rewarding_params": {"updated_params": places, "force_immediately": immediately}}),
                 )
+            }
+            Self::Floors { layer, entry, exit } => {
+                let units = |amount: Amount| session.stake(&amount).map(|units| units.to_string());
+                let floors = json!({"layer": units(layer)?, "entry": units(entry)?, "exit": units(exit)?});
+                one("mixnet", json!({"update_stake_floors": floors}))
             }
             Self::NodeVersion { version } => {
                 one("mixnet", json!({"update_current_nym_node_semver": {"current_version": version.to_string()}}))

@@ -1,7 +1,7 @@
 //! What a proposal changes, from the value that it replaces. Proposer and voters see the same, because it is derived from the
 //! messages.
 
-use cosmwasm_std::{Coin, CosmosMsg, Decimal, WasmMsg, coin};
+use cosmwasm_std::{Coin, CosmosMsg, Decimal, Uint128, WasmMsg, coin};
 use cw_utils::ThresholdResponse;
 use futures::TryStreamExt;
 use nym_founding::internals::{EPOCH_SECS, MAX_PLACES, advice, shortest_vote, weakness_of_threshold};
@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::explanation::{parsed, period};
+use crate::mixnet::floors::{TOKEN, read_table};
 use crate::output::{for_people, moment};
 use crate::{CliError, Session};
 
@@ -20,7 +21,6 @@ use crate::{CliError, Session};
 const LARGE_FACTOR: u128 = 10;
 /// A change by this factor confuses whole tokens with base units.
 const UNIT_FACTOR: u128 = 100_000;
-const TOKEN: u128 = 1_000_000;
 
 /// The mixnet contract's parameters, and the changes to them that are queued for the next interval.
 pub(super) struct Scheduled {
@@ -147,6 +147,9 @@ impl Effects {
                 self.doubts.push("a queued change replaces these places at the end of the interval".to_owned());
             }
         }
+        if let Some(floors) = message.get("update_stake_floors") {
+            self.on_floors(mixnet, floors).await?;
+        }
         if let Some(epochs) = field::<u32>(message, "/update_key_validity/epochs") {
             let now = mixnet.key_rotation_state().await?.validity_epochs;
             self.change("the validity of Sphinx keys", format!("{epochs} epochs"), now);
@@ -160,6 +163,40 @@ impl Effects {
             self.doubts.push(format!(
                 "this cannot be undone, and every node below {version} loses score: check that the release exists"
             ));
+        }
+        Ok(())
+    }
+
+    async fn on_floors(&mut self, mixnet: &Mixnet, floors: &Value) -> Result<(), CliError> {
+        let Some((now, stakes)) = read_table(mixnet).await? else {
+            self.doubts.push("the mixnet contract has no floors until it is migrated".to_owned());
+            return Ok(());
+        };
+        let tokens = |units: u128| coin(units, mixnet.ledger().mix_denom());
+        let bonded = u128::from(stakes.values().sum::<u64>()) * TOKEN;
+        // The three layers have different nodes.
+        for (name, key, now, hops) in [
+            ("the floor of a layer", "/layer", now.layer, 3),
+            ("the floor of the entries", "/entry", now.entry, 1),
+            ("the floor of the exits", "/exit", now.exit, 1),
+        ] {
+            let Some(new) = field::<Uint128>(floors, key).map(|new| new.u128()) else { continue };
+            let now = u128::from(now) * TOKEN;
+            let shown = for_people(&tokens(new));
+            match now {
+                0 => self.change(name, &shown, "none"),
+                _ => self.amount(name, &tokens(new), &tokens(now)),
+            }
+            if (1..TOKEN).contains(&new) {
+                self.harms.push(format!("{name} would be only {shown}: check the amount's unit"));
+            } else if new > bonded / hops {
+                let bonded = for_people(&tokens(bonded));
+                self.harms.push(format!(
+                    "{name} would be {shown}, which all nodes' stake of {bonded} cannot fill, so every client would warn"
+                ));
+            } else if new < now {
+                self.doubts.push(format!("lowering {name} makes it cheaper to watch users without a warning"));
+            }
         }
         Ok(())
     }

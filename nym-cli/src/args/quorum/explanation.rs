@@ -25,7 +25,7 @@ use crate::output::{for_people, moment};
 use crate::{CliError, Session};
 
 /// What messages do, by contract and name. Others are shown by their name.
-const MEANINGS: [(&str, &str, &str); 20] = [
+const MEANINGS: [(&str, &str, &str); 21] = [
     ("group", "update_members", "change the members"),
     ("multisig", "update_rules", "change the rules of voting"),
     ("multisig", "cancel", "cancel a proposal"),
@@ -41,6 +41,7 @@ const MEANINGS: [(&str, &str, &str); 20] = [
     ("ecash", "restrict_payouts", "pay for tickets only to owners of bonded nodes"),
     ("ecash", "adopt_shared_key", "let clients buy under the shared key, which then cannot be blacklisted"),
     ("mixnet", "update_rewarding_params", "change the rewards or places; amounts are in base units"),
+    ("mixnet", "update_stake_floors", "set the least stake that clients demand of each hop; amounts are in base units"),
     ("mixnet", "update_interval_config", "change the length of epochs"),
     ("mixnet", "update_key_validity", "change how long Sphinx keys are valid"),
     ("mixnet", "update_contract_state_params", "change the limits for operators and delegators"),

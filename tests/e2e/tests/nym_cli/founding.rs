@@ -347,6 +347,45 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     founders.on_chain(5, "mixnet advance-epoch", 0, "epoch 0 has ended");
 }
 
+#[tokio::test]
+async fn floors_wait_for_the_delay_and_certain_mistakes_are_refused() {
+    let founders = Founders::with_delay("2h");
+    let chain = founders.start_chain();
+    founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
+    founders.on_chain(5, "network check", 11, "warning  stakes ");
+    founders.on_chain(5, "network check", 11, "warning  relay          the network file lists no gateways");
+    founders.types(5, "mixnet operators identity-key generate --private-key id.pem", 0, "");
+    founders.on_chain(
+        5,
+        "mixnet operators nymnode bond --host 127.0.0.1 --http-api-port 1 --amount 120nym --private-key id.pem",
+        0,
+        "",
+    );
+    let end_epoch = async || {
+        chain.chain().warp(Moment::By(Duration::from_secs(3 * 3600))).await.unwrap();
+        chain.chain().mine(1080, None).await.unwrap();
+        founders.on_chain(5, "mixnet advance-epoch", 0, "has ended");
+    };
+    end_epoch().await;
+    let propose = |options: &str, code: i32, words: &str| {
+        founders.on_chain(SIGNERS[0], &format!("quorum propose floors {options} --dry-run"), code, words);
+    };
+    propose("--layer 30nym", 2, "--entry");
+    propose("--layer 0.5nym --entry 0 --exit 0", 6, "check the amount's unit");
+    propose("--layer 41nym --entry 0 --exit 0", 6, "all nodes' stake of 120 nym cannot fill");
+    propose("--layer 0 --entry 0 --exit 121nym", 6, "the floor of the exits would be 121 nym");
+
+    let shown = "the floor of the entries becomes 80 nym (now none)";
+    let execute = founders.pass("floors --layer 40nym --entry 80nym --exit 70nym", shown);
+    founders.on_chain(5, &execute.replace("execute", "show"), 0, "set the least stake that clients demand");
+    founders.on_chain(5, &execute, 6, "after the delay");
+    end_epoch().await;
+    founders.on_chain(5, &execute, 0, "");
+    end_epoch().await;
+    propose("--layer 40nym --entry 80nym --exit 60nym", 0, "the floor of the exits becomes 60 nym (now 70 nym)");
+    propose("--layer 30nym --entry 80nym --exit 70nym", 0, "WARNING: lowering the floor of a layer");
+}
+
 #[test]
 fn the_registry_and_keplr_get_the_founded_chain() {
     let founders = Founders::new();

@@ -1,0 +1,275 @@
+//! The checks of what protects users: the hops' stake, their floors and the relay. They warn, and never fail.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::path::Path;
+use std::time::Duration;
+
+use cosmwasm_std::coin;
+use nym_founding::{Finding, Verdict, addresses_of};
+use nym_history::{LOWEST_STAKE_DAYS, LowestStakes, date_of};
+use nym_input::shell_word;
+use nym_network::{ListedGateway, Network, variable};
+use nym_topology::internals::{
+    Floors, GroupStake, HopKind, HopReport, HopsReport, Service, StakedTopology, read_staked, report_hops,
+};
+use nym_topology::{Follower, Node, NodeId, Settings, Sources};
+use nyxd_client::mixnet::Mixnet;
+use serde::Serialize;
+use serde_json::{Map, Value, json};
+use url::{Host, Url};
+
+use crate::mixnet::floors::{TOKEN, read_table};
+use crate::mixnet::realised::from_best_history;
+use crate::output::{for_people, table};
+use crate::session::connect;
+
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(15);
+/// Gateways in the command that turns the relay on.
+const MAX_LISTED: usize = 5;
+
+/// A [`Finding`], with figures for programs.
+#[derive(Serialize)]
+pub(super) struct Row {
+    pub(super) check: &'static str,
+    pub(super) verdict: Verdict,
+    pub(super) detail: String,
+    #[serde(flatten)]
+    figures: Map<String, Value>,
+}
+
+/// The findings, and the text that follows all findings. `file` is the network file, unless the network is from elsewhere.
+pub(super) async fn check(network: &Network, file: Option<&Path>) -> (Vec<Row>, String) {
+    let (floors, staked) = match read(network).await {
+        Ok(read) => read,
+        Err(reason) => return (vec![Row::warning("stakes", reason), relay(network, file, None)], String::new()),
+    };
+    let report = report_hops(&staked);
+    let rows = vec![
+        stakes(&staked, &report).with("report", json!(report)),
+        Box::pin(check_floors(network, &staked, &report, floors)).await,
+        relay(network, file, Some(&staked)),
+    ];
+    (rows, overview(&report))
+}
+
+impl Row {
+    fn ok(check: &'static str, detail: String) -> Self {
+        Self { check, verdict: Verdict::Ok, detail, figures: Map::new() }
+    }
+
+    fn warning(check: &'static str, detail: String) -> Self {
+        Self { verdict: Verdict::Warning, ..Self::ok(check, detail) }
+    }
+
+    fn with(mut self, key: &str, figures: Value) -> Self {
+        self.figures.insert(key.to_owned(), figures);
+        self
+    }
+}
+
+impl From<Finding> for Row {
+    fn from(Finding { check, verdict, detail, .. }: Finding) -> Self {
+        Self { check, verdict, detail, figures: Map::new() }
+    }
+}
+
+/// Reads the network as a client does, or says why there are no figures.
+async fn read(network: &Network) -> Result<(Floors, StakedTopology), String> {
+    let reading = async || -> Result<Option<StakedTopology>, Box<dyn std::error::Error>> {
+        let address = addresses_of(network)?.remove("mixnet").ok_or("the network has no mixnet contract")?;
+        if read_table(&Mixnet::new(connect(network)?, address)).await?.is_none() {
+            return Ok(None);
+        }
+        let sources = Sources::of(&network.details)?;
+        let settings = Settings { with_vpn: true, ..Settings::for_client(&sources) };
+        let reading = Box::pin(read_staked(Follower::new(sources, settings)?));
+        Ok(Some(tokio::time::timeout(READ_TIMEOUT, reading).await.map_err(|_| "the servers are too slow")??))
+    };
+    let unread = |error: Box<dyn std::error::Error>| {
+        format!("the hops and their floors are not checked, because the nodes cannot be read as by a client: {error}")
+    };
+    let staked = reading().await.map_err(unread)?.ok_or(
+        "the mixnet contract has no table of stakes and no floors, so clients choose nodes evenly: \
+         `nym-cli quorum propose migrate mixnet`",
+    )?;
+    let [layer, entry, exit] = [Service::Layer(1), Service::MixnetEntry, Service::VpnExit]
+        .map(|service| staked.default_pool(service).report().floor);
+    Ok((Floors { layer, entry, exit }, staked))
+}
+
+fn stakes(staked: &StakedTopology, report: &HopsReport) -> Row {
+    let unstaked = report.hops.iter().filter(|hop| hop.is_in_use() && hop.stake.unwrap_or(0) == 0);
+    let (unstaked, status) = (Vec::from_iter(unstaked.map(|hop| hop.hop)), staked.topology.status);
+    if unstaked.is_empty() {
+        Row::ok("stakes", format!("clients choose every hop by stake ({status})"))
+    } else {
+        Row::warning("stakes", format!("clients find no stake in {} ({status})", unstaked.join(", ")))
+    }
+}
+
+async fn check_floors(network: &Network, staked: &StakedTopology, report: &HopsReport, floors: Floors) -> Row {
+    let in_use = || report.hops.iter().filter(|hop| hop.is_in_use());
+    let unset = Vec::from_iter(in_use().filter(|hop| hop.floor == 0).map(|hop| hop.hop));
+    let mut problems = Vec::from_iter((!unset.is_empty()).then(|| {
+        let hops = if floors == Floors::default() { "any hop".to_owned() } else { unset.join(", ") };
+        format!("no floor is set for {hops}, so two thirds of the signers could choose users' nodes without a warning")
+    }));
+    problems.extend(
+        in_use()
+            .filter(|hop| hop.is_below_floor())
+            .map(|hop| format!("{} has {} NYM, below its floor of {} NYM", hop.hop, hop.stake.unwrap_or(0), hop.floor)),
+    );
+
+    let (advised, basis) = advise(network, staked, report).await;
+    let figures = json!({"layer": advised.layer, "entry": advised.entry, "exit": advised.exit, "basis": basis});
+    let denom = &network.details.chain_details.mix_denom.base;
+    let [layer, entry, exit] = [advised.layer, advised.entry, advised.exit]
+        .map(|floor| for_people(&coin(u128::from(floor) * TOKEN, denom)).replace(' ', ""));
+    let options = format!("--layer {layer} --entry {entry} --exit {exit}");
+    let row = if problems.is_empty() {
+        Row::ok("floors", format!("every hop holds its floor; advised by {basis}: {options}"))
+    } else if advised == floors {
+        Row::warning("floors", format!("{}; check again when those hops have lasting stake", problems.join("; ")))
+    } else {
+        let first = if in_use().any(HopReport::is_below_floor) { "unless missing nodes come back, " } else { "" };
+        let command = format!("`nym-cli quorum propose floors {options}`");
+        Row::warning("floors", format!("{}; {first}run {command}, which follows {basis}", problems.join("; ")))
+    };
+    row.with("advised", figures)
+}
+
+/// The advised floors, and in words what they follow.
+async fn advise(network: &Network, staked: &StakedTopology, report: &HopsReport) -> (Floors, String) {
+    let (apis, route) = (Vec::<Url>::from_iter(network.details.nym_apis().cloned()), "v1/history/nodes/lowest-stakes");
+    let history =
+        from_best_history::<LowestStakes>(&apis, LOWEST_STAKE_DAYS, route, "list of stakes", HISTORY_TIMEOUT).await;
+    let lack = match history {
+        Err(_) => "no nym-api gives a history".to_owned(),
+        Ok(history) if history.since == date_of(history.coverage.time) => "the history began today".to_owned(),
+        Ok(LowestStakes { since, nodes, .. }) => {
+            let whole = |units: i128| u64::try_from(units / TOKEN.cast_signed()).unwrap_or(0);
+            let lowest: BTreeMap<NodeId, u64> = nodes.iter().map(|node| (node.node_id, whole(node.stake))).collect();
+            let advised = two_thirds(staked, report, |node_id| lowest.get(&node_id).copied().unwrap_or(0));
+            if advised != Floors::default() {
+                return (advised, format!("each node's lowest stake since {since}"));
+            }
+            format!("no hop has kept its stake since {since}")
+        }
+    };
+    (two_thirds(staked, report, |_| u64::MAX), format!("today's stakes, which a newcomer can inflate, because {lack}"))
+}
+
+/// Of the least stake among the hops that share a floor. A node counts with at most its `limit`.
+fn two_thirds(staked: &StakedTopology, report: &HopsReport, limit: impl Fn(NodeId) -> u64) -> Floors {
+    let usual = |hop: &HopReport| -> u64 {
+        // A node's weight need not count towards the floor. A pool of that node alone tells.
+        let counted = |node: &Node| staked.stakes.pool(hop.service.hop(), [((), node.identity, 0)], 0).report().stake;
+        let pool = staked.default_pool(hop.service);
+        pool.weights().map(|(node, _)| counted(node).unwrap_or(0).min(limit(node.node_id))).sum()
+    };
+    let floor = |shares_it: fn(HopKind) -> bool| {
+        let hops = report.hops.iter().filter(|hop| hop.is_in_use() && shares_it(hop.service.hop()));
+        hops.map(usual).min().unwrap_or(0) * 2 / 3
+    };
+    Floors {
+        layer: floor(|hop| matches!(hop, HopKind::Layer(_))),
+        entry: floor(|hop| hop == HopKind::Entry),
+        exit: floor(|hop| hop == HopKind::Exit),
+    }
+}
+
+fn relay(network: &Network, file: Option<&Path>, staked: Option<&StakedTopology>) -> Row {
+    let count = network.details.gateways().len();
+    if count > 0 {
+        return Row::ok("relay", format!("the network file lists gateways: {count}, which were not contacted"));
+    }
+    let Some(file) = file else {
+        return Row::warning("relay", "not checked: pass the published network file with -c".to_owned());
+    };
+    let pool = staked.map(|staked| staked.default_pool(Service::MixnetEntry));
+    let mut entries = Vec::from_iter(pool.iter().flat_map(|pool| pool.weights()));
+    entries.sort_by_key(|(node, stake)| (std::cmp::Reverse(*stake), node.node_id));
+    let gateways = Vec::from_iter(entries.iter().filter_map(|(node, _)| listed(node)).take(MAX_LISTED));
+    let name = variable::NYM_GATEWAYS;
+    let remedy = if gateways.is_empty() {
+        format!("add {name}=ws://IDENTITY@HOST:PORT to it")
+    } else {
+        let line = format!("{name}={}", gateways.join(","));
+        // The file's last line may lack its end.
+        format!("run `(echo; echo {}) >> {}`", shell_word(&line), shell_word(&file.to_string_lossy()))
+    };
+    let detail = format!(
+        "the network file lists no gateways, so clients show their IP addresses to the network's servers; once those all have \
+         https:// addresses, {remedy} and publish the file"
+    );
+    Row::warning("relay", detail)
+}
+
+/// With TLS if the node offers it. Its host name is its operator's text.
+fn listed(node: &Node) -> Option<String> {
+    let entry = node.entry.as_ref()?;
+    let is_plain = |name: &&str| name.chars().all(|letter| letter.is_ascii_alphanumeric() || ".-".contains(letter));
+    let name = entry.hostname.as_deref().filter(is_plain).and_then(|name| Host::parse(name).ok());
+    let gateway = match (name.zip(entry.wss_port), *node.ip_addresses.first()?) {
+        (Some((name, port)), _) => ListedGateway::new(node.identity, name, port, true),
+        (None, IpAddr::V4(address)) => ListedGateway::new(node.identity, Host::Ipv4(address), entry.ws_port, false),
+        (None, IpAddr::V6(address)) => ListedGateway::new(node.identity, Host::Ipv6(address), entry.ws_port, false),
+    };
+    Some(gateway.to_string())
+}
+
+/// Empty without any node.
+fn overview(report: &HopsReport) -> String {
+    if report.hops.iter().all(|hop| hop.nodes.is_empty()) {
+        return String::new();
+    }
+    let heads = ["Hop", "Nodes", "Stake (NYM)", "Floor", "Largest operator", "Largest subnet", "Largest country"];
+    let price = report.price;
+    let prices =
+        [("routes", price.routes, price.routes_with_signers), ("tunnels", price.tunnels, price.tunnels_with_signers)];
+    let line = |(what, alone, with_signers): (&str, Option<u64>, Option<u64>)| {
+        let (alone, with_signers) = alone.zip(with_signers)?;
+        Some(format!("\n1% of the {what} cost {alone} NYM, or {with_signers} NYM with two thirds of the signers"))
+    };
+    let prices: String = prices.into_iter().filter_map(line).collect();
+    format!("\n\n{}{prices}", table(&heads, report.hops.iter().map(cells)))
+}
+
+fn cells(hop: &HopReport) -> [String; 7] {
+    let total: u64 = hop.nodes.iter().map(|node| node.stake).sum();
+    let share = |name: &str, stake: u64| Some(format!("{}% {name}", (100 * stake + total / 2).checked_div(total)?));
+    let largest = |groups: &[GroupStake]| {
+        groups.first().and_then(|group| share(group.name.as_deref().unwrap_or("undeclared"), group.stake))
+    };
+    // A name is quoted, so that it cannot pass for a node without one.
+    let operator = hop.operators.first().and_then(|group| {
+        let name = group.name.as_deref().map(nym_input::quote);
+        share(&name.or(group.node_id.map(|node_id| format!("node {node_id}")))?, group.stake)
+    });
+    [
+        Some(hop.hop.to_owned()),
+        Some(hop.nodes.len().to_string()),
+        hop.stake.map(|stake| stake.to_string()),
+        (hop.floor > 0).then(|| hop.floor.to_string()),
+        operator,
+        largest(&hop.subnets),
+        largest(&hop.countries),
+    ]
+    .map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn figures_stand_beside_the_keys_of_a_finding() {
+        let row = Row::warning("floors", "unset".to_owned()).with("advised", json!({"layer": 2}));
+        assert_eq!(
+            json!(row),
+            json!({"check": "floors", "verdict": "warning", "detail": "unset", "advised": {"layer": 2}})
+        );
+    }
+}
