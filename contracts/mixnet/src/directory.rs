@@ -134,8 +134,10 @@ pub(crate) fn commit_bonds(storage: &mut dyn Storage, node_ids: &[NodeId]) -> St
             if previous.replace(index) != Some(index) {
                 let (first, end) = (index << FANOUT_BITS, (index + 1).saturating_mul(1 << FANOUT_BITS));
                 let children = joined(storage, &tree_key(level - 1, first), &tree_key(level - 1, end));
-                let parent = hash(level, &[&children]);
-                save(storage, &tree_key(level, index), (!children.is_empty()).then_some(&parent));
+                match children.is_empty() {
+                    true => storage.remove(&tree_key(level, index)),
+                    false => storage.set(&tree_key(level, index), &hash(level, &[&children])),
+                }
             }
         }
     }
@@ -152,10 +154,11 @@ pub(crate) fn commit_roles(storage: &mut dyn Storage) -> StdResult<()> {
     save_roles(storage, &descriptions, &stakes)
 }
 
-/// The bonded nodes by ascending id. Their leaves are much cheaper to read than their bonds.
-pub(crate) fn bonded(storage: &dyn Storage) -> impl Iterator<Item = NodeId> {
-    let leaves = storage.range(Some(&tree_key(0, 0)), Some(&tree_key(1, 0)), Order::Ascending);
-    leaves.filter_map(|(key, _)| key.last_chunk().copied().map(NodeId::from_be_bytes))
+/// The first bonded node after this one. Leaves are much cheaper to read than bonds.
+pub(crate) fn next_bonded(storage: &dyn Storage, node_id: NodeId) -> Option<NodeId> {
+    let (start, end) = (tree_key(0, node_id.checked_add(1)?), tree_key(1, 0));
+    let (key, _) = storage.range(Some(&start), Some(&end), Order::Ascending).next()?;
+    key.last_chunk().copied().map(NodeId::from_be_bytes)
 }
 
 fn save_roles(storage: &mut dyn Storage, descriptions: &[u8], stakes: &[u8]) -> StdResult<()> {

@@ -6,7 +6,6 @@ use cw_storage_plus::Bound;
 use crate::directory;
 use crate::error::ContractError;
 use crate::state::{ADMIN, REWARDING, REWARDING_PARAMS};
-use crate::types::NodeId;
 
 /// The floors as the next table begins with them. Absent until they are set.
 const FLOORS_KEY: &[u8] = b"stake_floors";
@@ -14,8 +13,6 @@ const FLOORS_KEY: &[u8] = b"stake_floors";
 const NEXT_KEY: &[u8] = b"next_stakes";
 /// Base units in the table's unit.
 const TOKEN: u128 = 1_000_000;
-/// A node list holds no more. The limit keeps the table's gas within a block, however many nodes are bonded.
-const MAX_NODES: usize = 20_000;
 
 /// Sets the floors of a layer, of entries and of exits, from the next table on.
 #[inline(never)]
@@ -55,19 +52,19 @@ pub(crate) fn build(storage: &dyn Storage) -> StdResult<Vec<u8>> {
     let mut table = storage.get(FLOORS_KEY).unwrap_or_else(|| vec![0; 3]);
     // A range costs half as much as single reads. It also has the nodes that have left with delegations, whose number has no
     // limit, so it begins anew behind each run of them.
-    let after = |node_id: NodeId| REWARDING.range(storage, Some(Bound::exclusive(node_id)), None, Order::Ascending);
-    let (mut records, mut previous) = (after(0), 0);
-    for node_id in directory::bonded(storage).take(MAX_NODES) {
-        let node = match records.next().transpose()? {
-            Some((found, node)) if found == node_id => node,
-            _ => {
-                records = after(node_id);
-                REWARDING.load(storage, node_id)?
+    let (mut next, mut previous) = (Some(0), 0);
+    while let Some(first) = next.take() {
+        for record in REWARDING.range(storage, Some(Bound::inclusive(first)), None, Order::Ascending) {
+            let (node_id, node) = record?;
+            if node.operator.is_zero() {
+                next = directory::next_bonded(storage, node_id);
+                break;
             }
-        };
-        push(&mut table, (node_id - previous).into());
-        push(&mut table, node.operator.saturating_add(node.delegates).min(saturation).to_uint_floor().u128() / TOKEN);
-        previous = node_id;
+            let stake = node.operator.saturating_add(node.delegates).min(saturation);
+            push(&mut table, (node_id - previous).into());
+            push(&mut table, stake.to_uint_floor().u128() / TOKEN);
+            previous = node_id;
+        }
     }
     Ok(table)
 }
@@ -81,4 +78,71 @@ fn push(table: &mut Vec<u8>, number: u128) {
         rest >>= 7;
     }
     table.push(rest.to_le_bytes()[0]);
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use std::cell::Cell;
+
+    use cosmwasm_std::testing::MockStorage;
+    use cosmwasm_std::{Decimal, Record, coin, from_json};
+    use nym_contracts_common::Percent;
+
+    use super::*;
+    use crate::types::{NodeCostParams, NodeId, NodeRewarding};
+
+    /// Counts the records that are read, which is what a table's gas follows.
+    struct Counting(MockStorage, Cell<usize>);
+
+    impl Storage for Counting {
+        fn get(&self, key: &[u8]) -> Option<Vec<u8>> {
+            self.1.update(|count| count + 1);
+            self.0.get(key)
+        }
+
+        fn range<'a>(
+            &'a self,
+            start: Option<&[u8]>,
+            end: Option<&[u8]>,
+            order: Order,
+        ) -> Box<dyn Iterator<Item = Record> + 'a> {
+            Box::new(self.0.range(start, end, order).inspect(|_| self.1.update(|count| count + 1)))
+        }
+
+        fn set(&mut self, key: &[u8], value: &[u8]) {
+            self.0.set(key, value);
+        }
+
+        fn remove(&mut self, key: &[u8]) {
+            self.0.remove(key);
+        }
+    }
+
+    /// The table's nodes and the records that were read for it, if these of so many nodes are still bonded.
+    fn built(nodes: NodeId, is_bonded: fn(NodeId) -> bool) -> (usize, usize) {
+        let mut storage = Counting(MockStorage::new(), Cell::new(0));
+        let params = r#"{"interval":{"reward_pool":"1","staking_supply":"1","staking_supply_scale_factor":"1","epoch_reward_budget":"1",
+            "stake_saturation_point":"200000000","sybil_resistance":"0.3","active_set_work_factor":"10","interval_pool_emission":"0.02"},
+            "rewarded_set":{"entry_gateways":1,"exit_gateways":1,"mixnodes":3,"standby":0}}"#;
+        REWARDING_PARAMS.save(&mut storage, &from_json(params).unwrap()).unwrap();
+        let costs = NodeCostParams { profit_margin_percent: Percent::zero(), interval_operating_cost: coin(0, "unym") };
+        let node = NodeRewarding::bonded(costs, &coin(100 * TOKEN, "unym"), 0).unwrap();
+        for node_id in 1..=nodes {
+            let operator = if is_bonded(node_id) { node.operator } else { Decimal::zero() };
+            REWARDING.save(&mut storage, node_id, &NodeRewarding { operator, ..node.clone() }).unwrap();
+            if is_bonded(node_id) {
+                storage.set(&[&b"directory_tree\0"[..], &node_id.to_be_bytes()].concat(), &[0; 32]);
+            }
+        }
+        let table = build(&storage).unwrap();
+        (table.iter().filter(|byte| **byte == 100).count(), storage.1.get())
+    }
+
+    #[test]
+    fn its_cost_follows_the_bonded_nodes_however_many_have_left() {
+        assert_eq!(built(5000, |node_id| node_id % 1000 == 0), (5, 2 + 3 * 5));
+        assert_eq!(built(1000, |_| true), (1000, 2 + 1000));
+    }
 }

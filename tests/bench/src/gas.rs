@@ -44,6 +44,8 @@ const ADMIN: usize = 0;
 const MEMBERS: Range<usize> = 1..8;
 const OPERATORS: Range<usize> = 8..258;
 const DELEGATORS: Range<usize> = 258..358;
+/// They bond last, so that an epoch is measured with 1,000 nodes too.
+const MORE_OPERATORS: Range<usize> = 358..1108;
 
 const NODES: NodeId = 250;
 const REWARDED: usize = 240;
@@ -63,16 +65,20 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     // another node.
     let (mut bond, mut delegate) = (0, 0);
     for (operator, number) in OPERATORS.zip(1..=u8::MAX) {
-        bond = chain.bond(operator, number).await?;
+        bond = chain.bond(operator, &NodeIdentity::number(number), STAKE).await?;
     }
     for (delegator, node_id) in DELEGATORS.zip(1..=NODES) {
         let message = chain.call(delegator, &ExecuteMsg::Delegate { node_id }, unym(STAKE))?;
         delegate = gas(&chain.succeed(delegator, vec![message], "").await?)?;
     }
+    // With one request more, the message that executes the hundred does not also write the table of stakes. An epoch's row has that.
+    let message = chain.call(OPERATORS.start, &ExecuteMsg::PledgeMore {}, unym(STAKE))?;
+    chain.succeed(OPERATORS.start, vec![message], "").await?;
     // The first epoch has nothing to reward.
     chain.end_epoch().await?;
     chain.execute(ADMIN, &[ExecuteMsg::BeginEpochTransition {}], "").await?;
-    let reconcile = chain.execute(ADMIN, &[ExecuteMsg::ReconcileEpochEvents { limit: None }], "").await?;
+    let reconcile = chain.execute(ADMIN, &[ExecuteMsg::ReconcileEpochEvents { limit: Some(100) }], "").await?;
+    chain.execute(ADMIN, &[ExecuteMsg::ReconcileEpochEvents { limit: None }], "").await?;
     chain.execute(ADMIN, &chain.assignments()?, "").await?;
 
     chain.appoint_group(options).await?;
@@ -101,7 +107,32 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let alone = f64::from(epoch_without_approvals(&mut chain).await?);
     rows.push(Row::figure("epoch that one of the members decides, no approvals", alone, "gas"));
     rows.push(Row::new("  with approvals by without", f64::from(epoch) / alone, "times", Goal::AtMost(1.3)));
+    rows.push(against(
+        "epoch with 1,000 bonded nodes, 7 members",
+        epoch_of_a_thousand(&mut chain).await?,
+        13_163_449,
+        0.8,
+    ));
     Ok(rows)
+}
+
+/// Every new node's stake takes three bytes of the table, as a saturated one's does, and two of five have a delegation. Records
+/// grow with their first reward, so the sixth epoch counts.
+async fn epoch_of_a_thousand(chain: &mut Chain) -> Result<u32> {
+    for operator in MORE_OPERATORS {
+        let mut seed = [0; 32];
+        seed[..8].copy_from_slice(&u64::try_from(operator)?.to_be_bytes());
+        chain.bond(operator, &NodeIdentity::from_seed(seed), 10 * STAKE).await?;
+        if operator % 5 < 2 {
+            let message = chain.call(operator, &ExecuteMsg::Delegate { node_id: chain.nodes }, unym(STAKE))?;
+            chain.succeed(operator, vec![message], "").await?;
+        }
+    }
+    chain.execute(ADMIN, &[ApprovalMsg::RequireEpochApprovals { required: true }], "").await?;
+    for _ in 0..5 {
+        epoch_with_approvals(chain).await?;
+    }
+    Ok(epoch_with_approvals(chain).await?.iter().map(|(_, gas)| gas).sum())
 }
 
 /// A row whose ratio is ours/peer, and may reach `most`.
@@ -137,7 +168,7 @@ async fn epoch_with_approvals(chain: &mut Chain) -> Result<[(&'static str, u32);
         *sum += chain.execute(members[0], &[ApprovalMsg::AdvanceEpoch { epoch, limit }], &memo).await?;
     }
 
-    let scores = encode_scores(&(1..=NODES).map(|node_id| (node_id, PERFORMANCE)).collect()).into();
+    let scores = encode_scores(&(1..=chain.nodes).map(|node_id| (node_id, PERFORMANCE)).collect()).into();
     let approve = ApprovalMsg::ApproveRoles { epoch, roles: chain.roles()?, scores };
     let (roles, late_roles) = chain.approve(&members, &approve, &memo).await?;
     ensure!(chain.transition()?.epoch == epoch + 1, "the approvals did not end the epoch");
@@ -178,18 +209,20 @@ struct Chain {
     /// The next sequence of each account.
     sequences: Vec<u64>,
     mixnet: String,
+    /// How many are bonded.
+    nodes: NodeId,
 }
 
 impl Chain {
     async fn deploy(options: &Options) -> Result<Self> {
         let handle = Nyxlet::start(Config {
-            accounts: u32::try_from(DELEGATORS.end)?,
+            accounts: u32::try_from(MORE_OPERATORS.end)?,
             mining: Mining::Manual,
             // Times are stored, so a fixed one makes the gas the same in every run.
             genesis_time: Some(Nanos(1_700_000_000_000_000_000)),
             ..Config::default()
         })?;
-        let mut chain = Self { handle, sequences: vec![0; DELEGATORS.end], mixnet: String::new() };
+        let mut chain = Self { handle, sequences: vec![0; MORE_OPERATORS.end], mixnet: String::new(), nodes: 0 };
         let admin = from_value(json!(chain.address(ADMIN)))?;
         chain.mixnet = chain.instantiate(options, Contract::Mixnet, 1, &instantiation(&admin, &admin)).await?;
         let (from_address, to_address) = (chain.address(ADMIN), chain.mixnet.clone());
@@ -227,14 +260,15 @@ impl Chain {
         Ok(address.context("an instantiation names its contract")?.value)
     }
 
-    async fn bond(&mut self, operator: usize, number: u8) -> Result<u32> {
-        let (identity, cost_params) = (NodeIdentity::number(number), usual_costs());
+    async fn bond(&mut self, operator: usize, identity: &NodeIdentity, pledge: u128) -> Result<u32> {
+        let cost_params = usual_costs();
+        self.nodes += 1;
         // The host of the recordings of upstream's contract.
         let node = NymNode { host: "127.0.1.1".to_owned(), ..identity.node() };
         let owner = from_value(json!(self.address(operator)))?;
-        let owner_signature = identity.sign_bond(0, &owner, &nym(STAKE), &node, &cost_params);
+        let owner_signature = identity.sign_bond(0, &owner, &nym(pledge), &node, &cost_params);
         let bond = ExecuteMsg::BondNymNode { node, cost_params, owner_signature };
-        let message = self.call(operator, &bond, unym(STAKE))?;
+        let message = self.call(operator, &bond, unym(pledge))?;
         gas(&self.succeed(operator, vec![message], "").await?)
     }
 
@@ -265,7 +299,7 @@ impl Chain {
         for role in Role::IN_ORDER_OF_ASSIGNMENT {
             let places = place..place + sizes.maximum_role_count(role);
             place = places.end;
-            let mut nodes: Vec<NodeId> = places.map(|place| (101 * place + 37 * epoch) % NODES + 1).collect();
+            let mut nodes: Vec<NodeId> = places.map(|place| (101 * place + 37 * epoch) % self.nodes + 1).collect();
             nodes.sort_unstable();
             roles.push(RoleAssignment { role, nodes });
         }

@@ -20,6 +20,7 @@ mod payments;
 mod refusals;
 mod removals;
 mod rewarders;
+mod stake_table;
 mod storage;
 mod vectors;
 
@@ -101,6 +102,7 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         legacy::questions,
         legacy::messages,
         legacy::old_forms_of_bonding,
+        stake_table::each_epoch_commits_to_stakes_and_floors,
         storage::raw_keys,
         refusals::of_bonding,
         refusals::of_instantiation,

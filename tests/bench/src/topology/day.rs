@@ -26,7 +26,7 @@ use nym_node_requests::{
     Announcement, Exits, HostInformation, HostKeys, NoiseKey, Roles, Signed, SignedDescription, SphinxPublicKey, Vpn,
     Websockets,
 };
-use nym_topology::internals::{DescriptionList, serve_lists};
+use nym_topology::internals::{DescriptionList, Service, StakeTable, serve_lists, serve_stakes, staked, with_stakes};
 use nym_topology::{Cache, ChainSource, Confirmation, Follower, Settings, Sources};
 use nyxd_client::machine_time;
 use rand::rngs::StdRng;
@@ -34,6 +34,7 @@ use rand::seq::IteratorRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 use reqwest::Url;
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 use test_support::{Interference, Relay};
 use tokio::net::TcpListener;
 
@@ -62,7 +63,7 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
         rows.extend([
             Row::new(work, cost.chain_requests.into(), "/epoch", Goal::AtMost(5.0)),
             Row::figure("  its requests to a nym-api", cost.api_requests, "/day"),
-            bytes("  its traffic in a day with a key rotation", cost.day, 10.0),
+            bytes("  its traffic in a day with a key rotation", cost.day, 2.8),
             Row::figure("  of that, in the hour in which the keys change", cost.worst_hour / 1e6, "MB"),
             bytes("  its cold start", cost.start, 1.0),
         ]);
@@ -100,7 +101,7 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
     // A refresh is due at each of the SDK's looks, because five minutes have passed.
     let (look, refresh, request_timeout) = (Duration::from_secs(300), Duration::ZERO, Duration::from_secs(120));
     let settings = Settings { look, refresh, request_timeout, ..Settings::default() };
-    let mut client = Follower::new(Sources { nym_apis: vec![url], chain }, settings)?;
+    let mut client = with_stakes(Follower::new(Sources { nym_apis: vec![url], chain }, settings)?);
     let (mut seen, mut moving) = (client.read().await?, BTreeMap::new());
     let mut cost = Cost { start: servers.take(&relay).0, ..Cost::default() };
 
@@ -118,6 +119,8 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
                 seen.nodes.iter().any(|node| node.node_id == *node_id && node.ip_addresses.contains(ip))
             };
             ensure!(usable == network.nodes.len() && moved.iter().all(has_moved), "the client lacks descriptions");
+            let entries = staked(&client, seen.clone()).default_pool(Service::MixnetEntry).report();
+            ensure!(entries.stake.is_some(), "the client lacks the stakes");
             let is_current = seen.status.epoch == epoch && seen.status.confirmation == Confirmation::TwoEndpoints;
             ensure!(is_current, "in epoch {epoch} the client has {}", seen.status);
         }
@@ -136,6 +139,7 @@ struct Network {
     nodes: Vec<(NodeId, SigningKey, Signed<Announcement>)>,
     roles: Vec<RoleAssignment>,
     scores: Vec<u8>,
+    stakes: Vec<u8>,
     /// Of each epoch so far.
     approved: Vec<DescriptionList>,
 }
@@ -153,10 +157,11 @@ impl Network {
             nodes.push((node_id, identity.clone(), Signed::new(said, &identity)));
         }
         let interval = Interval::beginning(720, Duration::from_secs(3600), machine_time().try_into()?)?;
-        Ok(Self { random, interval, bonds, nodes, roles: Vec::new(), scores: Vec::new(), approved: Vec::new() })
+        let (roles, scores, stakes, approved) = Default::default();
+        Ok(Self { random, interval, bonds, nodes, roles, scores, stakes, approved })
     }
 
-    /// Draws all roles and scores anew.
+    /// Draws all roles, scores and stakes anew. Each stake takes three bytes, as a saturated one does.
     fn begin_epoch(&mut self, epoch: u32) {
         self.approved.push(DescriptionList::new(self.bonds.clone(), self.announced(), &BTreeMap::new()));
         let Self { random, interval, bonds, nodes, .. } = self;
@@ -175,6 +180,8 @@ impl Network {
         });
         self.roles = roles.into();
         self.scores = encode_scores(&bonds.keys().map(|node_id| (*node_id, random.gen_range(70..=100))).collect());
+        let stake = |_| [1, random.gen_range(0x80..=0xff), random.gen_range(0x80..=0xff), random.gen_range(1..26)];
+        self.stakes = [0; 3].into_iter().chain(bonds.keys().flat_map(stake)).collect();
         for (_, identity, said) in nodes {
             let keys = &mut said.data.host.keys;
             if let Some(next) = keys.pre_announced_x25519_sphinx_key.take() {
@@ -204,8 +211,9 @@ impl Network {
         let Self { interval, bonds, roles, scores, .. } = self;
         let digest = hex::encode(digest(bonds, roles, scores));
         let descriptions = self.approved.last().map(|list| hex::encode(list.hash()));
-        let commitment =
-            json!({"interval": interval, "key_rotation": ROTATION, "digest": digest, "descriptions": descriptions});
+        let commitment = json!({"interval": interval, "key_rotation": ROTATION, "digest": digest,
+            "descriptions": descriptions, "stakes": hex::encode(Sha256::digest(&self.stakes))});
+        serve_stakes(&servers.cache, &StakeTable::new(self.stakes.clone()).expect("it is a table"));
         *servers.commitment.lock().expect("no holder panics") = commitment.to_string().into_bytes();
         let at = (interval.current_epoch_absolute_id(), 1);
         serve_lists(&servers.cache, &self.approved);
