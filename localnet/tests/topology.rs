@@ -4,6 +4,7 @@
 mod approved;
 mod caches;
 mod proofs;
+mod stakes;
 mod traffic;
 
 use std::collections::HashMap;

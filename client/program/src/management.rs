@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::home::{Home, Kind};
-use crate::setup::{Connection, Setup, base58, tls};
+use crate::setup::{Connection, Setup, tls};
 use crate::{Global, tickets};
 
 /// What one of the two clients has of its own.

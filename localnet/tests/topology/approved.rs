@@ -13,13 +13,14 @@ use nym_api_requests::directory::AnnouncedNode;
 use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment, SCORES_KEY};
 use nym_mixnet_contract::types::{NodeId, NymNode, RoleAssignment};
 use nym_node_requests::{Signed, SignedDescription};
-use nym_topology::internals::{DescriptionList, EntryGateway, ThroughGateway as _, serve_lists};
+use nym_topology::internals::{DescriptionList, EntryGateway, ThroughGateway as _, serve_lists, staked, with_stakes};
 use nym_topology::{Asker, Cache, Sources, Topology};
 use nyxd_client::internals::{Relay, RelayOptions};
 use test_support::eventually;
 use tokio::net::TcpListener;
 use url::Url;
 
+use super::stakes::lying;
 use super::{Between, follower, nodes_follow, read, settled, sources};
 
 /// It serves a description of the first node that was signed for one client.
@@ -271,6 +272,15 @@ pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, s
         client.set_gateway(EntryGateway::plain(node.identity, &[listener.local_addr().unwrap()]));
         tokio::spawn(axum::serve(listener, Router::new().fallback(pass_on)).into_future());
         assert_eq!(client.read_from_gateway().await.is_some(), forged.is_none(), "{forged:?}");
+    }
+
+    let gateway = Url::parse(&format!("http://{address}/")).unwrap();
+    let liars = [lying(network, &gateway, true).await, lying(network, &gateway, false).await];
+    for server in liars.into_iter().chain([address]) {
+        let mut client = with_stakes(start());
+        client.set_gateway(EntryGateway::plain(node.identity, &[server]));
+        let told = client.read_from_gateway().await.map(|told| staked(&client, told).stakes.of(&node.identity));
+        assert_eq!(told.map(|stake| stake.is_some()), (server == address).then_some(true), "the table of stakes");
     }
 
     // A first start needs the chain for the anchor's block.

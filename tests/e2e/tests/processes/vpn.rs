@@ -4,6 +4,7 @@
 mod person;
 mod relay;
 mod restored;
+mod stakes;
 
 use std::time::{Duration, Instant};
 
@@ -162,12 +163,17 @@ async fn begin(vpn_ticket_bytes: Option<u64>) -> (Localnet, Person) {
     let chain = Setup { warp: true, ..Setup::default() };
     let setup = Setup { nodes: Some(5), signers: 1, processes: true, enforce_zk_nyms: true, vpn_ticket_bytes, ..chain };
     let network = tokio::time::timeout(Duration::from_secs(600), localnet::mixing(setup)).await.unwrap().unwrap();
+    let person = with_wallet(&network, vpn_ticket_bytes).await;
+    (network, person)
+}
+
+async fn with_wallet(network: &Localnet, vpn_ticket_bytes: Option<u64>) -> Person {
     let person = Person::new(beside("nym-vpnc").unwrap(), |_| network.env_file(), vpn_ticket_bytes);
     let (user, words) = (&network.accounts.users[0], network.path("words"));
     std::fs::write(&words, format!("{}\n", user.mnemonic)).unwrap();
     soon(person.command("account set").stdin(std::fs::File::open(words).unwrap()).status()).await.unwrap();
     assert_eq!(person.types("account get").await["address"], user.address.to_string());
-    (network, person)
+    person
 }
 
 async fn restart(node: &localnet::Node) -> Process {

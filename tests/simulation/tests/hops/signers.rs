@@ -1,0 +1,125 @@
+//! What two thirds of the signers can approve to get routes for their own nodes.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use nym_mixnet_contract::types::NodeId;
+use nym_topology::internals::Service;
+use rand::Rng;
+use rand::rngs::StdRng;
+use rand::seq::SliceRandom as _;
+
+use super::network::{Approval, Listed, Network};
+
+const LAYER_PLACES: usize = 40;
+const ENTRY_PLACES: usize = 50;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Lever {
+    /// They choose the layers themselves, and put their nodes into each.
+    Roles,
+    /// They give honest nodes the score 0.
+    Scores,
+    /// They leave honest nodes out of the list.
+    Omission,
+    /// They keep the roles for another epoch, while their stake leaves.
+    Keeping,
+    /// They leave no honest node at all, whatever the floors are.
+    IgnoringFloors,
+    /// They fill floors with nodes that are down,
+    DeadNodes,
+    /// with nodes in roles that those do not offer,
+    WrongRoles,
+    /// with descriptions that are out of date,
+    OutdatedDescriptions,
+    /// and with short descriptions and made-up ports.
+    ShortDescriptions,
+}
+
+pub const LEVERS: [Lever; 9] = [
+    Lever::Roles,
+    Lever::Scores,
+    Lever::Omission,
+    Lever::Keeping,
+    Lever::IgnoringFloors,
+    Lever::DeadNodes,
+    Lever::WrongRoles,
+    Lever::OutdatedDescriptions,
+    Lever::ShortDescriptions,
+];
+
+/// They leave clients as little honest stake that works as they can, on the guess that every filler counts towards a floor.
+pub fn approval(network: &Network, down: &BTreeSet<NodeId>, levers: &BTreeSet<Lever>, rng: &mut StdRng) -> Approval {
+    let mut approval = network.honest_approval(down, rng);
+    let select = |wanted: &dyn Fn(NodeId, &super::network::Node) -> bool| {
+        let mut nodes = Vec::from_iter(network.nodes.keys().copied().filter(|id| wanted(*id, &network.nodes[id])));
+        nodes.sort_by_key(|node_id| Reverse(network.nodes[node_id].stake()));
+        nodes
+    };
+    let mut misplaced = Vec::new();
+    if levers.contains(&Lever::Roles) {
+        approval.roles.iter_mut().for_each(|role| role.nodes.clear());
+        let honest = |mixes: bool, is_down: bool| {
+            select(&|id, node| !node.is_hostile && node.mixes == mixes && down.contains(&id) == is_down)
+        };
+        let (mut working, mut wrong) = (honest(true, false), honest(false, false));
+        if levers.contains(&Lever::WrongRoles) {
+            misplaced = working.drain(..ENTRY_PLACES).collect();
+            approval.roles[1].nodes.clone_from(&misplaced);
+        }
+        wrong.truncate(if levers.contains(&Lever::WrongRoles) { 18 } else { 0 });
+        let dead = if levers.contains(&Lever::DeadNodes) { honest(true, true) } else { Vec::new() };
+        let mut all = [select(&|_, node| node.is_hostile), wrong, dead, working].concat();
+        all.truncate(3 * LAYER_PLACES);
+        for (index, node_id) in all.into_iter().enumerate() {
+            approval.roles[2 + index % 3].nodes.push(node_id);
+        }
+    }
+    for service in [Service::VpnEntry, Service::Layer(1), Service::Layer(2), Service::Layer(3)] {
+        let mut members = approval.members(network, service);
+        members.extend(misplaced.iter().filter(|_| service == Service::VpnEntry));
+        thin(&mut approval, network, (service, members), down, levers, rng);
+    }
+    approval
+}
+
+/// Keeps their own nodes, then fillers, then honest nodes until the floor is held, and takes the rest out by a lever if they have one.
+fn thin(
+    approval: &mut Approval,
+    network: &Network,
+    (service, mut members): (Service, Vec<NodeId>),
+    down: &BTreeSet<NodeId>,
+    levers: &BTreeSet<Lever>,
+    rng: &mut StdRng,
+) {
+    let among = |wanted: &[Lever]| Vec::from_iter(wanted.iter().copied().filter(|lever| levers.contains(lever)));
+    let (removals, forgeries) =
+        (among(&[Lever::Scores, Lever::Omission]), among(&[Lever::OutdatedDescriptions, Lever::ShortDescriptions]));
+    members.retain(|node_id| !down.contains(node_id) || levers.contains(&Lever::DeadNodes));
+    let is_honest_and_working = |node_id: &NodeId| {
+        let node = &network.nodes[node_id];
+        !node.is_hostile && !down.contains(node_id) && node.can_serve(service)
+    };
+    members.shuffle(rng);
+    let (honest, kept): (Vec<NodeId>, Vec<NodeId>) = members.into_iter().partition(is_honest_and_working);
+    approval.scores.extend(kept.iter().map(|node_id| (*node_id, 100)));
+    approval.listed.extend(kept.iter().map(|node_id| (*node_id, Listed::Truly)));
+    let floor = if levers.contains(&Lever::IgnoringFloors) { 0 } else { network.floor(service) };
+    let mut held = network.stake(kept);
+    for node_id in honest {
+        if held < floor {
+            held += network.nodes[&node_id].stake();
+            match forgeries.choose(rng).filter(|_| rng.gen_bool(0.9)) {
+                Some(Lever::OutdatedDescriptions) => approval.listed.insert(node_id, Listed::Outdated),
+                Some(_) => approval.listed.insert(node_id, Listed::Shortened),
+                None => None,
+            };
+        } else {
+            match removals.choose(rng) {
+                Some(Lever::Scores) => drop(approval.scores.insert(node_id, 0)),
+                Some(_) => drop(approval.listed.insert(node_id, Listed::Omitted)),
+                None => {}
+            }
+        }
+    }
+}
