@@ -7,6 +7,7 @@ use cosmwasm_std::Uint128;
 use localnet::{Localnet, Setup};
 use nym_sdk::mixnet::topology::HopKind;
 use nym_sdk::mixnet::{ExitKind, MixnetClientBuilder};
+use nym_topology::{Follower, Settings, Sources};
 use nym_vpnc::{State, Status};
 use nyxd_client::Contract;
 use nyxd_client::mixnet::contract::msg::{StakeMsg, StakeQuery};
@@ -123,6 +124,11 @@ async fn set_floors(network: &Localnet, floors: [u64; 3]) {
     let admin = Contract::<(StakeQuery, StakeMsg), _>::new(admin.ledger().clone(), admin.address().clone());
     admin.execute(&StakeMsg::UpdateStakeFloors { layer, entry, exit }, Vec::new(), "").await.unwrap();
     localnet::next_epoch(network).await.unwrap();
+    // A proof is one block behind.
+    let epoch = network.mixnet.current_interval().await.unwrap().interval.current_epoch_absolute_id();
+    let follower = Follower::new(Sources::of(&network.details().unwrap()).unwrap(), Settings::default()).unwrap();
+    let is_proved = async || follower.rotation().await.unwrap().current_absolute_epoch_id == epoch;
+    test_support::eventually("clients to see the epoch", is_proved).await;
 }
 
 fn builder(network: &Localnet) -> MixnetClientBuilder {
