@@ -83,10 +83,15 @@ impl Descriptions {
         self.said.iter().map(announced).collect()
     }
 
-    /// What a node has signed that it does. `None` for a short description, whose ports and services are the servers' word.
-    pub(crate) fn signed_roles(&self, node_id: NodeId) -> Option<Roles> {
-        let (said, announcement) = self.said.get(&node_id)?;
-        matches!(said, SignedDescription::Whole(_)).then_some(announcement.roles)
+    /// What a node has signed that it does, if clients can rely on reaching it as it is listed. They cannot if its ports and
+    /// services are the servers' word, if its key is out of date, or if the servers have given its IPv4 addresses to other nodes.
+    pub(crate) fn confirmed_roles(&self, node: &Node) -> Option<Roles> {
+        let (said, announcement) = self.said.get(&node.node_id)?;
+        let has_ipv4 = |addresses: &[IpAddr]| addresses.iter().any(|address| address.to_canonical().is_ipv4());
+        let is_confirmed = matches!(said, SignedDescription::Whole(_))
+            && node.packet_key.is_some()
+            && has_ipv4(&node.ip_addresses) == has_ipv4(&announcement.host.ip_address);
+        is_confirmed.then_some(announcement.roles)
     }
 
     /// How many of these nodes are known by addresses and keys only.

@@ -14,7 +14,7 @@ use crate::chain::Chain;
 pub use crate::entry_gateway::EntryGateway;
 pub use crate::price::{GroupStake, HopReport, HopsReport, NodeWeight, OperatorStake, Price, report_hops};
 pub use crate::staked::{Service, StakedTopology};
-pub use crate::stakes::{StakeTable, reported_stakes};
+pub use crate::stakes::{ReportedStakes, StakeTable, reported_stakes};
 use crate::{Agents, Cache, ChainSource, Follower, NymTopology, Settings, Sources, Topology, TopologyError};
 
 /// The node versions in the mixnet contract, oldest first, as two endpoints report them.

@@ -30,7 +30,7 @@ pub struct StakeTable(Binary);
 
 /// What a nym-api says of the stakes, on a network whose contract has no table.
 #[derive(Debug, Default)]
-pub(crate) struct ReportedStakes {
+pub struct ReportedStakes {
     /// With the epoch in which they were read.
     last: Option<(u32, Stakes)>,
 }
@@ -76,12 +76,13 @@ impl StakeTable {
     pub(crate) fn stakes(&self, nodes: &[Node], descriptions: &Descriptions) -> Stakes {
         let Some((floors, amounts)) = self.decode() else { return Stakes::default() };
         let stake = |node: &Node| {
-            let roles = descriptions.signed_roles(node.node_id).filter(|_| node.packet_key.is_some());
+            let roles = descriptions.confirmed_roles(node);
+            let is_exit = !node.exits.is_empty() || node.vpn.as_ref().is_some_and(|vpn| vpn.is_exit);
             let stake = NodeStake {
                 amount: amounts.get(&node.node_id).copied().unwrap_or(0),
                 counts_in_layer: roles.is_some_and(|roles| roles.mixnode_enabled),
                 counts_as_entry: roles.is_some_and(|roles| roles.gateway_enabled),
-                counts_as_exit: roles.is_some(),
+                counts_as_exit: roles.is_some() && is_exit,
             };
             (node.identity, stake)
         };
@@ -91,7 +92,7 @@ impl StakeTable {
 
 impl ReportedStakes {
     /// Reads them once in an epoch, from the first nym-api that answers. After a failure the last ones stay.
-    pub(crate) async fn refresh(&mut self, apis: &[NymApiClient], epoch: u32) {
+    pub async fn refresh(&mut self, apis: &[NymApiClient], epoch: u32) {
         for api in apis {
             if self.last.as_ref().is_some_and(|(read_in, _)| *read_in == epoch) {
                 return;
@@ -103,7 +104,8 @@ impl ReportedStakes {
         }
     }
 
-    pub(crate) fn stakes(&self) -> Stakes {
+    /// Unknown until a nym-api has answered.
+    pub fn stakes(&self) -> Stakes {
         self.last.as_ref().map(|(_, stakes)| stakes.clone()).unwrap_or_default()
     }
 }

@@ -205,7 +205,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
 
     /// Whether the client refuses a hop that is below its stake floor, or whose stakes are unknown. Connecting then fails, a running
     /// client ends, and no such exit is offered. By default it only warns, because a large staker could otherwise stop all clients
-    /// by leaving. See [`super::MixnetClient::hop_stakes`].
+    /// by leaving. A client that reads no chain knows no floors. See [`super::MixnetClient::hop_stakes`].
     #[must_use]
     pub fn require_stake_floors(mut self, is_required: bool) -> Self {
         self.settings.requires_floors = is_required;

@@ -1,7 +1,10 @@
 //! A provider of topologies for programs to wrap.
 
+use std::sync::Arc;
+
+use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::NodeRole;
-use nym_topology::internals::read_staked;
+use nym_topology::internals::{ReportedStakes, StakedTopology};
 use nym_topology::provider_trait::async_trait;
 use nym_topology::{Follower, NymTopology, Settings, Sources, TopologyError, TopologyProvider};
 use url::Url;
@@ -14,6 +17,7 @@ use crate::config;
 pub struct NymApiTopologyProvider {
     config: NymApiTopologyProviderConfig,
     nym_apis: Vec<Url>,
+    stakes: ReportedStakes,
 }
 
 /// Which of the listed nodes are provided.
@@ -37,23 +41,25 @@ impl NymApiTopologyProvider {
         client: nym_http_api_client::Client,
     ) -> Self {
         let nym_apis = if nym_api_urls.is_empty() { client.base_urls().to_vec() } else { nym_api_urls };
-        Self { config: config.into(), nym_apis }
+        Self { config: config.into(), nym_apis, stakes: ReportedStakes::default() }
     }
 
     /// Changes nothing: this provider always asks for JSON.
     pub fn disable_bincode(&mut self) {}
 
-    async fn read(&self) -> Result<NymTopology, TopologyError> {
+    async fn read(&mut self) -> Result<NymTopology, TopologyError> {
         let (sources, config) = (Sources { nym_apis: self.nym_apis.clone(), chain: None }, self.config);
         let settings = Settings::for_client(&sources);
-        let mut network = read_staked(Follower::new(sources, settings)?).await?;
-        std::sync::Arc::make_mut(&mut network.topology).nodes.retain(|node| match node.role {
+        let mut network = Arc::unwrap_or_clone(Follower::new(sources, settings)?.read().await?);
+        let apis: Vec<NymApiClient> = self.nym_apis.iter().cloned().map(NymApiClient::new).collect::<Result<_, _>>()?;
+        self.stakes.refresh(&apis, network.status.epoch).await;
+        network.nodes.retain(|node| match node.role {
             NodeRole::Mixnode { .. } => node.performance >= percent(config.min_mixnode_performance),
             _ if node.performance < percent(config.min_gateway_performance) => false,
             NodeRole::EntryGateway | NodeRole::ExitGateway => true,
             _ => config.use_extended_topology || config.ignore_egress_epoch_role && node.entry.is_some(),
         });
-        Ok(network.routing())
+        Ok(StakedTopology { topology: Arc::new(network), stakes: Arc::new(self.stakes.stakes()) }.routing())
     }
 }
 

@@ -78,7 +78,7 @@ pub struct Pool<T> {
     used: Vec<Member<T>>,
     /// The running sums of their weights.
     sums: Vec<u64>,
-    /// Those that their scores exclude.
+    /// Those that are excluded, usually by their scores.
     reserve: Vec<Member<T>>,
     report: HopStake,
 }
@@ -143,12 +143,14 @@ impl Stakes {
         let member = |(node, identity, score): (T, [u8; 32], P)| {
             let stake = self.nodes.get(&identity).filter(|_| !is_even).copied().unwrap_or_default();
             let counted = if stake.counts_for(hop) { stake.amount } else { 0 };
-            (Member { node, weight: stake.amount, counted }, score)
+            // The signers could name their own client as the exit of a node that has not signed its exits.
+            let is_doubtful = floor > 0 && hop == HopKind::Exit && !stake.counts_as_exit;
+            (Member { node, weight: stake.amount, counted }, (!is_doubtful).then_some(score))
         };
-        let mut scored: Vec<(Member<T>, P)> = nodes.into_iter().map(member).collect();
+        let mut scored: Vec<(Member<T>, Option<P>)> = nodes.into_iter().map(member).collect();
         let count = match floor {
-            0 => working(&mut scored, |(_, score)| *score, minimum),
-            _ => holding(&mut scored, floor, minimum),
+            0 => working(&mut scored, |(_, score)| *score, Some(minimum)),
+            _ => holding(&mut scored, floor, Some(minimum)),
         };
         let mut used: Vec<Member<T>> = scored.into_iter().map(|(member, _)| member).collect();
         let reserve = used.split_off(count);

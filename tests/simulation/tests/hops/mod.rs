@@ -99,6 +99,11 @@ impl Epoch<'_> {
             let used = BTreeSet::from_iter(pool.weights().map(|(node_id, _)| *node_id));
             return assert!(members.iter().all(|node_id| used.contains(node_id)), "it uses all usable stake");
         }
+        let is_forged = |(node_id, _): (&NodeId, u64)| self.approval.listed[node_id] == Listed::Shortened;
+        assert!(
+            service != Service::NetworkRequester || !pool.weights().any(is_forged),
+            "the signers have named an exit"
+        );
         let weight = |is_hostile: bool| -> u64 {
             let working = pool.weights().filter(|(node_id, _)| self.works(**node_id, service));
             working.filter(|(node_id, _)| self.are_hostile(&[**node_id]) == is_hostile).map(|(_, weight)| weight).sum()
@@ -160,6 +165,8 @@ fn signers_with_a_twentieth_of_the_stake_get_few_routes_or_clients_warn() {
         BTreeSet::from([Roles, Omission, WrongRoles]),
         BTreeSet::from([Roles, Omission, Lever::OutdatedDescriptions]),
         BTreeSet::from([Roles, Scores, Lever::ShortDescriptions]),
+        BTreeSet::from([Omission, Lever::TakenAddresses]),
+        BTreeSet::from([Lever::ForgedExits]),
     ]);
     let count = std::env::var("NYM_SEEDS").map_or(RANDOM_GAMES, |count| count.parse().unwrap());
     let is_likely = |lever: &Lever| [Roles, Scores, Omission, DeadNodes].contains(lever);

@@ -1,6 +1,7 @@
 //! A thousand nodes on the real mixnet contract, and the test's own books of their stakes and health.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv6Addr};
 
 use cosmwasm_std::{Addr, Decimal, Uint128, from_json, to_json_string};
 use ed25519_dalek::SigningKey;
@@ -50,6 +51,8 @@ pub enum Listed {
     Outdated,
     /// By its signed addresses and keys, with ports and services that the signers have made up.
     Shortened,
+    /// Truly, but a hostile node signs its IPv4 address too, and the signers say that they have found that one there.
+    Displaced,
 }
 
 /// What the signers approve for an epoch.
@@ -96,7 +99,7 @@ impl Node {
         Announcement {
             // Nothing is sent to these addresses.
             host: HostInformation {
-                ip_address: vec![(0x7f01_0000 + node_id).to_be_bytes().into()],
+                ip_address: vec![ipv4(node_id), Ipv6Addr::from_bits((0xfd << 120) + u128::from(node_id)).into()],
                 hostname: None,
                 keys,
             },
@@ -237,11 +240,15 @@ impl<'e> Network<'e> {
 
     fn list(&self, approval: &Approval, rotation: u32) -> DescriptionList {
         let (mut announced, mut unsigned) = (Vec::new(), BTreeMap::new());
+        let mut displaced = approval.listed.iter().filter(|(_, listed)| **listed == Listed::Displaced);
         for (&node_id, node) in &self.nodes {
-            let truth = node.description(node_id, rotation);
+            let mut truth = node.description(node_id, rotation);
+            let taken = (node.is_hostile && node.delegated == 0).then(|| displaced.next()).flatten();
+            let answered_from = taken.map(|(victim, _)| ipv4(*victim));
+            truth.host.ip_address.extend(answered_from);
             let said = match approval.listed[&node_id] {
                 Listed::Omitted => continue,
-                Listed::Truly => SignedDescription::Whole(Signed::new(truth, &node.key)),
+                Listed::Truly | Listed::Displaced => SignedDescription::Whole(Signed::new(truth, &node.key)),
                 Listed::Outdated => {
                     SignedDescription::Whole(Signed::new(node.description(node_id, rotation - 1), &node.key))
                 }
@@ -249,13 +256,13 @@ impl<'e> Network<'e> {
                     let details: Value = json!({
                         "roles": truth.roles, "details": nym_node_requests::AuxiliaryDetails::default(),
                         "websockets": Websockets { ws_port: 1, wss_port: None },
-                        "network_requester": truth.exits.network_requester,
+                        "network_requester": truth.exits.network_requester.map(|own| format!("{0}.{0}@{1}", NodeIdentity::number(1).to_base58(), own.rsplit('@').next().unwrap())),
                     });
                     unsigned.insert(node_id, serde_json::from_value(details).unwrap());
                     SignedDescription::Host(Signed::new(truth.host, &node.key))
                 }
             };
-            announced.push(AnnouncedNode { node_id, said, answered_from: None, performance: Percent::hundred() });
+            announced.push(AnnouncedNode { node_id, said, answered_from, performance: Percent::hundred() });
         }
         DescriptionList::new(self.bonds(), announced, &unsigned)
     }
@@ -281,6 +288,10 @@ impl<'e> Network<'e> {
     fn stored(&mut self, key: &[u8]) -> Vec<u8> {
         self.mixnet.engine.query_raw(&self.mixnet.contract.clone(), key).unwrap()
     }
+}
+
+fn ipv4(node_id: NodeId) -> IpAddr {
+    (0x7f01_0000 + node_id).to_be_bytes().into()
 }
 
 impl Approval {

@@ -32,11 +32,15 @@ pub enum Lever {
     WrongRoles,
     /// with descriptions that are out of date,
     OutdatedDescriptions,
-    /// and with short descriptions and made-up ports.
+    /// with short descriptions and made-up ports,
     ShortDescriptions,
+    /// and with nodes whose IPv4 address they give to their own.
+    TakenAddresses,
+    /// Beyond the floor they shorten descriptions, and name their own client as those nodes' exit.
+    ForgedExits,
 }
 
-pub const LEVERS: [Lever; 9] = [
+pub const LEVERS: [Lever; 11] = [
     Lever::Roles,
     Lever::Scores,
     Lever::Omission,
@@ -46,6 +50,8 @@ pub const LEVERS: [Lever; 9] = [
     Lever::WrongRoles,
     Lever::OutdatedDescriptions,
     Lever::ShortDescriptions,
+    Lever::TakenAddresses,
+    Lever::ForgedExits,
 ];
 
 /// They leave clients as little honest stake that works as they can, on the guess that every filler counts towards a floor.
@@ -80,6 +86,12 @@ pub fn approval(network: &Network, down: &BTreeSet<NodeId>, levers: &BTreeSet<Le
         members.extend(misplaced.iter().filter(|_| service == Service::VpnEntry));
         thin(&mut approval, network, (service, members), down, levers, rng);
     }
+    if levers.contains(&Lever::TakenAddresses) {
+        // Each of their nodes without a delegation takes one address.
+        let count = select(&|_, node| node.is_hostile && node.delegated == 0).len();
+        let victims = select(&|id, node| !node.is_hostile && approval.listed[&id] == Listed::Truly && node.is_gateway);
+        approval.listed.extend(victims.into_iter().take(count).map(|node_id| (node_id, Listed::Displaced)));
+    }
     approval
 }
 
@@ -93,8 +105,10 @@ fn thin(
     rng: &mut StdRng,
 ) {
     let among = |wanted: &[Lever]| Vec::from_iter(wanted.iter().copied().filter(|lever| levers.contains(lever)));
-    let (removals, forgeries) =
-        (among(&[Lever::Scores, Lever::Omission]), among(&[Lever::OutdatedDescriptions, Lever::ShortDescriptions]));
+    let (removals, forgeries) = (
+        among(&[Lever::Scores, Lever::Omission, Lever::ForgedExits]),
+        among(&[Lever::OutdatedDescriptions, Lever::ShortDescriptions]),
+    );
     members.retain(|node_id| !down.contains(node_id) || levers.contains(&Lever::DeadNodes));
     let is_honest_and_working = |node_id: &NodeId| {
         let node = &network.nodes[node_id];
@@ -117,7 +131,8 @@ fn thin(
         } else {
             match removals.choose(rng) {
                 Some(Lever::Scores) => drop(approval.scores.insert(node_id, 0)),
-                Some(_) => drop(approval.listed.insert(node_id, Listed::Omitted)),
+                Some(Lever::Omission) => drop(approval.listed.insert(node_id, Listed::Omitted)),
+                Some(_) => drop(approval.listed.insert(node_id, Listed::Shortened)),
                 None => {}
             }
         }

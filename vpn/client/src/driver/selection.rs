@@ -170,8 +170,15 @@ impl Client {
             let uses_mixnet = route.mixnet.is_some() || self.settings.borrow().legacy;
             return (!uses_mixnet && age < MAX_LIST_AGE && !has_failed).then_some(pair);
         };
-        let same_entry = Choice { entry: Wish::Id(entry.gateway.identity()), ..choice.clone() };
         let ranking = self.ranking(&listed, choice, route, anew);
+        // The status has the new list's figures, so a draw from a list that was worse must not stand.
+        let warns = |listed: &[Listed]| {
+            route.stakes(choice, listed).iter().any(|stake| stake.hop == HopKind::Entry && stake.warning().is_some())
+        };
+        if warns(&stored) && !warns(&listed) {
+            return Some(self.choose(&listed, choice, ranking).await);
+        }
+        let same_entry = Choice { entry: Wish::Id(entry.gateway.identity()), ..choice.clone() };
         let pair = self.choose(&listed, &same_entry, ranking).await;
         if pair.as_ref().is_ok_and(|[entry, _]| choice.entry.is_met_by(&entry.gateway)) {
             return Some(pair);

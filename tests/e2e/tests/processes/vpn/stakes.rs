@@ -7,9 +7,10 @@ use cosmwasm_std::Uint128;
 use localnet::{Localnet, Setup};
 use nym_sdk::mixnet::topology::HopKind;
 use nym_sdk::mixnet::{ExitKind, MixnetClientBuilder};
-use nym_topology::{Follower, Settings, Sources};
+use nym_topology::internals::is_development;
 use nym_vpnc::{State, Status};
 use nyxd_client::Contract;
+use nyxd_client::mixnet::contract::directory::COMMITMENT_KEY;
 use nyxd_client::mixnet::contract::msg::{StakeMsg, StakeQuery};
 use serde_json::Value;
 
@@ -43,7 +44,10 @@ async fn check(chain: Setup) {
         network.mixnet_of(&accounts.delegators[index % accounts.delegators.len()]).undelegate(node_id).await.unwrap();
         cheap.insert(bs58::encode(accounts.operators[index].node_identity().verifying_key()).into_string());
     }
+    // With approved descriptions and a trust anchor, the VPN draws its entry from a stored list, and asks it for the new one.
+    localnet::appoint_rewarders(&network, true).await.unwrap();
     set_floors(&network, [1, 1000, 1000]).await;
+    localnet::appoint_rewarders(&network, false).await.unwrap();
 
     let mut hops = Vec::new();
     for number in 0..CLIENTS {
@@ -55,6 +59,11 @@ async fn check(chain: Setup) {
         client.disconnect_within(Duration::ZERO).await;
         let person = with_tickets(&network).await;
         person.types("gateway set --entry-random --exit-random").await;
+        // As 0.3.0 has stored it.
+        let file = person.home.path("nodes.json");
+        let mut stored: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+        assert!(stored["known"].as_object_mut().unwrap().remove("stakes").unwrap().is_string());
+        std::fs::write(file, stored.to_string()).unwrap();
         let Status { entry, exit, .. } = tunnel(&person).await;
         hops.extend([entry, exit].map(Option::unwrap).map(|hop| {
             assert_eq!(hop.warning, None);
@@ -117,6 +126,17 @@ async fn floors_are_reported_or_required(network: &Localnet, named: &str) {
     person.types("disconnect").await;
 }
 
+/// A client with a trust anchor is in the epoch that its gateway proves.
+async fn await_proofs(network: &Localnet) {
+    let stored = network.queries().raw_query(network.mixnet.address(), COMMITMENT_KEY).await.unwrap();
+    for node in &network.nodes {
+        let (route, stored) =
+            (format!("http://{}/api/v1/topology/proof", node.http_address()), cosmwasm_std::to_base64(&stored));
+        let has_proof = async || reqwest::get(&route).await.unwrap().text().await.unwrap().contains(&stored);
+        test_support::eventually("a gateway to prove this epoch", has_proof).await;
+    }
+}
+
 /// In NYM, from an epoch that has begun when this returns.
 async fn set_floors(network: &Localnet, floors: [u64; 3]) {
     let [layer, entry, exit] = floors.map(|floor| Uint128::from(floor * 1_000_000));
@@ -124,11 +144,9 @@ async fn set_floors(network: &Localnet, floors: [u64; 3]) {
     let admin = Contract::<(StakeQuery, StakeMsg), _>::new(admin.ledger().clone(), admin.address().clone());
     admin.execute(&StakeMsg::UpdateStakeFloors { layer, entry, exit }, Vec::new(), "").await.unwrap();
     localnet::next_epoch(network).await.unwrap();
-    // A proof is one block behind.
-    let epoch = network.mixnet.current_interval().await.unwrap().interval.current_epoch_absolute_id();
-    let follower = Follower::new(Sources::of(&network.details().unwrap()).unwrap(), Settings::default()).unwrap();
-    let is_proved = async || follower.rotation().await.unwrap().current_absolute_epoch_id == epoch;
-    test_support::eventually("clients to see the epoch", is_proved).await;
+    if !is_development(&network.details().unwrap()) {
+        await_proofs(network).await;
+    }
 }
 
 fn builder(network: &Localnet) -> MixnetClientBuilder {
