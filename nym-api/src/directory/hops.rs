@@ -64,7 +64,12 @@ impl Directory {
 
 impl Gauges {
     pub(crate) fn new(registry: &prometheus::Registry) -> Self {
-        let gauges = |name: &str, help: &str| register(registry, IntGaugeVec::new(Opts::new(name, help), &["hop"]));
+        let gauges = |name: &str, help: &str| {
+            let gauges = register(registry, IntGaugeVec::new(Opts::new(name, help), &["hop"]));
+            // Every network has this hop, so the metric exists from the start.
+            gauges.with_label_values(&["mixnet_entry"]).set(0);
+            gauges
+        };
         Self {
             stake: gauges("nym_api_hop_stake", "NYM among which clients choose a hop"),
             floor: gauges("nym_api_hop_floor", "NYM that the network demands of a hop; 0 if it demands none"),

@@ -1,6 +1,22 @@
 // The responses of a nym-api's `/v1/history`. A test compares them with `common/history/src`.
 // Amounts are base units, written as strings. Times are Unix seconds, and dates are UTC days such as `2026-12-31`.
 
+/** The stake that nodes have had without interruption. */
+export interface LowestStakes {
+  /** The first day whose end counts: 30 days ago, or the first day of the history if that is later. */
+  since: string;
+  /** The nodes that have been bonded since then, by ascending ID. All others count as 0. */
+  nodes: LowestStake[];
+  coverage: Coverage;
+}
+
+/** A node's lowest stake at the end of a day, or now. */
+export interface LowestStake {
+  node_id: number;
+  /** Pledged and delegated, with unpaid rewards. It is not capped at saturation. */
+  stake: string;
+}
+
 /** Which blocks the server has read. */
 export interface Coverage {
   /** The base denom of all amounts. */

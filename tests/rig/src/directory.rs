@@ -18,6 +18,7 @@ use nym_io::net::TcpListener;
 use nym_mixnet_contract::types::{Interval, KeyRotationState};
 use nym_node_requests::{AuxiliaryDetails, GatewayFeatures, HostInformation, Roles, SignedHostInformation, Websockets};
 use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -154,6 +155,8 @@ fn router(answers: Arc<Answers>) -> Router {
             "/v1/nym-nodes/gateway-features",
             get(async |State(answers): Asked| Json(Paged::whole(answers.features.borrow().clone()))),
         )
+        .route("/v1/epoch/reward_params", get(async || Json(Value::Null)))
+        .route("/v1/nym-nodes/bonded", get(async |State(answers): Asked| Json(Paged::whole(answers.bonded().await))))
         .with_state(answers)
 }
 
@@ -167,6 +170,27 @@ impl Answers {
 
     async fn nodes(&self) -> Vec<SemiSkimmedNode> {
         self.nodes.subscribe().wait_for(|nodes| !nodes.is_empty()).await.unwrap().clone()
+    }
+
+    /// All have the same stake.
+    async fn bonded(&self) -> Vec<Value> {
+        let pledge = json!({"denom": "unym", "amount": "100000000"});
+        let bonded = |SemiSkimmedNode { basic, .. }| {
+            let identity = nym_sdk::mixnet::NodeIdentity::from_bytes(&basic.ed25519_identity_pubkey).ok()?;
+            Some(json!({
+                "bond_information": {
+                    "node_id": basic.node_id, "owner": "", "original_pledge": pledge, "bonding_height": 1, "is_unbonding": false,
+                    "node": {"host": "", "identity_key": identity.to_string()},
+                },
+                "rewarding_details": {
+                    "cost_params": {"profit_margin_percent": "0", "interval_operating_cost": pledge},
+                    "operator": pledge["amount"], "delegates": "0", "total_unit_reward": "0", "unit_delegation": "1",
+                    "last_rewarded_epoch": 0, "unique_delegations": 0,
+                },
+                "pending_changes": {},
+            }))
+        };
+        self.nodes().await.into_iter().filter_map(bonded).collect()
     }
 
     async fn clients_list(&self, is_in: impl Fn(&SkimmedNode) -> bool) -> NodeList<SkimmedNode> {
