@@ -204,7 +204,9 @@ impl Setup {
         let mut order: Vec<(&Node, SocketAddr)> = pool.order(&mut rand::thread_rng()).into_iter().copied().collect();
         if is_near {
             order.truncate(MEASURED);
-            let near = nearest(&network, &order).await?;
+            let measured =
+                order.iter().map(|(node, at)| (node.node_id, network.stakes.of(&node.identity).unwrap_or(0), *at));
+            let near = nearest(&Vec::from_iter(measured)).await?;
             order.retain(|(node, _)| near.contains(&node.node_id));
             pool = pool.narrowed(|(node, _)| near.contains(&node.node_id));
             tracing::info!("choosing by latency among {}", pool.report());
@@ -213,19 +215,19 @@ impl Setup {
     }
 }
 
-/// Counting stake and not gateways keeps a cheap one from winning by being close.
-async fn nearest(network: &StakedTopology, measured: &[(&Node, SocketAddr)]) -> Result<BTreeSet<u32>> {
-    let stake = |node: &Node| network.stakes.of(&node.identity).unwrap_or(0).max(1);
-    let calls =
-        measured.iter().map(async |(node, websocket)| (node, timeout(MEASURING, TcpStream::connect(websocket)).await));
+/// Of gateways with their ID, stake and address. Counting stake keeps a cheap one from winning by being close.
+async fn nearest(measured: &[(u32, u64, SocketAddr)]) -> Result<BTreeSet<u32>> {
+    let calls = measured
+        .iter()
+        .map(async |&(node_id, stake, at)| (node_id, stake, timeout(MEASURING, TcpStream::connect(at)).await));
     let (mut calls, mut near) = (FuturesUnordered::from_iter(calls), BTreeSet::new());
-    let mut missing = measured.iter().map(|(node, _)| stake(node)).fold(0, u64::saturating_add).div_ceil(NEAR);
+    let mut missing = measured.iter().map(|(_, stake, _)| *stake).fold(0, u64::saturating_add).div_ceil(NEAR).max(1);
     while missing > 0
-        && let Some((node, call)) = calls.next().await
+        && let Some((node_id, stake, call)) = calls.next().await
     {
         if matches!(call, Ok(Ok(_))) {
-            near.insert(node.node_id);
-            missing = missing.saturating_sub(stake(node));
+            near.insert(node_id);
+            missing = missing.saturating_sub(stake.max(1));
         }
     }
     let silent = || Error::Connection(nym_sdk::Error::new_unsupported("no gateway accepts a connection"));
@@ -295,5 +297,14 @@ mod tests {
         (config.client.env_file, config.client.nyxd_urls) = (Some(file), vec!["http://127.0.0.1:3".parse().unwrap()]);
         let used = network(&config).unwrap();
         assert_eq!((used.endpoints[0].nyxd_url.port(), used.trust_anchor()), (Some(3), Some(anchor)));
+    }
+
+    #[tokio::test]
+    async fn the_near_gateways_have_a_quarter_of_the_stake_whoever_answers_first() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let up = listener.local_addr().unwrap();
+        let cheap = (1..=10).map(|node_id| (node_id, 100, up));
+        assert!(nearest(&Vec::from_iter(cheap.clone().chain([(11, 100_000, up)]))).await.unwrap().contains(&11));
+        assert_eq!(nearest(&Vec::from_iter(cheap)).await.unwrap().len(), 3);
     }
 }
