@@ -85,13 +85,17 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
     use std::cell::Cell;
+    use std::time::Duration;
 
     use cosmwasm_std::testing::MockStorage;
     use cosmwasm_std::{Decimal, Record, coin, from_json};
     use nym_contracts_common::Percent;
+    use sha2::{Digest as _, Sha256};
 
     use super::*;
-    use crate::types::{NodeCostParams, NodeId, NodeRewarding};
+    use crate::directory::{COMMITMENT_KEY, Commitment};
+    use crate::state::{INTERVAL, KEY_ROTATION};
+    use crate::types::{Interval, KeyRotationState, NodeCostParams, NodeId, NodeRewarding};
 
     /// Counts the records that are read, which is what a table's gas follows.
     struct Counting(MockStorage, Cell<usize>);
@@ -120,13 +124,17 @@ mod tests {
         }
     }
 
-    /// The table's nodes and the records that were read for it, if these of so many nodes are still bonded.
-    fn built(nodes: NodeId, is_bonded: fn(NodeId) -> bool) -> (usize, usize) {
-        let mut storage = Counting(MockStorage::new(), Cell::new(0));
+    fn set_params(storage: &mut dyn Storage) {
         let params = r#"{"interval":{"reward_pool":"1","staking_supply":"1","staking_supply_scale_factor":"1","epoch_reward_budget":"1",
             "stake_saturation_point":"200000000","sybil_resistance":"0.3","active_set_work_factor":"10","interval_pool_emission":"0.02"},
             "rewarded_set":{"entry_gateways":1,"exit_gateways":1,"mixnodes":3,"standby":0}}"#;
-        REWARDING_PARAMS.save(&mut storage, &from_json(params).unwrap()).unwrap();
+        REWARDING_PARAMS.save(storage, &from_json(params).unwrap()).unwrap();
+    }
+
+    /// The table's nodes and the records that were read for it, if these of so many nodes are still bonded.
+    fn built(nodes: NodeId, is_bonded: fn(NodeId) -> bool) -> (usize, usize) {
+        let mut storage = Counting(MockStorage::new(), Cell::new(0));
+        set_params(&mut storage);
         let costs = NodeCostParams { profit_margin_percent: Percent::zero(), interval_operating_cost: coin(0, "unym") };
         let node = NodeRewarding::bonded(costs, &coin(100 * TOKEN, "unym"), 0).unwrap();
         for node_id in 1..=nodes {
@@ -144,5 +152,27 @@ mod tests {
     fn its_cost_follows_the_bonded_nodes_however_many_have_left() {
         assert_eq!(built(5000, |node_id| node_id % 1000 == 0), (5, 2 + 3 * 5));
         assert_eq!(built(1000, |_| true), (1000, 2 + 1000));
+    }
+
+    #[test]
+    fn a_migration_adds_the_table_and_keeps_the_approved_descriptions() {
+        for descriptions in [None, Some([7; 32])] {
+            let mut storage = MockStorage::new();
+            set_params(&mut storage);
+            INTERVAL.save(&mut storage, &Interval::beginning(9, Duration::from_secs(9), 0).unwrap()).unwrap();
+            KEY_ROTATION.save(&mut storage, &KeyRotationState { validity_epochs: 3, initial_epoch_id: 0 }).unwrap();
+            crate::roles::initialise(&mut storage).unwrap();
+            // As version 1.7 has stored it.
+            storage.set(
+                b"directory_roles",
+                &Vec::from_iter([Some([1; 32]), descriptions].into_iter().flatten().flatten()),
+            );
+            for _ in 0..2 {
+                directory::rebuild(&mut storage).unwrap();
+                let stored: Commitment = from_json(storage.get(COMMITMENT_KEY).unwrap()).unwrap();
+                assert_eq!(stored.descriptions, descriptions.map(Into::into));
+                assert_eq!(stored.stakes.unwrap(), Sha256::digest([0; 3]).to_vec());
+            }
+        }
     }
 }

@@ -101,7 +101,7 @@ impl Command {
                 }
                 let (sessions, listed) = (Sessions::load(&context.home).unwrap_or_default(), directory.last_list());
                 for stake in route.stakes(&choice, &listed).iter().filter(|stake| stake.narrowed.is_some()) {
-                    context.note(&format!("stake of {stake}"));
+                    context.note(format_args!("stake of {stake}"));
                 }
                 let contacts = relay.contacts();
                 let keeps_role = |kind: Kind, gateway: &Gateway| {
