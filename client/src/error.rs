@@ -124,7 +124,9 @@ pub enum Error {
     #[error(transparent)]
     IoError(#[from] std::io::Error),
     /// The client is not there any more.
-    #[error("the client has stopped: it was disconnected, or its gateway was unreachable for too long")]
+    #[error(
+        "the client has stopped: it was disconnected, its gateway was unreachable for too long, or a layer fell below a required stake floor"
+    )]
     MessageSendingFailure,
     /// Messages and streams do not go together.
     #[error("this client is in stream mode: it can no longer send or receive individual messages")]

@@ -9,7 +9,7 @@ use clap::Args;
 use futures::future::join_all;
 use nym_program::sentence;
 use nym_sdk::mixnet::ExitKind;
-use nym_topology::internals::{HopStake, Service, staked, with_stakes};
+use nym_topology::internals::{HopStake, Service, StakedTopology, staked, with_stakes};
 use nym_topology::{ChainSource, Follower, Settings, Sources};
 use report::{Outcome, Report, Stage};
 use url::Url;
@@ -60,14 +60,9 @@ impl Diagnosis {
         };
         let read = read.await.map_err(|error| sentence(&error));
         let (network, verification) = self.report.unless_failed(Stage::Nodes, read)?;
-        let hops = [Service::MixnetEntry, Service::Layer(1), Service::Layer(2), Service::Layer(3)];
-        let describe =
-            |stake: HopStake| stake.warning().map_or_else(|| stake.to_string(), |text| format!("warning: {text}"));
-        let mut stakes = Vec::from(hops.map(|service| describe(network.default_pool(service).report())));
-        stakes.dedup();
-        let (count, status) = (network.topology.nodes.len(), network.topology.status);
-        self.report
-            .tried(Stage::Nodes, vec![Ok(format!("{count} nodes; {status}; {verification}; {}", stakes.join("; ")))]);
+        let found = format!("{} nodes; {}; {verification}", network.topology.nodes.len(), network.topology.status);
+        self.report.tried(Stage::Nodes, vec![Ok(found)]);
+        self.stakes(&network)?;
         let gateway = self.packets(&network).await?;
         self.setup.config.client.gateway = Some(base58(&gateway));
         self.exit(provider).await;
@@ -102,6 +97,20 @@ impl Diagnosis {
         });
         let outcomes = join_all(asked).await;
         self.report.tried(Stage::NymApi, outcomes);
+    }
+
+    /// A hop's warning is a failure only for a client that requires the floors.
+    fn stakes(&mut self, network: &StakedTopology) -> Option<()> {
+        let services = [Service::MixnetEntry].into_iter().chain((1..=3).map(Service::Layer));
+        let hops = services.chain([Service::NetworkRequester]).map(|service| network.default_pool(service).report());
+        let (held, low): (Vec<HopStake>, Vec<HopStake>) = hops.partition(|hop| hop.warning().is_none());
+        let held = held.iter().map(HopStake::to_string).reduce(|first, second| format!("{first}; {second}"));
+        let mut outcomes =
+            Vec::from_iter(held.map(Ok).into_iter().chain(low.iter().filter_map(HopStake::warning).map(Err)));
+        outcomes.dedup();
+        let fails = self.setup.config.client.require_stake_floors && !low.is_empty();
+        self.report.record(Stage::Stakes, outcomes, fails);
+        (!fails).then_some(())
     }
 
     async fn exit(&mut self, provider: Option<String>) {

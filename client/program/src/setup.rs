@@ -39,7 +39,8 @@ pub struct Connection {
     /// Connect to the gateway over TLS (wss://) only
     #[arg(long)]
     force_tls_gateway: bool,
-    /// Stop instead of warning if a hop has less stake than the network's floor, or the stakes are unknown
+    /// Stop instead of warning if a hop has less stake than the network's floor, or the stakes are unknown. Layers are checked
+    /// in every epoch, and gateways when they are drawn
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     require_stake_floors: Option<bool>,
     /// Pay the gateway with the client's own ticketbooks (see the ecash command)
@@ -197,7 +198,9 @@ impl Setup {
         let mut pool = self.gateways(&network, except)?;
         match pool.report().warning() {
             Some(warning) if self.config.client.require_stake_floors => {
-                return Err(Error::Failed(format!("{warning}; this client is set to require the stake floors")));
+                return Err(Error::Failed(format!(
+                    "{warning}: wait, or accept that with --require-stake-floors false"
+                )));
             }
             warning => warning.inspect(|warning| tracing::warn!("{warning}")),
         };

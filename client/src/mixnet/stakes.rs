@@ -46,7 +46,7 @@ impl StakeReports {
             refusal = refusal.or(new.warning().filter(|_| self.requires_floors));
         }
         refusal.map_or(Ok(()), |warning| {
-            Err(Error::new_unsupported(format!("{warning}; this client is set to require the stake floors")))
+            Err(Error::new_unsupported(format!("{warning}: wait, or stop requiring the stake floors")))
         })
     }
 }

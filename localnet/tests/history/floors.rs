@@ -90,7 +90,10 @@ async fn the_check_shows_the_price_and_its_commands_end_its_warnings() {
     assert_eq!(hops, json!(report_hops(&clients)));
 
     let report = check(&network, &[]).await;
-    let price = format!("1% of the routes cost {} NYM, or 0 NYM with two thirds", hops["price"]["routes"]);
+    let price = format!(
+        "routes takes a new stake of {} NYM. With two thirds of the signers, it takes 0 NYM",
+        hops["price"]["routes"]
+    );
     for shown in [price.as_str(), "33% \"node-5\"", "100% 127.0.0.0/16", "no floor is set for any hop"] {
         assert!(report.contains(shown), "{shown} is missing from {report}");
     }

@@ -15,6 +15,7 @@ pub enum Stage {
     Chain,
     NymApi,
     Nodes,
+    Stakes,
     Gateway,
     Layer(u8),
     Route,
@@ -34,14 +35,19 @@ impl Report {
 
     /// A stage fails if nothing of it works; clients get around the rest.
     pub fn tried(&mut self, stage: Stage, outcomes: Vec<Outcome>) {
-        let works = outcomes.iter().any(Result::is_ok);
-        if !works {
+        let fails = outcomes.iter().all(Result::is_err);
+        self.record(stage, outcomes, fails);
+    }
+
+    /// Bad outcomes are warnings, unless the stage `fails`.
+    pub fn record(&mut self, stage: Stage, outcomes: Vec<Outcome>, fails: bool) {
+        if fails {
             self.first_failure.get_or_insert(stage);
         }
         for outcome in outcomes {
             match outcome {
                 Ok(detail) => self.note(stage, "ok", &detail),
-                Err(detail) => self.note(stage, if works { "warning" } else { "failed" }, &detail),
+                Err(detail) => self.note(stage, if fails { "failed" } else { "warning" }, &detail),
             }
         }
     }
@@ -83,6 +89,7 @@ impl Stage {
             Self::Nodes => {
                 "renew an expired trust anchor; otherwise try again in the next epoch, or with other endpoints"
             }
+            Self::Stakes => "wait for more stake, or accept the risk with --require-stake-floors false",
             Self::Gateway => "choose another with --gateway, or pass --credentials-store if it requires tickets",
             Self::Layer(_) => "if every layer fails, choose another gateway; otherwise wait for the next epoch's nodes",
             Self::Route => "the nodes are up but cannot reach each other; wait for the next epoch's nodes",
@@ -97,6 +104,7 @@ impl fmt::Display for Stage {
             Self::Chain => "chain",
             Self::NymApi => "nym-api",
             Self::Nodes => "nodes",
+            Self::Stakes => "stakes",
             Self::Gateway => "gateway",
             Self::Layer(layer) => return write!(formatter, "layer {layer}"),
             Self::Route => "route",

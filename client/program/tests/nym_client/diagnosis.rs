@@ -10,7 +10,10 @@ async fn what_is_broken_is_named() {
     let mut user = User::new(1).await;
     let exit = user.exit().await;
     let whole = user.succeeds(&format!("nym-client -c network.env diagnose --no-cover --timeout 1m -p {exit}")).await;
-    assert_eq!(stages(&whole, "ok"), ["nym-api", "nodes", "gateway", "layer 1", "layer 2", "layer 3", "route", "exit"]);
+    assert_eq!(
+        stages(&whole, "ok"),
+        ["nym-api", "nodes", "stakes", "gateway", "layer 1", "layer 2", "layer 3", "route", "exit"]
+    );
 
     let deaf = user.network.connect(quiet()).await.unwrap();
     fails_at(&user, &format!("-p {}", deaf.nym_address()), &["exit"]).await;

@@ -231,7 +231,10 @@ fn overview(report: &HopsReport) -> String {
         [("routes", price.routes, price.routes_with_signers), ("tunnels", price.tunnels, price.tunnels_with_signers)];
     let line = |(what, alone, with_signers): (&str, Option<u64>, Option<u64>)| {
         let (alone, with_signers) = alone.zip(with_signers)?;
-        Some(format!("\n1% of the {what} cost {alone} NYM, or {with_signers} NYM with two thirds of the signers"))
+        Some(format!(
+            "\nTo see 1% of the {what} takes a new stake of {alone} NYM. With two thirds of the signers, it takes \
+             {with_signers} NYM to do so without a warning."
+        ))
     };
     let prices: String = prices.into_iter().filter_map(line).collect();
     format!("\n\n{}{prices}", table(&heads, report.hops.iter().map(cells)))

@@ -6,7 +6,7 @@ use cw_utils::ThresholdResponse;
 use futures::TryStreamExt;
 use nym_founding::internals::{EPOCH_SECS, MAX_PLACES, advice, shortest_vote, weakness_of_threshold};
 use nym_founding::{Addresses, addresses_of, migrate_message};
-use nym_mixnet_contract::types::{Interval, PendingIntervalEventKind, RewardedSetParams, RewardingParams};
+use nym_mixnet_contract::types::{Interval, NodeId, PendingIntervalEventKind, RewardedSetParams, RewardingParams};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Ledger, QueryClient, QuorumContracts};
 use serde::de::DeserializeOwned;
@@ -174,6 +174,10 @@ impl Effects {
         };
         let tokens = |units: u128| coin(units, mixnet.ledger().mix_denom());
         let bonded = u128::from(stakes.values().sum::<u64>()) * TOKEN;
+        let roles = mixnet.rewarded_set().await?;
+        let held = |nodes: &Vec<NodeId>| nodes.iter().filter_map(|node_id| stakes.get(node_id)).sum::<u64>();
+        let weakest = [&roles.layer1, &roles.layer2, &roles.layer3].map(held).into_iter().min().unwrap_or(0);
+        let weakest = u128::from(weakest) * TOKEN;
         // The three layers have different nodes.
         for (name, key, now, hops) in [
             ("the floor of a layer", "/layer", now.layer, 3),
@@ -194,7 +198,11 @@ impl Effects {
                 self.harms.push(format!(
                     "{name} would be {shown}, which all nodes' stake of {bonded} cannot fill, so every client would warn"
                 ));
-            } else if new < now {
+            } else if key == "/layer" && new > weakest {
+                let weakest = for_people(&tokens(weakest));
+                self.doubts.push(format!("a layer has only {weakest} in this epoch, so every client would warn"));
+            }
+            if new < now {
                 self.doubts.push(format!("lowering {name} makes it cheaper to watch users without a warning"));
             }
         }

@@ -373,6 +373,7 @@ async fn floors_wait_for_the_delay_and_certain_mistakes_are_refused() {
     propose("--layer 30nym", 2, "--entry");
     propose("--layer 0.5nym --entry 0 --exit 0", 6, "check the amount's unit");
     propose("--layer 41nym --entry 0 --exit 0", 6, "all nodes' stake of 120 nym cannot fill");
+    propose("--layer 40nym --entry 0 --exit 0", 0, "WARNING: a layer has only 0 nym in this epoch");
     propose("--layer 0 --entry 0 --exit 121nym", 6, "the floor of the exits would be 121 nym");
 
     let shown = "the floor of the entries becomes 80 nym (now none)";

@@ -101,7 +101,8 @@ impl Command {
                 }
                 let (sessions, listed) = (Sessions::load(&context.home).unwrap_or_default(), directory.last_list());
                 for stake in route.stakes(&choice, &listed).iter().filter(|stake| stake.narrowed.is_some()) {
-                    context.note(format_args!("stake of {stake}"));
+                    let warning = stake.warning().map(|text| format!("; warning: {text}")).unwrap_or_default();
+                    context.note(format_args!("stake of {stake}{warning}"));
                 }
                 let contacts = relay.contacts();
                 let keeps_role = |kind: Kind, gateway: &Gateway| {
@@ -188,6 +189,7 @@ async fn list(context: &Context, listing: Listing) -> Result<()> {
         let features =
             [bridge.as_ref().map(|_| "QUIC"), declared.is_residential().then_some("residential"), declared.region()];
         text.extend(features.into_iter().flatten().map(|feature| format!(", {}", nym_input::escape(feature))));
+        text.extend(listed.stake().map(|stake| format!(", {stake} NYM staked")));
         objects.push(json!({
             "identity": identity, "country": country, "performance": performance, "addresses": addresses,
             "is_exit": is_exit, "demands_tickets": vpn.demands_tickets, "operator": vpn.operator,

@@ -93,6 +93,13 @@ async fn floors_are_reported_or_required(network: &Localnet, named: &str) {
     set_floors(network, [1, FAR_TOO_MUCH, FAR_TOO_MUCH]).await;
     assert!(is_low(&connect(strict()).await.unwrap_err().to_string()));
     assert!(is_low(&nym_client(network, "--id strict --require-stake-floors").await.unwrap_err()));
+    for (options, verdict) in [("", "warning"), ("--require-stake-floors", "failed")] {
+        let report: Value = serde_json::from_slice(&run(network, &format!("diagnose {options}")).await.stdout).unwrap();
+        let findings = report["findings"].as_array().unwrap().iter();
+        let low = findings.filter(|finding| finding["stage"] == "stakes" && finding["verdict"] == verdict);
+        assert_eq!(low.filter(|finding| is_low(finding["detail"].as_str().unwrap())).count(), 2, "{report}");
+        assert_eq!(report["fails_at"] == "stakes", verdict == "failed", "{report}");
+    }
     let running = connect(strict().request_gateway(named.to_owned())).await.unwrap();
     assert_eq!(running.exits(ExitKind::NetworkRequester).await, []);
     let lenient = connect(builder(network)).await.unwrap();
@@ -168,11 +175,15 @@ async fn tunnel(person: &Person) -> Status {
     person.sees(|status| status.entry.is_some() && status.exit.is_some()).await
 }
 
+async fn run(network: &Localnet, arguments: &str) -> std::process::Output {
+    let mut command = tokio::process::Command::from(localnet::command("nym-client").unwrap());
+    command.arg("-c").arg(network.env_file()).args(["-o", "json"]).args(arguments.split_whitespace());
+    soon(command.env("HOME", network.path("")).output()).await.unwrap()
+}
+
 /// The gateway of a new client, or its error.
 async fn nym_client(network: &Localnet, options: &str) -> Result<String, String> {
-    let mut command = tokio::process::Command::from(localnet::command("nym-client").unwrap());
-    command.arg("-c").arg(network.env_file()).args(["-o", "json", "websocket", "init"]).args(options.split(' '));
-    let output = soon(command.env("HOME", network.path("")).output()).await.unwrap();
+    let output = run(network, &format!("websocket init {options}")).await;
     match serde_json::from_slice::<Value>(&output.stdout) {
         Ok(said) if output.status.success() => Ok(said["gateway_id"].as_str().unwrap().to_owned()),
         _ => Err(String::from_utf8_lossy(&output.stderr).into_owned()),
