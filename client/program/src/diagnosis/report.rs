@@ -40,7 +40,7 @@ impl Report {
     }
 
     /// Bad outcomes are warnings, unless the stage `fails`.
-    pub fn record(&mut self, stage: Stage, outcomes: Vec<Outcome>, fails: bool) {
+    pub(super) fn record(&mut self, stage: Stage, outcomes: Vec<Outcome>, fails: bool) {
         if fails {
             self.first_failure.get_or_insert(stage);
         }
