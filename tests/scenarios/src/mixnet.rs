@@ -95,6 +95,7 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         removals::a_removed_node_returns_all_stakes,
         removals::by_a_vote_of_the_quorum,
         removals::asking_to_leave_is_no_way_to_stay,
+        removals::delegations_count_towards_the_limit,
         key_validity::rotations_go_on_counting,
         explorers::roles_totals_and_estimates,
         changes::requests_taken_back,

@@ -111,3 +111,19 @@ pub(super) fn asking_to_leave_is_no_way_to_stay<E: Engine>(engine: &mut E) {
     mixnet.turn(&[]);
     assert_eq!((mixnet.details(node_id), mixnet.balance(&operator)), (None, 100_000_000));
 }
+
+/// The pledges alone are far below a day's limit.
+pub(super) fn delegations_count_towards_the_limit<E: Engine>(engine: &mut E) {
+    let mut mixnet = Mixnet::deploy(engine);
+    mixnet.bond(1, 94_000_000_000, usual_costs());
+    let small = [2, 3].map(|number| mixnet.bond(number, 100_000_000, usual_costs()).1);
+    for node_id in small {
+        mixnet.delegate(&format!("delegator {node_id}"), node_id, 2_900_000_000);
+    }
+    mixnet.turn(&[]);
+    let (admin, [first, second]) = (mixnet.admin.clone(), small.map(|node_id| ExecuteMsg::RemoveNymNode { node_id }));
+    mixnet.takes(&admin, &first, &[]);
+    mixnet.refuses(&admin, &second, &[], "a day's removals are limited to 5% of the stake");
+    mixnet.wait(6);
+    mixnet.takes(&admin, &second, &[]);
+}

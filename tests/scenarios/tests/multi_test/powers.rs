@@ -7,6 +7,7 @@ mod adversary;
 mod bounds;
 mod messages;
 mod network;
+mod permitted;
 
 use adversary::Game;
 use network::Network;

@@ -4,18 +4,22 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use anyhow::Context as _;
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
+use nym_api_requests::ecash::BatchRedeemTicketsBody;
 use nym_api_requests::provider::Payout;
 use nym_api_requests::quorum::Signer as Listed;
 use nym_api_requests::{KeyGeneration, ProviderClient};
 use nym_ecash::{CredentialSpendingData, EcashDay};
+use nym_ticketbooks::store::Purchase;
 use nyxd_client::{QuorumContracts, SigningClient, machine_time};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom as _;
 
 use super::buyers::{Buyers, QuorumBuyer, buyer, collect, deposit, purchase_for};
-use super::chain::{Chain, FIRST_RPC_PORT};
+use super::chain::{Account, Chain, FIRST_RPC_PORT, FUNDS};
+use super::schedule::Field;
 use super::servers::sql;
 
 /// The latest deposits and tickets that are tried again each time.
@@ -30,6 +34,12 @@ pub struct Adversary {
     accomplices: Vec<Accomplice>,
     pub deposits: Vec<Deposit>,
     tickets: Vec<CredentialSpendingData>,
+    /// Requests for a deposit that had given its ticketbook.
+    pub second_requests: usize,
+    /// Requests for votes, each with tickets that it had asked to be paid for before.
+    pub second_payouts: usize,
+    /// The proposals with a false field.
+    pub false_payouts: Vec<u64>,
 }
 
 pub struct Deposit {
@@ -37,6 +47,8 @@ pub struct Deposit {
     key: SigningKey,
     /// Different requests that a threshold has signed.
     pub ticketbooks: usize,
+    /// Requests that too few have signed, oldest first.
+    unfinished: Vec<Purchase>,
 }
 
 impl Adversary {
@@ -44,13 +56,14 @@ impl Adversary {
         let (account, buyer) = buyer(&root.join("adversary.db"), chain).await;
         let provider =
             ProviderClient::new(SigningKey::generate(&mut OsRng), chain.contracts(&account, FIRST_RPC_PORT)).unwrap();
-        Self { buyer, provider, accomplices, deposits: Vec::new(), tickets: Vec::new() }
+        let (deposits, tickets, false_payouts) = Default::default();
+        Self { buyer, provider, accomplices, deposits, tickets, second_requests: 0, second_payouts: 0, false_payouts }
     }
 
     /// Makes a deposit and has some signers sign for it. Then it sends other requests for the latest deposits to all.
     pub async fn buy(&mut self, signers: u8) -> anyhow::Result<()> {
         let (generation, (id, key)) = (self.buyer.generation().await?, deposit(&self.buyer).await?);
-        self.deposits.push(Deposit { id, key, ticketbooks: 0 });
+        self.deposits.push(Deposit { id, key, ticketbooks: 0, unfinished: Vec::new() });
         let some = subset(&generation, signers, generation.threshold);
         self.request(self.deposits.len() - 1, &generation, &some).await;
         self.buy_again(REPEATED).await
@@ -64,15 +77,48 @@ impl Adversary {
         Ok(())
     }
 
+    /// Repeats a deposit's unfinished requests, and then sends a new one, which could bind a signer that has forgotten them.
     async fn request(&mut self, place: usize, generation: &KeyGeneration, signers: &[Listed]) {
-        let Deposit { id, key, .. } = &self.deposits[place];
-        let other_id = 1_000_000 + u32::from(rand::random::<u16>());
-        self.forget(&format!(
-            "DELETE FROM deposit_request WHERE deposit_id = {id}; UPDATE issued_ticketbook SET deposit_id = {other_id} WHERE deposit_id = {id}"
-        ))
-        .await;
-        let collected = collect(&self.buyer, &purchase_for(key), *id, generation, signers).await;
-        self.deposits[place].ticketbooks += usize::from(collected.is_ok());
+        let Deposit { id, key, unfinished, .. } = &mut self.deposits[place];
+        let (id, mut purchases) = (*id, std::mem::take(unfinished));
+        purchases.truncate(REPEATED - 1);
+        purchases.push(purchase_for(key));
+        for purchase in purchases {
+            let other_id = 1_000_000 + u32::from(rand::random::<u16>());
+            self.forget(&format!(
+                "DELETE FROM deposit_request WHERE deposit_id = {id}; UPDATE issued_ticketbook SET deposit_id = {other_id} WHERE deposit_id = {id}"
+            ))
+            .await;
+            let deposit = &mut self.deposits[place];
+            self.second_requests += usize::from(deposit.ticketbooks > 0);
+            match collect(&self.buyer, &purchase, id, generation, signers).await {
+                Ok(()) => deposit.ticketbooks += 1,
+                Err(_) => deposit.unfinished.push(purchase),
+            }
+        }
+    }
+
+    /// Each attempt has its own accounts, because the contract allows each only one undecided proposal.
+    pub async fn falsify(&mut self, field: Field, buyers: &Buyers, chain: &Chain) -> anyhow::Result<()> {
+        let [own, other] = [Account::new(), Account::new()];
+        let proposer = if field == Field::Account { &other } else { &own };
+        chain.set_balance(proposer, FUNDS).await;
+        let provider = ProviderClient::new(SigningKey::generate(&mut OsRng), chain.contracts(&own, FIRST_RPC_PORT))?;
+        let ticket = buyers.payment(&provider.identity()).await.context("no ticket is left")?;
+        let signers = self.buyer.generation().await?.signers;
+        for answer in join_all(signers.iter().map(|signer| provider.present(ticket.clone(), signer))).await {
+            answer?;
+        }
+        let body = |serials: Vec<Vec<u8>>| BatchRedeemTicketsBody::new(serials, 0, own.address());
+        let serial = ticket.payment.serial_numbers()[0].to_vec();
+        let mut request = body(vec![serial; if field == Field::Serials { 2 } else { 1 }]);
+        let commitment =
+            if field == Field::Commitment { body(vec![vec![1; 48]]) } else { request.clone() }.commitment();
+        let count = if matches!(field, Field::Count | Field::Serials) { 2 } else { 1 };
+        let ecash = chain.contracts(proposer, FIRST_RPC_PORT).ecash;
+        request.proposal_id = ecash.request_payout(&commitment, count).await?.0;
+        self.false_payouts.push(request.proposal_id);
+        self.ask_for_votes(&provider, request, &signers).await
     }
 
     /// Takes a ticket, and asks some signers to pay for it. Then it asks all to pay for it together with earlier ones.
@@ -86,7 +132,7 @@ impl Adversary {
         self.redeem_again().await
     }
 
-    pub async fn redeem_again(&self) -> anyhow::Result<()> {
+    pub async fn redeem_again(&mut self) -> anyhow::Result<()> {
         let today = EcashDay::containing(machine_time())?;
         let is_payable =
             |ticket: &&CredentialSpendingData| nym_api_requests::payouts::is_payable(ticket.spend_date, today);
@@ -94,12 +140,14 @@ impl Adversary {
         // The contract makes one proposal for the same tickets in the same order.
         tickets.shuffle(&mut OsRng);
         if tickets.len() > 1 {
-            self.ask_for_payout(&tickets, &self.buyer.generation().await?.signers).await?;
+            let signers = self.buyer.generation().await?.signers;
+            self.second_payouts += usize::from(self.ask_for_payout(&tickets, &signers).await?);
         }
         Ok(())
     }
 
-    async fn ask_for_payout(&self, tickets: &[CredentialSpendingData], signers: &[Listed]) -> anyhow::Result<()> {
+    /// Returns whether it came as far as asking for votes.
+    async fn ask_for_payout(&self, tickets: &[CredentialSpendingData], signers: &[Listed]) -> anyhow::Result<bool> {
         let serials: Vec<_> = tickets.iter().map(|ticket| ticket.payment.serial_numbers()[0].to_vec()).collect();
         let quoted =
             |serial: &Vec<u8>| format!("x'{}'", serial.iter().map(|byte| format!("{byte:02x}")).collect::<String>());
@@ -108,12 +156,20 @@ impl Adversary {
         for ticket in tickets {
             join_all(signers.iter().map(|signer| self.provider.present(ticket.clone(), signer))).await;
         }
-        if let Payout::Asked(request) = self.provider.request_payout(serials).await? {
-            let votes = [(request.proposal_id, cw3::Vote::Yes)];
-            self.provider.ask_for_votes(request, signers).await?;
-            for (_, contracts) in &self.accomplices {
-                let _may_have_voted = contracts.multisig.vote_many(&votes).await;
-            }
+        let Payout::Asked(request) = self.provider.request_payout(serials).await? else { return Ok(false) };
+        self.ask_for_votes(&self.provider, request, signers).await.map(|()| true)
+    }
+
+    async fn ask_for_votes(
+        &self,
+        provider: &ProviderClient,
+        request: BatchRedeemTicketsBody,
+        signers: &[Listed],
+    ) -> anyhow::Result<()> {
+        let votes = [(request.proposal_id, cw3::Vote::Yes)];
+        provider.ask_for_votes(request, signers).await?;
+        for (_, contracts) in &self.accomplices {
+            let _may_have_voted = contracts.multisig.vote_many(&votes).await;
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use nym_ecash::EcashDay;
 use nyxd_client::{Ledger as _, machine_time};
+use serde::{Deserialize, Serialize};
 
 use super::alerts::firing;
 use super::chain::{DENOM, EPOCH};
@@ -20,6 +21,24 @@ const ALERT_DELAY: Duration = Duration::from_secs(140);
 const SLOW_ALERT_DELAY: Duration = Duration::from_secs(420);
 /// After the last fault the quorum gets so many days, and in each so many rounds of five minutes.
 const RECOVERY: (u32, u32) = (5, 3);
+
+/// What puts a promise to the test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Trial {
+    /// Only these check that a deposit gives one ticketbook and that a ticket is paid once.
+    RunsWithinModel,
+    SecondRequests,
+    SecondPayouts,
+    FalsePayouts,
+    Ceremonies,
+    ServedTickets,
+    Orders,
+    Restores,
+    Alerts,
+}
+
+/// How often a run has had each.
+pub type Trials = BTreeMap<Trial, usize>;
 
 /// What the checkers remember.
 #[derive(Default)]
@@ -40,6 +59,7 @@ pub struct Findings {
     /// The admin has begun a ceremony that may not have ended.
     pub awaits_admins_keys: bool,
     alerts_checked: usize,
+    pub restores: usize,
     /// By signer, a date well within the retention, and how many tickets it had from then on.
     pub tickets: BTreeMap<usize, (EcashDay, i64)>,
 }
@@ -137,6 +157,14 @@ impl World {
 
     async fn check_money(&mut self) {
         let pool = self.admin.ecash.pool().await.unwrap();
+        let false_payouts = self.adversary.try_lock().map(|adversary| adversary.false_payouts.clone());
+        for proposal in false_payouts.unwrap_or_default() {
+            let status = self.admin.multisig.proposal(proposal).await.unwrap().status;
+            assert!(
+                !matches!(status, cw3::Status::Passed | cw3::Status::Executed),
+                "a ticket is paid once: proposal {proposal} has passed with a false field"
+            );
+        }
         let batches = self.internet.batches.lock().clone();
         for (proposal, tickets) in batches {
             if self.findings.decided.contains(&proposal) {
@@ -315,18 +343,28 @@ impl World {
         let mut adversary = self.adversary.lock().await;
         adversary.buy_again(usize::MAX).await.unwrap();
         let _one_may_be_open = adversary.redeem_again().await;
-        let attempts = adversary.deposits.len();
+        let mut trials = Trials::from([
+            (Trial::SecondRequests, adversary.second_requests),
+            (Trial::SecondPayouts, adversary.second_payouts),
+            (Trial::FalsePayouts, adversary.false_payouts.len()),
+        ]);
         drop(adversary);
         self.pass(Duration::from_secs(60)).await;
         self.check_safety().await;
-        let (Findings { paid, alerts_checked, in_service, is_beyond_model, .. }, served) =
-            (&self.findings, self.buyers.served.borrow().len());
-        event!(
-            "passed: {} ceremonies, {served} tickets served, {} paid, {} orders, {attempts} deposits attacked, {alerts_checked} alerts, beyond the model: {is_beyond_model}",
-            in_service.unwrap().0,
-            paid.len(),
-            self.buyers.orders.get().1
-        );
+        let Findings { alerts_checked, restores, in_service, is_beyond_model, .. } = self.findings;
+        if is_beyond_model {
+            // Nothing has checked what these attempts gained.
+            trials.clear();
+        }
+        trials.extend([
+            (Trial::RunsWithinModel, usize::from(!is_beyond_model)),
+            (Trial::Ceremonies, in_service.unwrap().0.try_into().unwrap()),
+            (Trial::ServedTickets, self.buyers.served.borrow().len()),
+            (Trial::Orders, self.buyers.orders.get().1.try_into().unwrap()),
+            (Trial::Restores, restores),
+            (Trial::Alerts, alerts_checked),
+        ]);
+        event!("passed: {}", serde_json::to_string(&trials).unwrap());
     }
 
     /// How many of the tickets that were served by then are not paid.

@@ -199,10 +199,11 @@ impl World {
         }
         let loses_share_backup = loses_share_backup && self.tolerates_loss_of_share(signer).await;
         self.signers[signer].host.kill().await;
-        let is_noticed = self.would_notice(signer, &backup).await;
+        let is_noticed = self.is_fixed || self.would_notice(signer, &backup).await;
         if is_noticed {
             self.losses.insert(signer, now());
             self.findings.tickets.remove(&signer);
+            self.findings.restores += 1;
             self.signers[signer].restore(&backup, loses_share_backup).await;
         }
         self.signers[signer].host.start();

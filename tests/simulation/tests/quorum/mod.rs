@@ -35,7 +35,8 @@ use std::process::Command;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use schedule::{Action, DAY, Fault, NodeFault, Schedule, Target};
+use checkers::{Trial, Trials};
+use schedule::{Action, DAY, Fault, Field, NodeFault, Schedule, Target};
 use tracing_subscriber::fmt::format::Writer;
 
 use crate::system;
@@ -118,19 +119,31 @@ fn report(schedule: Schedule, promise: &str) -> String {
     format!("seed {seed} breaks a promise: {promise}\n{}", run(&shrunk, None).0)
 }
 
-fn check(schedule: Schedule) -> String {
+fn trials(events: &str) -> Trials {
+    let counts = events.rsplit_once("passed: ").and_then(|(_, rest)| rest.lines().next());
+    counts.map(|counts| serde_json::from_str(counts).unwrap()).unwrap_or_default()
+}
+
+fn require(trials: &Trials, required: &[Trial]) {
+    for trial in required.iter().chain([&Trial::RunsWithinModel]) {
+        assert!(trials.get(trial) > Some(&0), "a checker has had nothing to check: no {trial:?} in {trials:?}");
+    }
+}
+
+/// Fails unless the run keeps all promises, stays within the threat model, and has the `required` trials. Returns its events.
+fn check(schedule: Schedule, required: &[Trial]) -> String {
     let (events, failure) = run(&schedule, None);
+    println!("{events}");
     if let Some(promise) = failure {
-        println!("{events}");
         panic!("{}", report(schedule, &promise));
     }
+    require(&trials(&events), required);
     events
 }
 
 #[test]
 fn three_members_keep_their_promises_and_a_seed_gives_the_same_events() {
-    let [first, again] = [(); 2].map(|()| check(Schedule::random(1, 4)));
-    assert!(first.contains("passed: ") && !first.contains(" 0 paid"), "{first}");
+    let [first, again] = [(); 2].map(|()| check(Schedule::random(1, 4), &[Trial::ServedTickets]));
     assert_eq!(first, again);
 }
 
@@ -138,35 +151,77 @@ fn three_members_keep_their_promises_and_a_seed_gives_the_same_events() {
 fn four_members_keep_their_promises() {
     let mut schedule = Schedule::random(2, 8);
     let outage = Action::Fault { target: Target::Signer(3), fault: Fault::Kill, seconds: 240 };
+    let cheat = Action::CheatAsProvider { signers: 255 };
     let work = [(0, Action::Spend { gateway: 0 }), (0, Action::CheatAsBuyer { signers: 255 })];
-    schedule.steps.splice(..0, work.into_iter().chain([(10, outage), (260, Action::Reshare)]));
-    let events = check(schedule);
-    let counts = events.split("passed: ").nth(1).unwrap();
-    assert!(!format!(" {counts}").contains(" 0 "), "a checker has had nothing to check: {counts}");
+    // The random faults begin after the ceremony. A key without all four would tolerate no dishonest member.
+    let before = [(10, outage), (260, Action::Reshare), (200, cheat), (90, cheat)];
+    schedule.steps.splice(..0, work.into_iter().chain(before));
+    assert_eq!(schedule.dishonest, 1);
+    let required = [
+        Trial::SecondRequests,
+        Trial::SecondPayouts,
+        Trial::Ceremonies,
+        Trial::ServedTickets,
+        Trial::Orders,
+        Trial::Alerts,
+    ];
+    check(schedule, &required);
 }
 
 #[test]
 fn a_gateway_is_paid_after_its_clock_was_ahead_at_a_payout() {
     let jump = Action::Fault { target: Target::Gateway(0), fault: Fault::ClockJump(30 * 86_400), seconds: DAY + 200 };
     let [first, second] = [0, 90].map(|seconds| (seconds, Action::Spend { gateway: 0 }));
-    let steps =
-        vec![first, second, (20, jump), (1, Action::Night { seconds: DAY }), (300, Action::Spend { gateway: 1 })];
-    check(Schedule { steps, ..Schedule::random(1, 4) });
+    let steps = [first, second, (20, jump), (1, Action::Night { seconds: DAY }), (300, Action::Spend { gateway: 1 })];
+    check(Schedule::fixed(steps), &[Trial::ServedTickets]);
 }
 
 #[test]
-fn a_signer_that_is_restored_beside_a_lagging_node_signs_no_deposit_twice() {
+fn a_restored_signer_signs_no_deposit_twice_even_beside_a_lagging_node() {
     let lag = Action::Fault { target: Target::Signer(0), fault: Fault::Node(NodeFault::Lagging(29)), seconds: 20 };
     let restore = Action::Restore { signer: 0, age: 0, loses_share_backup: false };
     let cheat = Action::CheatAsBuyer { signers: 0b011 };
-    let steps = vec![(120, cheat), (45, lag), (0, restore), (60, cheat)];
-    check(Schedule { steps, ..Schedule::random(1, 4) });
+    for fault in [vec![(100, restore)], vec![(100, lag), (0, restore)]] {
+        let steps = [vec![(120, cheat)], fault, vec![(60, cheat)]].concat();
+        check(Schedule::fixed(steps), &[Trial::Restores, Trial::SecondRequests]);
+    }
 }
 
-/// `NYM_SEEDS` months from `NYM_SEED` on, one on each processor. The first failure is shrunk.
+#[test]
+fn a_deposit_stays_used_after_its_ticketbook_has_expired() {
+    let steps = [(0, Action::CheatAsBuyer { signers: 255 }), (30, Action::Night { seconds: 12 * DAY })];
+    check(Schedule::fixed(steps), &[Trial::SecondRequests]);
+}
+
+#[test]
+fn a_provider_gains_nothing_by_asking_again_or_by_a_false_field() {
+    let again = [0, 90, 90].map(|seconds| (seconds, Action::CheatAsProvider { signers: 255 }));
+    let lies =
+        [Field::Count, Field::Serials, Field::Commitment, Field::Account].map(|field| (0, Action::Falsify(field)));
+    check(Schedule::fixed(again.into_iter().chain(lies)), &[Trial::SecondPayouts, Trial::FalsePayouts]);
+}
+
+#[test]
+fn tickets_are_kept_for_twenty_days() {
+    let nights = [(130, Action::Night { seconds: 4 * DAY }); 5];
+    check(Schedule::fixed([(0, Action::Spend { gateway: 0 })].into_iter().chain(nights)), &[Trial::ServedTickets]);
+}
+
+#[test]
+fn a_ticket_is_paid_although_two_signers_were_away_when_it_was_served() {
+    let [first, second] =
+        [0, 1].map(|signer| (0, Action::Fault { target: Target::Signer(signer), fault: Fault::Kill, seconds: 150 }));
+    let steps = [first, second, (5, Action::Spend { gateway: 0 }), (200, Action::OrderAtProxy)];
+    check(Schedule::fixed(steps), &[Trial::ServedTickets, Trial::Orders]);
+}
+
+/// `NYM_SEEDS` months from `NYM_SEED` on, one on each processor. The first failure is shrunk. A run of `MIN_MONTHS` or more must put each
+/// promise to the test.
 #[test]
 #[ignore = "simulates many months: scripts/test --all"]
 fn many_months() {
+    const MIN_MONTHS: u64 = 50;
+    let totals = Mutex::new(Trials::new());
     let (first, failures) = (setting("NYM_SEED").unwrap_or(1), Mutex::new(Vec::new()));
     let (next, end) = (AtomicU64::new(first), first + setting("NYM_SEEDS").unwrap_or(200));
     let work = |worker: usize| {
@@ -178,6 +233,9 @@ fn many_months() {
             let result =
                 events.rfind("\nfailed ").or(events.rfind("passed: ")).map_or("", |start| events[start..].trim());
             println!("seed {seed}, {} members, {} dishonest: {result}", schedule.members, schedule.dishonest);
+            for (trial, count) in trials(&events) {
+                *totals.lock().unwrap().entry(trial).or_default() += count;
+            }
             failures.lock().unwrap().extend(failure.map(|promise| (schedule, promise)));
         }
     };
@@ -188,5 +246,12 @@ fn many_months() {
     });
     if let Some((schedule, promise)) = failures.into_inner().unwrap().into_iter().next() {
         panic!("{}", report(schedule, &promise));
+    }
+    let (totals, months) = (totals.into_inner().unwrap(), end - first);
+    println!("{months} months: {totals:?}");
+    if months >= MIN_MONTHS {
+        use Trial::{Alerts, Ceremonies, Orders, Restores, SecondPayouts, SecondRequests, ServedTickets};
+        require(&totals, &[SecondRequests, SecondPayouts, Ceremonies, ServedTickets, Orders, Restores, Alerts]);
+        assert!(4 * totals[&Trial::RunsWithinModel] as u64 >= 3 * months, "too many months have left the threat model");
     }
 }

@@ -1,5 +1,5 @@
-//! What happens in a simulated month, as data. Every part of a schedule is a schedule too: the world leaves out an action that is not
-//! possible when its time comes, or that would exceed the threat model.
+//! What happens in a simulated month, as data. Every part of a random schedule is a schedule too: the world leaves out an action that
+//! is not possible when its time comes, or that would exceed the threat model.
 
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
@@ -24,6 +24,9 @@ pub struct Schedule {
     pub members: usize,
     /// The first so many members are dishonest.
     pub dishonest: usize,
+    /// Its author vouches for the threat model, so leaving out a step is a failure.
+    #[serde(default)]
+    pub is_fixed: bool,
     /// Each with the seconds that pass before it.
     pub steps: Vec<(u64, Action)>,
 }
@@ -56,6 +59,8 @@ pub enum Action {
     CheatAsProvider {
         signers: u8,
     },
+    /// A new provider serves a ticket, and asks all signers for a payout with one false field.
+    Falsify(Field),
     Fault {
         target: Target,
         fault: Fault,
@@ -83,6 +88,18 @@ pub enum Action {
     Night {
         seconds: u64,
     },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Field {
+    /// The proposal pays for more tickets than the request lists.
+    Count,
+    /// The request lists its ticket twice.
+    Serials,
+    /// The proposal commits to other tickets than the request lists.
+    Commitment,
+    /// The proposal pays another account than the request names.
+    Account,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,6 +142,11 @@ pub fn tolerated(members: usize, threshold: usize) -> usize {
 }
 
 impl Schedule {
+    /// With three honest members.
+    pub fn fixed(steps: impl IntoIterator<Item = (u64, Action)>) -> Self {
+        Self { seed: 1, members: 3, dishonest: 0, is_fixed: true, steps: steps.into_iter().collect() }
+    }
+
     /// Of ten seeds, five have three members, four have four, and one has seven.
     pub fn random(seed: u64, days: u64) -> Self {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed);
@@ -156,7 +178,7 @@ impl Schedule {
                 Action::Night { seconds },
             ));
         }
-        Self { seed, members, dishonest, steps }
+        Self { seed, members, dishonest, is_fixed: false, steps }
     }
 
     /// A shorter schedule that `fails` too. It drops runs of steps, first long ones and then single steps.

@@ -35,6 +35,7 @@ pub struct World {
     /// The members that it began with, and how many of the first are dishonest.
     pub founders: usize,
     pub dishonest: usize,
+    pub is_fixed: bool,
     pub gateways: Vec<Gateway>,
     pub proxy: Proxy,
     pub buyers: Rc<Buyers>,
@@ -54,6 +55,7 @@ impl World {
             world.pass(Duration::from_secs(*seconds)).await;
             let is_done = world.perform(*action).await;
             event!("{action:?}{}", if is_done { "" } else { " is left out" });
+            assert!(is_done || !schedule.is_fixed, "a fixed schedule is played whole: {action:?} is left out");
         }
         world.end_faults(Duration::MAX).await;
         world.check_recovery().await;
@@ -93,6 +95,7 @@ impl World {
             signers,
             founders: schedule.members,
             dishonest: schedule.dishonest,
+            is_fixed: schedule.is_fixed,
             gateways,
             faults: Vec::new(),
             losses: BTreeMap::new(),
@@ -211,6 +214,9 @@ impl World {
                         adversary.lock().await.redeem(&buyers, signers).await.map_err(|error| error.to_string())
                     )
                 });
+            }
+            Action::Falsify(field) => {
+                return adversary.lock().await.falsify(field, &buyers, &self.internet.chain).await.is_ok();
             }
             Action::Fault { target, fault, seconds } => return self.begin_fault(target, fault, seconds).await,
             Action::Halt { seconds } => return self.halt(seconds),

@@ -9,10 +9,10 @@ use rand::seq::{IteratorRandom, SliceRandom};
 use rand::{Rng, SeedableRng};
 use serde_json::json;
 
-use super::Row;
 use super::bounds::{Bounds, Verdict, delegations, ensure, stakers_can_leave};
 use super::messages::{Draw, Kind, Schemas};
 use super::network::{DAY, HONEST_NODES, Network, PLEDGE, PRICE, account, operator};
+use super::{Row, permitted};
 
 const ROUNDS: usize = 4;
 const PROPOSALS_IN_A_ROUND: usize = 6;
@@ -74,6 +74,7 @@ impl<'a> Game<'a> {
 
     pub fn play(mut self) -> Verdict {
         self.explore()?;
+        permitted::check(self.row, self.direct.iter().map(|kind| self.schemas.name(*kind)))?;
         let recovery = self.rng.gen_range(0..ROUNDS);
         for round in 0..ROUNDS {
             self.round(matches!(self.row, Row::Servers(_)) && round == recovery)?;
@@ -95,6 +96,10 @@ impl<'a> Game<'a> {
             self.pay_honestly(&account("adversary"))?;
         }
         self.send_some(&kinds)?;
+        if matches!(self.row, Row::Staker | Row::Provider) {
+            // Some messages are open only while a request is queued.
+            self.explore()?;
+        }
         for kind in self.proposable.iter().copied().choose_multiple(&mut self.rng, PROPOSALS_IN_A_ROUND) {
             self.propose(kind)?;
         }

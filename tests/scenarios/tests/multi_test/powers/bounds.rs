@@ -50,8 +50,11 @@ struct Facts {
 
 impl Facts {
     fn read(network: &Network) -> Result<Self, String> {
-        let solvency = network.query("mixnet", &json!({"get_solvency": {}}));
-        let reward_pool = number(&solvency["balance"]["amount"]).checked_sub(number(&solvency["owed"]["amount"]));
+        let (balance, owed) = (network.balance(&network.address("mixnet")), stakes(network));
+        let reward_pool = balance.checked_sub(owed);
+        // The contract pays rewards only from what it believes that it does not owe.
+        let admitted = number(&network.query("mixnet", &json!({"get_solvency": {}}))["owed"]["amount"]);
+        ensure(admitted >= owed, || format!("the mixnet contract owes {owed}, and counts only {admitted}"))?;
         let grants = (1..=network.stored("vesting", b"key").as_u64().unwrap())
             .map(|id| number(&network.stored("vesting", &[b"\0\x03blc".as_slice(), &id.to_be_bytes()[4..]].concat())));
         let (granted, held) = (grants.fold(0, u128::saturating_add), network.balance(&network.address("vesting")));
@@ -63,7 +66,7 @@ impl Facts {
         Ok(Self {
             deposits: network.balance(&network.address("ecash")),
             swept: network.stored("ecash", b"total_swept").as_str().map_or(0, |amount| amount.parse().unwrap()),
-            reward_pool: reward_pool.ok_or_else(|| format!("the mixnet contract is insolvent: {solvency}"))?,
+            reward_pool: reward_pool.ok_or_else(|| format!("the mixnet contract owes {owed} and holds {balance}"))?,
             staying: bonds.iter().filter(stays).count() as u128,
             administration: json!([
                 Vec::from_iter(network.contracts.keys().map(|name| network.wasm_admin(name))),
@@ -72,6 +75,29 @@ impl Facts {
             ]),
             time_earned: network.transition()["epoch_end"].as_u64().unwrap().min(network.now()),
         })
+    }
+}
+
+/// The stakes on all nodes that were ever bonded, and those that wait for the end of the epoch.
+fn stakes(network: &Network) -> u128 {
+    let mut sum = 0;
+    for node_id in 1..=network.stored("mixnet", b"nic").as_u64().unwrap() {
+        let answer = network.query("mixnet", &json!({"get_node_rewarding_details": {"node_id": node_id}}));
+        if let Some(node) = answer["rewarding_details"].as_object() {
+            sum += number(&node["operator"]) + number(&node["delegates"]);
+        }
+    }
+    let mut after = Value::Null;
+    loop {
+        let page = network.query("mixnet", &json!({"get_pending_epoch_events": {"start_after": after}}));
+        let events = list(&page["events"]);
+        let Some(last) = events.last() else { return sum };
+        for (name, event) in events.iter().flat_map(|event| event["event"]["kind"].as_object().unwrap()) {
+            if ["delegate", "nym_node_pledge_more"].contains(&name.as_str()) {
+                sum += number(&event["amount"]["amount"]);
+            }
+        }
+        after = last["id"].clone();
     }
 }
 

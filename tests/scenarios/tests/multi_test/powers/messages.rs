@@ -46,6 +46,20 @@ impl Schemas {
         }
         Self { interfaces, kinds }
     }
+
+    /// The contract's name and the message's.
+    pub fn name(&self, kind: Kind) -> String {
+        let (index, message) = match kind {
+            Kind::Execute(index, message) => {
+                let schema = &self.interfaces[index]["execute"]["oneOf"][message];
+                (index, schema["required"][0].as_str().or(schema["enum"][0].as_str()).unwrap())
+            }
+            Kind::Migrate(index) => (index, "(migrate)"),
+            Kind::UpdateAdmin(index) => (index, "(wasm admin)"),
+            Kind::Transfer(index) => (index, "(transfer)"),
+        };
+        format!("{}.{message}", CONTRACTS[index].name)
+    }
 }
 
 /// Fills a schema with extreme values, and with those that mean something on this network.
