@@ -62,12 +62,12 @@ declare global {
   type Holdings = Record<"balance" | "vesting" | "staked" | "rewards", string>;
   type Movement = Record<"kind" | "description" | "amount" | "fee" | "reward", string> & Record<"counterparty" | "transaction" | "memo", string | null>
     & { time: number; node_id: number | null; change: Holdings };
-  type Statement = { since: string; until: string; opening: Holdings; closing: Holdings; rows: Movement[]; coverage: Coverage };
+  type Statement = { since: string; until: string; zone?: string; opening: Holdings; closing: Holdings; rows: Movement[]; coverage: Coverage };
   type DayFigures = Record<"date" | "pledged" | "delegated" | "operator_reward" | "delegator_reward", string> & { partial?: boolean; delegations: number };
   type NodeDay = DayFigures & { growth: number | null; roles: Record<string, number> };
   type NetworkDay = DayFigures & Record<"nodes" | "ticketbooks" | "tickets", number>;
-  /** `days` are those on which `yearly` rests. */
-  type Realised = Partial<Record<"yearly" | "days" | "roleShare" | "costChanges" | "costRises", number>>;
+  /** `days` are those on which `yearly` rests. `roleShare` includes standby, and `activeShare` does not. */
+  type Realised = Partial<Record<"yearly" | "days" | "roleShare" | "activeShare" | "costChanges" | "costRises", number>>;
   type RealisedYields = { until: string; costsSince?: number; nodes: Map<number, Map<number, Realised>> };
   type Day<Row> = { date: string; row?: Row };
 

@@ -102,7 +102,7 @@ may_install() { [ -z "${NYM_NO_INSTALL:-}" ] && [ "$(id -u)" = 0 ] && command -v
 need_cargo_tool() {
     local name=$1 version=$2 folder=${XDG_CACHE_HOME:-$HOME/.cache}/nym/tools/$1-$2
     export PATH=$folder/bin:$PATH
-    [[ $("$name" --version 2>/dev/null) != "$name $version"* ]] || return 0
+    [[ $("$name" --version 2>/dev/null || "$name" "${name#cargo-}" --version 2>/dev/null) != "$name $version"* ]] || return 0
     say "installing $name $version in $folder"
     if [ "${3:-}" = conda ] && command -v micromamba >/dev/null 2>&1; then
         ! micromamba create --quiet --yes --prefix "$folder" --channel conda-forge "$name=$version" >&2 || return 0

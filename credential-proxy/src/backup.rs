@@ -1,48 +1,128 @@
 //! Backups of the database. A backup gets its name only when it is complete, because an empty file opens as a new database.
+//!
+//! A backup is one file, so its hash is in a line after the last page, where SQLite and earlier releases do not look. The line also
+//! has the change counter of SQLite's header, which shows when an operator has edited the backup with SQLite.
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::internals::{Restoration, copy_private, create_private_folder, rename_without_replacing};
+use clap::Args;
+use nym_keyfiles::internals::{Restoration, copy_private, rename_without_replacing, sha256};
 use nym_keyfiles::{failed, folder_of};
-use nym_program::Exit;
+use nym_program::internals::repair_ownership;
+use nym_program::{Exit, Format};
+use serde_json::json;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 use tempfile::{NamedTempFile, TempDir};
 
 use crate::database::{self, Database};
 use crate::error::{Error, Result};
-use crate::service::lock;
-use crate::start_checks::STATE_FILES;
+use crate::service::{LOCK_FILE, lock};
+use crate::start_checks::{FILES, PARTS, check_start, table};
 
-/// Makes a backup the database of a proxy that is not running. Returns where the earlier files are now.
-pub(crate) async fn restore(file: &Path, folder: &Path, replace: bool) -> Result<Option<PathBuf>> {
-    File::open(file).map_err(failed("read", file))?;
-    if !replace && folder.join(database::FILE).exists() {
-        let advice = "stop its proxy, and pass --replace";
-        return Err(Error::setup(Exit::Input, format_args!("{} has a database: {advice}", folder.display())));
+/// Where SQLite's header has the change counter.
+const COUNTER_OFFSET: u64 = 24;
+/// The length of the line with the hash: `\nchanges COUNTER sha256 HASH\n`, with 8 and 64 hexadecimal digits.
+const HASH_LINE_BYTES: usize = 90;
+
+#[derive(Args)]
+pub(crate) struct Restore {
+    /// A file that `backup` wrote
+    file: PathBuf,
+    /// Replace the folder's database, which moves to `replaced-NUMBER` there
+    #[arg(long)]
+    replace: bool,
+    /// Check the backup in a temporary copy, and change nothing; the proxy may be running
+    #[arg(long)]
+    dry_run: bool,
+}
+
+impl Restore {
+    /// Makes the backup the database of a proxy that is not running.
+    pub(crate) async fn run(&self, folder: &Path, output: Format) -> Result<()> {
+        File::open(&self.file).map_err(failed("read", &self.file))?;
+        let restoration = Restoration::begin(folder, PARTS, self.dry_run)?;
+        if !self.replace && !self.dry_run && folder.join(database::FILE).exists() {
+            let advice = "stop its proxy, and pass --replace";
+            return Err(Error::setup(Exit::Input, format_args!("{} has a database: {advice}", folder.display())));
+        }
+        let _lock = (!self.dry_run && folder.join(LOCK_FILE).exists()).then(|| lock(folder)).transpose()?;
+        let has_hashes = self.stage(&restoration).await?;
+        let earlier = match self.dry_run {
+            true => Vec::new(),
+            false => restoration.commit(&table(folder), || repair_ownership(folder, &FILES))?,
+        };
+
+        let (file, folder) = (self.file.display(), folder.to_string_lossy());
+        let earlier = earlier.first().map(|place| place.to_string_lossy());
+        let text = match &earlier {
+            _ if self.dry_run => format!("{file} can be restored to {folder}; nothing was changed"),
+            Some(earlier) => format!("restored {file} to {folder}; the earlier files are in {earlier}"),
+            None => format!("restored {file} to {folder}"),
+        };
+        let json = json!({"folder": folder, "replaced": earlier, "has_hashes": has_hashes, "dry_run": self.dry_run});
+        output.print(text, &json);
+        Ok(())
     }
-    let folder = std::path::absolute(folder).map_err(failed("make", folder))?;
-    create_private_folder(&folder)?;
-    let _lock = lock(&folder)?;
-    let restoration = Restoration::begin(&folder)?;
-    let copy = restoration.staging().join(database::FILE);
-    copy_private(file, &copy)?;
-    if !is_complete(&copy).await.unwrap_or(false) {
-        return Err(Error::setup(Exit::Input, format_args!("{} is damaged or no backup of a proxy", file.display())));
+
+    /// Fills the staged copy and checks it. Returns whether the backup has a hash.
+    async fn stage(&self, restoration: &Restoration) -> Result<bool> {
+        let (file, copy) = (self.file.display(), restoration.staged().join(database::FILE));
+        copy_private(&self.file, &copy)?;
+        let matches_hash = if copy.exists() { take_hash(&copy).map_err(failed("check", &self.file))? } else { None };
+        if matches_hash == Some(false) || !is_complete(&copy).await.unwrap_or(false) {
+            return Err(Error::setup(Exit::Input, format_args!("{file} is damaged or no backup of a proxy")));
+        }
+        check_start(&restoration.staged()).map_err(|error| restoration.refusal(&self.file, error))?;
+        if matches_hash.is_none() {
+            tracing::warn!(
+                "{file} is of an earlier release or was edited, so it has no hash and some damage cannot be found"
+            );
+        }
+        Ok(matches_hash.is_some())
     }
-    Ok(restoration.finish(STATE_FILES, |_| false)?)
 }
 
 async fn is_complete(file: &Path) -> sqlx::Result<bool> {
     let mut connection = SqliteConnectOptions::new().filename(file).read_only(true).immutable(true).connect().await?;
     sqlx::query("SELECT count(*) FROM book_order").execute(&mut connection).await?;
-    let verdict: String = sqlx::query_scalar("PRAGMA quick_check(1)").fetch_one(&mut connection).await?;
+    let verdict: String = sqlx::query_scalar("PRAGMA integrity_check(1)").fetch_one(&mut connection).await?;
     connection.close().await?;
     Ok(verdict == "ok")
+}
+
+/// The start of the line with the hash, for the database as it is now.
+fn hash_label(file: &File) -> io::Result<String> {
+    let mut counter = [0; 4];
+    file.read_exact_at(&mut counter, COUNTER_OFFSET)?;
+    Ok(format!("\nchanges {:08x} sha256 ", u32::from_be_bytes(counter)))
+}
+
+fn append_hash(path: &Path) -> io::Result<()> {
+    let mut file = File::options().read(true).append(true).open(path)?;
+    let line = format!("{}{}\n", hash_label(&file)?, sha256(&file)?);
+    file.write_all(line.as_bytes())?;
+    file.sync_all()
+}
+
+/// Removes the line with the hash, and returns whether the database matches it. `None` if there is none for this state.
+fn take_hash(path: &Path) -> io::Result<Option<bool>> {
+    let file = File::options().read(true).write(true).open(path)?;
+    let length = file.metadata()?.len().saturating_sub(HASH_LINE_BYTES as u64);
+    if length < COUNTER_OFFSET {
+        return Ok(None);
+    }
+    let mut line = [0; HASH_LINE_BYTES];
+    file.read_exact_at(&mut line, length)?;
+    let Some(hash) = line.strip_prefix(hash_label(&file)?.as_bytes()) else { return Ok(None) };
+    let is_same = hash == format!("{}\n", sha256((&file).take(length))?).as_bytes();
+    file.set_len(length)?;
+    file.sync_all()?;
+    Ok(Some(is_same))
 }
 
 impl Database {
@@ -65,7 +145,7 @@ impl Database {
             .map_err(|error| {
                 Error::setup(Exit::Other, format_args!("cannot back up to {}: {error}", file.display()))
             })?;
-        copy.as_file().sync_all().map_err(write_error)?;
+        append_hash(copy.path()).map_err(write_error)?;
         // An exclusive rename is atomic on FAT too, which has no hard links.
         let renamed = match copy.into_temp_path().persist_noclobber(file) {
             Ok(()) => File::open(folder).and_then(|folder| folder.sync_all()),

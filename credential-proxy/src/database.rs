@@ -5,12 +5,12 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::time::Duration;
 
-use nym_io::database::Pool;
+use nym_io::database::{Pool, server_options, warn_of_network_file_system};
 use nym_keyfiles::internals::ServerFolder;
 use nym_keyfiles::{FolderFormat, failed, owner_only};
 use nym_program::Exit;
 use nyxd_client::machine_time;
-use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
+use sqlx::sqlite::{SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
 use sqlx::{Sqlite, query, query_as, query_scalar};
 
 use crate::error::{Error, Result};
@@ -101,7 +101,8 @@ impl Database {
             );
         }
         owner_only().create(true).append(true).open(&file).map_err(failed("write", &file))?;
-        let options = SqliteConnectOptions::new().filename(&file).journal_mode(SqliteJournalMode::Wal);
+        warn_of_network_file_system(&file);
+        let options = server_options(&file).journal_mode(SqliteJournalMode::Wal);
         let options = options.synchronous(SqliteSynchronous::Full).busy_timeout(Duration::from_secs(10));
         let pool = SqlitePoolOptions::new().max_connections(1).test_before_acquire(false).connect_with(options).await?;
         let database = Self(Pool::new(pool));
@@ -177,7 +178,7 @@ impl Database {
     }
 }
 
-fn expense(amount: u64) -> sqlx::query::Query<'static, Sqlite, sqlx::sqlite::SqliteArguments<'static>> {
+fn expense(amount: u64) -> sqlx::query::Query<'static, Sqlite, sqlx::sqlite::SqliteArguments> {
     query("INSERT INTO expense VALUES (?, ?)").bind(machine_time()).bind(i64::try_from(amount).unwrap_or(i64::MAX))
 }
 

@@ -1,19 +1,21 @@
 //! `doctor`: whether the proxy can sell. It pays nothing, and works beside a running proxy.
 
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::path::Path;
 
 use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_io::health::observe::{self, Process};
-use nym_io::health::{Check, Fact, Verdict};
+use nym_io::health::{Check, Fact, Report, Verdict};
 use nym_network::Network;
+use nym_program::internals::doctor::{self, Checks, Layout, Server};
 use nym_program::{Exit, Format};
-use serde_json::json;
+use nyxd_client::redacted;
 
 use crate::error::Result;
 use crate::service::{LOCK_FILE, Proxy};
-use crate::start_checks::check_start;
+use crate::start_checks::{check_start, table};
 use crate::transfers::{check_height, latest_height};
 use crate::{Config, Error};
 
@@ -21,34 +23,69 @@ const ROUTE: &str = "api/public/v1/health/checks";
 /// The bytes that should stay free.
 const DISK_RESERVE: u64 = 500_000_000;
 
+type Row = doctor::Row<Examined>;
+
+/// The proxy of a folder.
+struct Examined {
+    proxy: Proxy,
+    process: Process,
+}
+
 pub(crate) async fn run(folder: &Path, network: &Network, config: Config, output: Format) -> Result<()> {
-    let checks = start_verdict(folder, network, config).await?.diagnose().await;
-    let lines: Vec<_> = checks.iter().map(line).collect();
-    let with_ok = |check: &Check| {
-        let mut json = json!(check);
-        json["ok"] = json!(check.result != Verdict::Bad);
-        json
-    };
-    let ok = checks.iter().all(|check| check.result != Verdict::Bad);
-    output.print(lines.join("\n"), &json!({"ok": ok, "checks": Vec::from_iter(checks.iter().map(with_ok))}));
-    if ok { Ok(()) } else { Err(Error::setup(Exit::Other, "some checks have failed")) }
+    let folder = folder.to_owned();
+    let network = network.clone();
+    let has_passed = doctor::run(output, async move || Examined::open(&folder, &network, config).await).await?;
+    if has_passed { Ok(()) } else { Err(Error::setup(Exit::Other, "some checks have failed")) }
 }
 
-/// Scripts look for `BAD`, which the other servers call `FAILED`.
-fn line(check: &Check) -> String {
-    let mark = match check.result {
-        Verdict::Good => "ok",
-        Verdict::Unknown => "?",
-        Verdict::Doubtful => "warn",
-        Verdict::Bad => "BAD",
-    };
-    format!("{mark:5} {:8} {}", check.name, check.detail)
+impl Server for Examined {
+    const LAYOUT: Layout = Layout::Proxy;
+
+    fn report(&self) -> Option<&Report> {
+        self.process.report.as_ref()
+    }
+
+    fn table(&self) -> Vec<Row> {
+        // Scripts run `doctor` before a start, so a stopped proxy is no failure.
+        let result = if self.process.is_stopped() { Verdict::Doubtful } else { self.process.check.result };
+        vec![
+            Row::new("wallet", &["rpc"], async |own, checks| own.proxy.check_wallet(checks).await),
+            Row::new("signers", &["rpc"], async |own, checks| own.proxy.check_signers(checks).await),
+            Row::new("stock", &["rpc"], async |own, checks| own.proxy.check_stock(checks).await),
+            Row::new("url", &[], async |own, checks| checks.add(own.proxy.check_url())),
+            Row::known(Check { result, ..self.process.check.clone() }),
+            Row::new("files", &[], Self::check_files),
+            Row::new("disk", &[], async |own, checks| checks.add(own.proxy.disk().judge())),
+            Row::new("address", &[], Self::check_address).only_if(!self.process.is_stopped()),
+            Row::new("rpc", &[], Self::check_rpc),
+        ]
+    }
 }
 
-/// Fails where a start would, with the same error.
-async fn start_verdict(folder: &Path, network: &Network, config: Config) -> Result<Proxy> {
-    check_start(folder)?;
-    Proxy::open(folder, network, config).await
+impl Examined {
+    /// Fails where a start would, with the same error.
+    async fn open(folder: &Path, network: &Network, config: Config) -> Result<Self> {
+        check_start(folder)?;
+        let bound = SocketAddr::new(config.bind_address.ip(), config.port.unwrap_or(config.bind_address.port()));
+        let proxy = Proxy::open(folder, network, config).await?;
+        Ok(Self { proxy, process: Process::find(&folder.join(LOCK_FILE), bound, ROUTE).await })
+    }
+
+    async fn check_files(&self, checks: &mut Checks) {
+        checks.add(doctor::check_files(&self.proxy.folder, &table(&self.proxy.folder)));
+    }
+
+    async fn check_address(&self, checks: &mut Checks) {
+        if let Some(url) = &self.proxy.config.public_url {
+            let answer = observe::ask(&format!("{}/{ROUTE}", url.as_str().trim_end_matches('/'))).await;
+            checks.add(Fact::Address { address: url.to_string(), process: self.process.id(), answer }.judge());
+        }
+    }
+
+    async fn check_rpc(&self, checks: &mut Checks) {
+        let chain = &self.proxy.chain;
+        checks.add(doctor::check_rpc(&redacted(&chain.config().rpc_url), chain.latest_block()).await);
+    }
 }
 
 impl Proxy {
@@ -56,28 +93,7 @@ impl Proxy {
         Fact::Disk { free: nym_program::internals::free_space(&self.folder), reserve: DISK_RESERVE, takes_writes: None }
     }
 
-    async fn diagnose(&self) -> Vec<Check> {
-        let bound = self.config.bind_address;
-        let bound = SocketAddr::new(bound.ip(), self.config.port.unwrap_or(bound.port()));
-        let process = Process::find(&self.folder.join(LOCK_FILE), bound, ROUTE).await;
-        let mut checks = Vec::new();
-        let outcomes =
-            [("wallet", self.wallet().await), ("signers", self.signers().await), ("stock", self.stock().await)];
-        for (name, outcome) in outcomes.into_iter().chain([("url", Ok(self.public_url()))]) {
-            let (ok, detail) = outcome.unwrap_or_else(|error| (false, error.to_string()));
-            checks.push(Check::new(name, if ok { Verdict::Good } else { Verdict::Bad }, detail));
-        }
-        // Scripts run `doctor` before a start, so a stopped proxy is no failure.
-        let result = if process.is_stopped() { Verdict::Doubtful } else { process.check.result };
-        checks.extend([Check { result, ..process.check.clone() }, observe::files(&self.folder), self.disk().judge()]);
-        if let Some(url) = self.config.public_url.as_ref().filter(|_| !process.is_stopped()) {
-            let answer = observe::ask(&format!("{}/{ROUTE}", url.as_str().trim_end_matches('/'))).await;
-            checks.push(Fact::Address { address: url.to_string(), process: process.id(), answer }.judge());
-        }
-        checks
-    }
-
-    async fn wallet(&self) -> Result<(bool, String)> {
+    async fn check_wallet(&self, checks: &mut Checks) -> Result<()> {
         let (price, balance) = (self.price().await?, self.chain.balance(&self.address, &self.denom).await?);
         let deposits = balance.amount.u128() / u128::from(price.max(1));
         let mut is_unconfirmed = false;
@@ -103,24 +119,23 @@ impl Proxy {
             }
             _ => "",
         };
-        Ok((
-            advice.is_empty(),
-            format!("{} can pay {deposits} deposits of {price}{}{advice}", self.address, self.denom),
-        ))
+        let detail = format!("{} can pay {deposits} deposits of {price}{}{advice}", self.address, self.denom);
+        checks.add(good_if(advice.is_empty(), "wallet", detail));
+        Ok(())
     }
 
-    async fn signers(&self) -> Result<(bool, String)> {
+    async fn check_signers(&self, checks: &mut Checks) -> Result<()> {
         let generation = self.generation().await?;
-        let asking = generation.signers.iter().map(async |signer| {
-            let status = NymApiClient::over(self.http.clone(), signer.api.clone()).signer_status().await;
-            status.is_ok_and(|status| status.body.has_signing_keys && !status.body.signer_disabled)
+        let signers = generation.signers.iter().map(async |signer| {
+            let status = NymApiClient::over(self.http.clone(), signer.api.clone()).signer_status().await.ok();
+            let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);
+            (format!("{} ({})", signer.api, signer.owner), can_sign)
         });
-        let (ready, needed) =
-            (join_all(asking).await.into_iter().filter(|is_ready| *is_ready).count(), generation.threshold);
-        Ok((ready >= needed, format!("{ready} of {} are ready, {needed} are needed", generation.signers.len())))
+        checks.add(doctor::check_signers(&join_all(signers).await, generation.threshold));
+        Ok(())
     }
 
-    async fn stock(&self) -> Result<(bool, String)> {
+    async fn check_stock(&self, checks: &mut Checks) -> Result<()> {
         self.check_chain().await?;
         for paid in self.buyer.store.pending().await? {
             self.database.check_deposit(paid.deposit_id, &paid.signing_key).await?;
@@ -128,21 +143,24 @@ impl Proxy {
         let (stock, limit) = (self.database.stock().await?, self.units(self.config.daily_limit));
         let can_buy = stock.spent.saturating_add(self.price().await?) <= limit;
         let detail = format!("{} deposits; {} of {limit}{} spent in 24 hours", stock.free, stock.spent, self.denom);
-        Ok((stock.free > 0 || can_buy, detail))
+        checks.add(good_if(stock.free > 0 || can_buy, "stock", detail));
+        Ok(())
     }
 
-    fn public_url(&self) -> (bool, String) {
-        match &self.config.public_url {
-            Some(url) => match nym_ticketbooks::CredentialProxy::check_url(url.as_str()) {
-                Ok(url) => (true, url.into()),
-                Err(error) => (false, error.to_string()),
-            },
-            None => (
-                self.config.bind_address.ip().is_loopback(),
-                "only buyers on this machine are served: set --public-url for others".to_owned(),
-            ),
+    fn check_url(&self) -> Check {
+        match self.config.public_url.as_ref().map(|url| nym_ticketbooks::CredentialProxy::check_url(url.as_str())) {
+            Some(Ok(url)) => Check::new("url", Verdict::Good, url),
+            Some(Err(error)) => Check::new("url", Verdict::Bad, error),
+            None => {
+                let detail = "only buyers on this machine are served: set --public-url for others";
+                good_if(self.config.bind_address.ip().is_loopback(), "url", detail)
+            }
         }
     }
+}
+
+fn good_if(is_good: bool, name: &'static str, detail: impl Display) -> Check {
+    Check::new(name, if is_good { Verdict::Good } else { Verdict::Bad }, detail)
 }
 
 /// Whether a number of NYM is so large that as base units it would still pay for a deposit at this price.

@@ -56,8 +56,10 @@ struct Document;
 
 /// Serves until `stop`, and then lets requests under way finish.
 pub(crate) async fn serve(listener: TcpListener, proxy: Arc<Proxy>, stop: CancellationToken) {
-    let (router, places) = (router(proxy), Places::new(MAX_CONNECTIONS));
-    nym_io::accept::serve(listener, MAX_CONNECTIONS, stop.cancelled(), |stream, address, _| {
+    let router = router(proxy);
+    let max_connections = nym_io::open_files::max_connections(MAX_CONNECTIONS);
+    let places = Places::new(max_connections);
+    nym_io::accept::serve(listener, max_connections, stop.cancelled(), |stream, address, _| {
         let address = address.ip().to_canonical();
         // A reverse proxy on this machine names its client.
         let peer = if address.is_loopback() { Peer::Proxy } else { Peer::at(address) };
@@ -127,6 +129,7 @@ async fn metrics(State(proxy): Shared) -> Result<String> {
         ("shortage", "1 while no deposit can be bought", proxy.stocked.borrow().is_some().into()),
         ("transfers_suspended", "1 while --book-price is set but no transfers are offered", is_suspended.into()),
         ("disk_low", "1 while the disk is full or nearly so", is_disk_low.into()),
+        ("task_stalled", "1 while a task makes no progress", proxy.health.has(Cause::TaskStalled).into()),
         ("credit", "Ticketbooks that accounts can still order", credit),
         ("orders_issued", "Stored orders that are signed", issued),
         ("orders_failed", "Stored orders that have failed", failed),

@@ -5,7 +5,7 @@ use nyxd_client::internals::TimeBounds;
 use nyxd_client::machine_time;
 use serde::de::DeserializeOwned;
 use sqlx::sqlite::SqliteRow;
-use sqlx::{FromRow, Row, SqliteConnection, query, query_as, query_scalar};
+use sqlx::{AssertSqlSafe, FromRow, Row, SqliteConnection, query, query_as, query_scalar};
 
 use crate::database::{DAY, Database};
 use crate::error::{Error, Result};
@@ -164,7 +164,7 @@ impl Database {
                         failure as u16
                     ),
                 ] {
-                    query(&statement).bind(order).execute(&mut *change).await?;
+                    query(AssertSqlSafe(statement)).bind(order).execute(&mut *change).await?;
                 }
                 Ok(change.commit().await?)
             })

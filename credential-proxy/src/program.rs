@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand, value_parser};
-use nym_keyfiles::internals::ServerFolder;
+use nym_keyfiles::internals::{ServerFolder, undo_interrupted_restore};
 use nym_network::{Network, NetworkChoice, variable};
 use nym_program::internals::{OwnerGuard, keep_spare_space, make_room_for_start, repair_ownership};
 use nym_program::{Common, Exit};
@@ -13,8 +13,8 @@ use serde_json::json;
 use crate::database::{self, Database};
 use crate::error::Result;
 use crate::http::backends::MOST_BOOKS;
-use crate::service::LOCK_FILE;
-use crate::start_checks::{FILES, check_start};
+use crate::service::{LOCK_FILE, OPEN_FILES};
+use crate::start_checks::{FILES, PARTS, check_start, table};
 use crate::{Config, Error, Service, backup, doctor};
 
 /// Pays the deposits of ticketbooks, so that your users need no NYM and do not appear on the chain.
@@ -63,13 +63,7 @@ enum Command {
         file: PathBuf,
     },
     /// Make a backup the database of the stopped proxy
-    Restore {
-        /// A file that `backup` wrote
-        file: PathBuf,
-        /// Replace the folder's database, which moves to `replaced-NUMBER` there
-        #[arg(long)]
-        replace: bool,
-    },
+    Restore(backup::Restore),
 }
 
 /// The whole program.
@@ -97,22 +91,7 @@ impl Cli {
             tracing::warn!("this command does not use --config-env-file or --network: --folder selects the proxy");
         }
         match &self.command {
-            Command::Run(config) => {
-                let stop = nym_program::stop_signal().map_err(|error| Error::setup(Exit::Other, error))?;
-                repair_ownership(&self.folder, &FILES);
-                make_room_for_start(&self.folder);
-                check_start(&self.folder)?;
-                let mut network = self.network()?;
-                let service = Service::start(&self.folder, &network, config.clone()).await?;
-                // An operator's own variables may be secrets.
-                network.other_variables.clear();
-                ServerFolder::new(&self.folder, None).save_network(&network.to_env_text());
-                keep_spare_space(&self.folder);
-                nym_program::notify_systemd();
-                output.print(format_args!("serving {}", service.url()), &json!({"url": service.url()}));
-                stop.await;
-                service.stop().await;
-            }
+            Command::Run(config) => self.serve(config.clone()).await?,
             Command::Doctor(config) => doctor::run(&self.folder, &self.network()?, config.clone(), output).await?,
             Command::Voucher { books, count } => {
                 let codes = existing(&self.folder).await?.create_vouchers(*count, *books).await?;
@@ -120,17 +99,39 @@ impl Cli {
             }
             Command::Backup { file } => {
                 existing(&self.folder).await?.back_up(file).await?;
+                table(&self.folder).log_others();
                 output.print(format_args!("wrote {}", file.display()), &json!({"file": file.to_string_lossy()}));
             }
-            Command::Restore { file, replace } => {
-                let earlier = backup::restore(file, &self.folder, *replace).await?;
-                let (folder, earlier) = (self.folder.to_string_lossy(), earlier.as_deref().map(Path::to_string_lossy));
-                let note = earlier.as_ref().map(|earlier| format!("; the earlier files are in {earlier}"));
-                let text = format!("restored {} to {folder}{}", file.display(), note.unwrap_or_default());
-                output.print(text, &json!({"folder": folder, "replaced": earlier}));
-            }
+            Command::Restore(restore) => restore.run(&self.folder, output).await?,
         }
         Ok(())
+    }
+
+    async fn serve(&self, config: Config) -> Result<()> {
+        let stop = nym_program::stop_signal().map_err(|error| Error::setup(Exit::Other, error))?;
+        repair_ownership(&self.folder, &FILES);
+        make_room_for_start(&self.folder);
+        check_start(&self.folder)?;
+        let mut network = self.network()?;
+        nym_io::open_files::raise(OPEN_FILES);
+        let service = Service::start(&self.folder, &network, config).await?;
+        // An operator's own variables may be secrets.
+        network.other_variables.clear();
+        ServerFolder::new(&self.folder, None).save_network(&network.to_env_text());
+        keep_spare_space(&self.folder);
+        nym_program::notify_systemd();
+        self.common.output.print(format_args!("serving {}", service.url()), &json!({"url": service.url()}));
+        let failure = tokio::select! {
+            () = stop => None,
+            failure = service.failed() => Some(failure),
+        };
+        service.stop().await;
+        match failure {
+            Some(failure) => {
+                Err(Error::setup(Exit::Other, format_args!("{failure}, so this proxy has stopped: its log says why")))
+            }
+            None => Ok(()),
+        }
     }
 
     /// The one that is named, or else that of the environment, or else that of the last start.
@@ -149,6 +150,7 @@ impl Cli {
 
 /// Vouchers in a mistyped folder would be worthless.
 async fn existing(folder: &Path) -> Result<Database> {
+    undo_interrupted_restore(folder, PARTS)?;
     if let Err(error) = folder.join(database::FILE).metadata() {
         let advice = "pass its --folder, as the user that runs it";
         return Err(Error::setup(

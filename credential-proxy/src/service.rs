@@ -1,28 +1,35 @@
 //! Starting and stopping, and what all parts share.
 
-use std::net::SocketAddr;
+mod plan;
+
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use nym_admission::RateLimit;
 use nym_api_requests::KeyGeneration;
 use nym_api_requests::client::http_client;
 use nym_io::health::Live;
 use nym_io::net::TcpListener;
-use nym_keyfiles::{FileLock, Secret};
+use nym_io::open_files;
+use nym_io::supervisor::{Supervisor, idle};
+use nym_keyfiles::{FileLock, failed};
 use nym_network::Network;
 use nym_program::Exit;
 use nym_ticketbooks::{Buyer, HttpApis, Store};
-use nyxd_client::{AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient};
+use nyxd_client::{AccountId, QueryClient, QuorumContracts, SigningClient};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, Notify, Semaphore, watch};
 use tokio::time::{Instant, timeout};
-use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::database::Database;
+use self::plan::{Credentials, Plan};
+use crate::database::{self, Database};
 use crate::error::Result;
 use crate::stock::Spending;
 use crate::{Config, Error, http};
@@ -39,7 +46,8 @@ const MOST_REQUESTS: usize = 512;
 /// Requests that one address may make at once, and milliseconds between further ones. A gateway's clients share its address.
 const BURST: u32 = 60;
 const REQUEST_INTERVAL: u32 = 50;
-const SHORTEST_TOKEN: usize = 16;
+/// The open files that a proxy needs for a full port and its own requests.
+pub(crate) const OPEN_FILES: usize = 2048;
 /// How long the start waits for the first check of the offer. After that, the proxy repeats it in the background.
 const FIRST_OFFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The file stays in the folder after the proxy has stopped.
@@ -50,7 +58,8 @@ pub(crate) const PURCHASES_FILE: &str = "purchases.db";
 /// A running proxy. Dropping it stops it.
 pub struct Service {
     proxy: Arc<Proxy>,
-    stop: DropGuard,
+    supervisor: Supervisor,
+    stop: CancellationToken,
     _lock: FileLock,
 }
 
@@ -96,28 +105,63 @@ impl Service {
     /// # Errors
     /// An option, the folder or the address cannot be used; nothing was paid.
     pub async fn start(folder: &Path, network: &Network, config: Config) -> Result<Self, Error> {
-        let address = SocketAddr::new(config.bind_address.ip(), config.port.unwrap_or(config.bind_address.port()));
-        let mut proxy = Proxy::open(folder, network, config).await?;
+        let plan = Plan::new(network, config, Credentials::read()?)?;
+        let address = plan.listen_address();
+        DirBuilder::new().recursive(true).mode(0o700).create(folder).map_err(failed("make", folder))?;
+        database::check_folder(folder)?;
+        // Before the database is opened, which may migrate it.
         let lock = lock(folder)?;
+        let mut proxy = Proxy::open_planned(folder, plan).await?;
         let unusable = |error| Error::setup(Exit::Other, format_args!("cannot listen on {address}: {error}"));
         let listener = TcpListener::bind(address).await.map_err(unusable)?;
         let own = format!("http://{}", listener.local_addr().map_err(unusable)?);
         proxy.url = proxy.config.public_url.as_ref().map_or(own, |url| url.as_str().trim_end_matches('/').to_owned());
+        proxy.health.record(open_files::check(OPEN_FILES));
         let _ = timeout(FIRST_OFFER_TIMEOUT, Box::pin(proxy.update_offer())).await;
 
-        let (proxy, stop) = (Arc::new(proxy), CancellationToken::new());
-        proxy.tasks.spawn(http::serve(listener, proxy.clone(), stop.clone()));
+        let service = Self {
+            proxy: Arc::new(proxy),
+            supervisor: Supervisor::default(),
+            stop: CancellationToken::new(),
+            _lock: lock,
+        };
+        service.spawn_tasks(listener);
+        Ok(service)
+    }
+
+    /// Starts all lasting tasks.
+    fn spawn_tasks(&self, listener: TcpListener) {
+        let Self { proxy, supervisor, stop, .. } = self;
+        let serving = idle(http::serve(listener, proxy.clone(), stop.clone()));
+        let observer = proxy.clone();
+        let checking = supervisor.clone().watch_progress(move |fact| observer.health.observe(fact));
+        let checking = stop.clone().run_until_cancelled_owned(checking).map(drop);
+        proxy.tasks.spawn(
+            supervisor.clone().run_together(vec![("HTTP port", serving.boxed()), ("progress check", checking.boxed())]),
+        );
+
         // A purchase verifies signatures, and its future is not `Send`.
-        let (keeper, stopped) = (proxy.clone(), stop.clone());
-        proxy.tasks.spawn_blocking(move || {
-            let keeping = futures::future::join3(
-                Box::pin(keeper.keep_stock()),
-                Box::pin(keeper.keep_up()),
-                Box::pin(keeper.keep_offer_current()),
-            );
-            Handle::current().block_on(stopped.run_until_cancelled(keeping));
+        let proxy = proxy.clone();
+        let supervisor = supervisor.clone();
+        let stop = stop.clone();
+        self.proxy.tasks.spawn_blocking(move || {
+            let tasks = supervisor.run_together(vec![
+                ("deposits", proxy.keep_stock().map(drop).boxed_local()),
+                ("orders", proxy.keep_up().map(drop).boxed_local()),
+                ("transfer offer", proxy.keep_offer_current().map(drop).boxed_local()),
+            ]);
+            Handle::current().block_on(stop.run_until_cancelled(tasks));
         });
-        Ok(Self { proxy, stop: stop.drop_guard(), _lock: lock })
+    }
+
+    /// Names the first task that has ended or panicked, which none should. The proxy is then incomplete, and should be stopped.
+    pub fn failure(&self) -> Option<String> {
+        self.supervisor.failure()
+    }
+
+    /// Waits for a [failure](Self::failure).
+    pub async fn failed(&self) -> String {
+        self.supervisor.failed().await
     }
 
     /// The URL that buyers use.
@@ -135,10 +179,21 @@ impl Service {
 
     /// Lets requests under way finish, for a few seconds. Whatever is interrupted goes on at the next start.
     pub async fn stop(self) {
-        drop(self.stop);
+        self.begin_stop();
         self.proxy.tasks.close();
         let _late = timeout(GRACE, self.proxy.tasks.wait()).await;
         self.proxy.database.0.close().await;
+    }
+
+    fn begin_stop(&self) {
+        self.supervisor.begin_stop();
+        self.stop.cancel();
+    }
+}
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        self.begin_stop();
     }
 }
 
@@ -149,25 +204,13 @@ pub(crate) fn lock(folder: &Path) -> Result<FileLock> {
 }
 
 impl Proxy {
-    pub(crate) async fn open(folder: &Path, network: &Network, mut config: Config) -> Result<Self> {
-        let chain = QueryClient::from_network(network).map_err(|error| Error::setup(Exit::Network, error))?;
+    pub(crate) async fn open(folder: &Path, network: &Network, config: Config) -> Result<Self> {
+        Self::open_planned(folder, Plan::new(network, config, Credentials::read()?)?).await
+    }
+
+    async fn open_planned(folder: &Path, plan: Plan) -> Result<Self> {
+        let Plan { config, chain, contracts: QuorumContracts { ecash, dkg, .. }, address, denom, unit } = plan;
         let endpoints = nyxd_client::internals::single_clients(&chain);
-        let missing =
-            || Error::setup(Exit::Secret, "there is no wallet to pay with: set NYM_CREDENTIAL_PROXY_MNEMONIC");
-        let words = config.mnemonic.take().or(Secret::credential("mnemonic")?).ok_or_else(missing)?;
-        let key = AccountKey::from_mnemonic(words.expose(), 0, chain.prefix());
-        let key = key.map_err(|error| Error::setup(Exit::Secret, error))?;
-        config.http_auth_token = config.http_auth_token.or(Secret::credential("token")?);
-        if config.http_auth_token.as_ref().is_some_and(|token| token.expose().len() < SHORTEST_TOKEN) {
-            let advice = "make one with `openssl rand -hex 32`";
-            return Err(Error::setup(
-                Exit::Secret,
-                format_args!("the token needs {SHORTEST_TOKEN} characters: {advice}"),
-            ));
-        }
-        let (address, denom) = (key.address().clone(), &network.details.chain_details.mix_denom);
-        let contracts = QuorumContracts::of(network, SigningClient::new(chain.clone(), key));
-        let QuorumContracts { ecash, dkg, .. } = contracts.map_err(|error| Error::setup(Exit::Network, error))?;
         let no_http = |error| Error::setup(Exit::Other, error);
         let database = Database::open(folder).await?;
         let store =
@@ -184,8 +227,8 @@ impl Proxy {
             address,
             offers_transfers: AtomicBool::new(false),
             is_own_chain: AtomicBool::new(false),
-            denom: denom.base.clone(),
-            unit: 10_u64.saturating_pow(denom.display_exponent),
+            denom,
+            unit,
             http: http_client(PATIENCE).map_err(no_http)?,
             keys: Mutex::default(),
             spending: Mutex::default(),

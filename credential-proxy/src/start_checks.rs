@@ -1,44 +1,51 @@
-//! What a start checks in the folder before it uses the network.
+//! The table of a proxy's files, and what a start checks in them before it uses the network.
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 use nym_keyfiles::failed;
-use nym_keyfiles::internals::{INVENTORY_FILE, NETWORK_FILE, check_sqlite};
+use nym_keyfiles::internals::Rule::{Database, Pinned, Recorded, Saved, Written};
+use nym_keyfiles::internals::{INVENTORY_FILE, NETWORK_FILE, Parts, Rules, Table, undo_interrupted_restore};
 use nym_program::internals::{SPARE_FILE, check_access};
 
 use crate::database;
 use crate::error::Result;
 use crate::service::{LOCK_FILE, PURCHASES_FILE};
 
-/// All files of a proxy. A restore replaces those of [`STATE_FILES`].
-pub(crate) const FILES: [&str; 12] = [
-    database::FILE,
-    "proxy.db-wal",
-    "proxy.db-shm",
-    PURCHASES_FILE,
-    "purchases.db-wal",
-    "purchases.db-shm",
-    "purchases.db-stamp",
-    database::VERSION_FILE,
-    INVENTORY_FILE,
-    NETWORK_FILE,
-    LOCK_FILE,
-    SPARE_FILE,
-];
-pub(crate) const STATE_FILES: &[&str] = FILES.split_at(8).0;
+/// A proxy has its files in the folder itself.
+pub(crate) const PARTS: Parts = &[""];
 
-/// Does all checks of the folder that a start does. It changes nothing, and the proxy may be running. The wallet and the other
-/// settings are not in the folder: `Proxy::open` checks them.
+const ROWS: [(&str, Rules); 8] = [
+    (database::FILE, &[Saved, Recorded, Database, Written]),
+    (PURCHASES_FILE, &[Database, Written]),
+    ("purchases.db-stamp", &[Written]),
+    (database::VERSION_FILE, &[]),
+    (INVENTORY_FILE, &[Pinned]),
+    (NETWORK_FILE, &[Pinned]),
+    (SPARE_FILE, &[Pinned]),
+    (LOCK_FILE, &[Pinned, Written]),
+];
+
+/// The names in the table, which root gives to the folder's owner.
+pub(crate) static FILES: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    static NAMES: LazyLock<Vec<String>> = LazyLock::new(|| table(Path::new("")).names());
+    NAMES.iter().map(String::as_str).collect()
+});
+
+/// The folder may also hold an operator's own files, which stay as they are.
+pub(crate) fn table(folder: &Path) -> Table {
+    Table::new(&[Pinned]).with_part(PARTS[0], folder, &ROWS)
+}
+
+/// Undoes an interrupted restore, and does all checks of the folder that a start does. The proxy may be running. The wallet and the
+/// other settings are not in the folder: `Proxy::open` checks them.
 pub(crate) fn check_start(folder: &Path) -> Result<()> {
-    let is_written = |name: &&str| name.contains(".db") || *name == LOCK_FILE;
-    let mut written = vec![folder.to_owned()];
-    written.extend(FILES.into_iter().filter(is_written).map(|name| folder.join(name)));
+    undo_interrupted_restore(folder, PARTS)?;
+    let (files, mut written) = (table(folder), vec![folder.to_owned()]);
+    written.extend(files.paths(Written));
     check_access(folder, &written).map_err(failed("use", folder))?;
     database::check_folder(folder)?;
-    for name in [database::FILE, PURCHASES_FILE] {
-        check_sqlite(&folder.join(name))?;
-    }
-    Ok(())
+    Ok(files.check_databases()?)
 }
 
 #[cfg(test)]

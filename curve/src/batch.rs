@@ -29,7 +29,7 @@ impl<'a> PairingBatch<'a> {
         Self { fixed: fixed.iter().map(|point| (*point, Vec::new(), Vec::new())).collect(), loose: Vec::new() }
     }
 
-    /// Multiplies by e(weight·p, fixed[position]).
+    /// Multiplies by `e(weight·p, fixed[position])`.
     ///
     /// # Panics
     /// If there is no fixed point at `position`.

@@ -27,7 +27,7 @@ export function readHelp(help, isProgram) {
     return entries.length && !["Options", "Arguments"].includes(title) ? [`**${title}**`, ...entries] : entries;
   });
   return {
-    blocks: [...about.trim().split("\n\n").map((paragraph) => prose(paragraph)), codeBlock("text", usage.replace(/^(Usage: | {7})/gm, "")), ...rest],
+    blocks: [...about.trim().split("\n\n").map((paragraph) => (paragraph.startsWith("Example") ? codeBlock("text", paragraph) : prose(paragraph))), codeBlock("text", usage.replace(/^(Usage: | {7})/gm, "")), ...rest],
     subcommands: names.filter((name) => name !== "help"),
   };
 }

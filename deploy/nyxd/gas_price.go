@@ -64,6 +64,7 @@ func newApp(logger log.Logger, db dbm.DB, trace io.Writer, options servertypes.A
 // FinalizeBlock measures the load. Only transactions that have paid the current price count: a waiting one may never pay, and a
 // proposer can fill its own blocks with others.
 func (a *pricedApp) FinalizeBlock(request *abci.RequestFinalizeBlock) (*abci.ResponseFinalizeBlock, error) {
+	observeBlockTime(request.Time)
 	response, err := a.WasmApp.FinalizeBlock(request)
 	if err != nil {
 		return response, err

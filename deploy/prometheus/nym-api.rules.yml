@@ -49,7 +49,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "signer {{ $labels.instance }} cannot work: {{ $labels.cause }}"
-          what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; share_missing: restore the key share that its log names; second_copy: stop this process, unless it is meant to take over"
+          what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; share_missing: restore the key share that its log names; records_missing: bring back the signers that its log names, or remove those that are gone for good; second_copy: stop this process, unless it is meant to take over; task_stalled: check the disk and restart it"
           runbook: "docs/troubleshooting.md#a-signer-is-down-or-cannot-work"
       - alert: ClocksDiffer
         expr: nym_api_quorum_signers_other_time > 0
@@ -81,7 +81,7 @@ groups:
         labels: { severity: notice }
         annotations:
           summary: "{{ $labels.instance }} cannot tell of some earlier deposits whether they are used, and refuses them"
-          what_to_do: "start the signers of the previous key; if they are gone for good, see believe_fewer_former_signers in the manual"
+          what_to_do: "start the signers of the previous key; if they are gone for good, remove them from the group and read the runbook"
           runbook: "docs/troubleshooting.md#a-key-share-or-a-record-is-missing"
       - alert: NoKeysInService
         expr: nym_api_keys_in_service_epoch < 0
@@ -112,6 +112,29 @@ groups:
         annotations:
           summary: "the validators are voting on a proposal, which can replace any contract"
           what_to_do: "nym-cli quorum proposals lists it; if it is unexpected, warn the validators and the stakers"
+          runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
+      - alert: ProposalReachesStakes
+        # Each proposal is announced when it opens and when it passes. ChainProposalOpen announces the validators' open ones.
+        expr: max by (proposal, state) (nym_api_pending_proposal{reaches_stakes="true"} unless nym_api_pending_proposal{voters="validators", state="open"})
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.proposal }} ({{ $labels.state }}) can reach stakes"
+          what_to_do: "nym-cli quorum proposals shows its effect and its earliest time; if it is unexpected, vote no or propose to cancel it, and warn the stakers"
+          runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
+      - alert: ProposalPending
+        expr: max by (proposal, state) (nym_api_pending_proposal{voters="quorum", reaches_stakes="false"})
+        labels: { severity: notice }
+        annotations:
+          summary: "{{ $labels.proposal }} ({{ $labels.state }}) waits for the members"
+          what_to_do: "nym-cli quorum proposals shows its effect; vote on it, or execute it after its delay"
+          runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
+      - alert: ProposalsUnread
+        expr: nym_api_pending_proposals_complete == 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} cannot read all pending proposals, so one may go unnoticed"
+          what_to_do: "its log has the reason; until that is repaired, check nym-cli quorum proposals with another RPC node"
           runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
       - alert: WrongPartsFromSigners
         expr: increase(nym_api_bad_signature_parts_total[15m]) > 0 or increase(nym_api_bad_shard_segments_total[15m]) > 0

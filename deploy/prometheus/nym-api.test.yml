@@ -23,7 +23,7 @@ tests:
           - exp_labels: { severity: page, instance: one, cause: disk }
             exp_annotations:
               summary: "signer one cannot work: disk"
-              what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; share_missing: restore the key share that its log names; second_copy: stop this process, unless it is meant to take over"
+              what_to_do: "disk: make room; clock: set it; node_silent, node_behind: repair its RPC node; share_missing: restore the key share that its log names; records_missing: bring back the signers that its log names, or remove those that are gone for good; second_copy: stop this process, unless it is meant to take over; task_stalled: check the disk and restart it"
               runbook: "docs/troubleshooting.md#a-signer-is-down-or-cannot-work"
       - eval_time: 8m
         alertname: ClocksDiffer
@@ -65,6 +65,57 @@ tests:
             exp_annotations:
               summary: "the validators are voting on a proposal, which can replace any contract"
               what_to_do: "nym-cli quorum proposals lists it; if it is unexpected, warn the validators and the stakers"
+              runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
+  - interval: 1m
+    input_series:
+      - series: 'nym_api_pending_proposal{instance="one", proposal="proposal 7", voters="quorum", state="open", reaches_stakes="true"}'
+        values: "_x5 1x4 stale"
+      - series: 'nym_api_pending_proposal{instance="one", proposal="proposal 7", voters="quorum", state="passed", reaches_stakes="true"}'
+        values: "_x10 1x19 stale"
+      - series: 'nym_api_pending_proposal{instance="two", proposal="proposal 7", voters="quorum", state="passed", reaches_stakes="true"}'
+        values: "_x10 1x19 stale"
+      - series: 'nym_api_pending_proposal{instance="one", proposal="proposal 8", voters="quorum", state="open", reaches_stakes="false"}'
+        values: "_x5 1x30"
+      - series: 'nym_api_pending_proposal{instance="one", proposal="chain proposal 3", voters="validators", state="open", reaches_stakes="true"}'
+        values: "1x35"
+      - series: 'nym_api_pending_proposals_complete{instance="one"}'
+        values: "0 1x9 0x24"
+    alert_rule_test:
+      - { eval_time: 4m, alertname: ProposalReachesStakes, exp_alerts: [] }
+      - { eval_time: 4m, alertname: ProposalPending, exp_alerts: [] }
+      - { eval_time: 25m, alertname: ProposalsUnread, exp_alerts: [] }
+      - { eval_time: 30m, alertname: ProposalReachesStakes, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: ProposalReachesStakes
+        exp_alerts:
+          - exp_labels: { severity: page, proposal: proposal 7, state: open }
+            exp_annotations:
+              summary: "proposal 7 (open) can reach stakes"
+              what_to_do: "nym-cli quorum proposals shows its effect and its earliest time; if it is unexpected, vote no or propose to cancel it, and warn the stakers"
+              runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
+      - eval_time: 10m
+        alertname: ProposalReachesStakes
+        exp_alerts:
+          - exp_labels: { severity: page, proposal: proposal 7, state: passed }
+            exp_annotations:
+              summary: "proposal 7 (passed) can reach stakes"
+              what_to_do: "nym-cli quorum proposals shows its effect and its earliest time; if it is unexpected, vote no or propose to cancel it, and warn the stakers"
+              runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
+      - eval_time: 5m
+        alertname: ProposalPending
+        exp_alerts:
+          - exp_labels: { severity: notice, proposal: proposal 8, state: open }
+            exp_annotations:
+              summary: "proposal 8 (open) waits for the members"
+              what_to_do: "nym-cli quorum proposals shows its effect; vote on it, or execute it after its delay"
+              runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
+      - eval_time: 26m
+        alertname: ProposalsUnread
+        exp_alerts:
+          - exp_labels: { severity: page, instance: one }
+            exp_annotations:
+              summary: "one cannot read all pending proposals, so one may go unnoticed"
+              what_to_do: "its log has the reason; until that is repaired, check nym-cli quorum proposals with another RPC node"
               runbook: "docs/troubleshooting.md#an-unexpected-proposal-is-open"
   - interval: 1m
     input_series:

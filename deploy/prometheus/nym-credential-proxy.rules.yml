@@ -33,6 +33,14 @@ groups:
           summary: the credential proxy has less than 500 MB of free disk space
           what_to_do: Make room on the disk of its folder, because it cannot sell without writing.
           runbook: "docs/troubleshooting.md#a-credential-proxy-does-not-sell"
+      - alert: CredentialProxyTaskStalled
+        expr: nym_credential_proxy_task_stalled == 1
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: a task of the credential proxy has stopped making progress
+          what_to_do: Its log names the task. Check that the disk works, and restart the proxy.
+          runbook: "docs/troubleshooting.md#a-credential-proxy-does-not-sell"
       - alert: CredentialProxyOrdersWait
         expr: nym_credential_proxy_orders_pending > 0 and delta(nym_credential_proxy_orders_issued[15m]) <= 0
         for: 15m

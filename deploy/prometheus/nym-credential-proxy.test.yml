@@ -9,6 +9,7 @@ tests:
       - { series: nym_credential_proxy_shortage, values: 0x40 1x50 }
       - { series: nym_credential_proxy_transfers_suspended, values: 0x40 1x50 }
       - { series: nym_credential_proxy_disk_low, values: 0x40 1x50 }
+      - { series: nym_credential_proxy_task_stalled, values: 0x40 1x50 }
       - { series: 'up{job="nym-credential-proxy"}', values: 1x80 0x10 }
     promql_expr_test:
       - expr: ALERTS
@@ -21,4 +22,5 @@ tests:
           - { labels: '{alertname="CredentialProxyCannotBuy"}', value: 1 }
           - { labels: '{alertname="CredentialProxyTransfersSuspended"}', value: 1 }
           - { labels: '{alertname="CredentialProxyDiskNearlyFull"}', value: 1 }
+          - { labels: '{alertname="CredentialProxyTaskStalled"}', value: 1 }
           - { labels: '{alertname="CredentialProxyOrdersWait"}', value: 1 }

@@ -24,7 +24,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "node {{ $labels.instance }} has a fault: {{ $labels.cause }}"
-          what_to_do: "disk: make room; unreachable: open its HTTP port; second_copy: correct the bond, or stop this copy"
+          what_to_do: "disk: make room; unreachable: open its HTTP port; second_copy: correct the bond, or stop this copy; task_stalled: check the disk and restart it"
           runbook: "docs/troubleshooting.md#a-node-is-down-or-gets-no-traffic"
       - alert: NodeDiskNearlyFull
         expr: nym_node_impaired{cause="disk_low"} == 1

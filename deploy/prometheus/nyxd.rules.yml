@@ -53,6 +53,22 @@ groups:
           summary: "validator {{ $labels.instance }} has signed no block since it started"
           what_to_do: "check whether it is jailed, still syncs or has another key; if it is no validator, remove its label `role` in prometheus.yml"
           runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
+      - alert: ClockBehind
+        expr: nyxd_block_time_ahead_seconds{job="nyxd"} > 5
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: "the clock of {{ $labels.instance }} is behind the validators'"
+          what_to_do: "synchronise it: at 60 s nyxd stops following the chain until it is restarted"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
+      - alert: ClockNotSynchronised
+        expr: node_timex_sync_status{job="node-exporter"} == 0
+        for: 15m
+        labels: { severity: notice }
+        annotations:
+          summary: "nothing synchronises the clock of {{ $labels.instance }}"
+          what_to_do: "start systemd-timesyncd or chrony"
+          runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
       - alert: FewPeers
         # The series appears with the first peer.
         expr: (cometbft_p2p_peers{job="nyxd"} or on (instance) 0 * (up{job="nyxd"} == 1)) < 2

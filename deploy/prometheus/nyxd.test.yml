@@ -106,3 +106,27 @@ tests:
               summary: "nyxd sentry has fewer than two peers"
               what_to_do: "check p2p.persistent_peers, and that port 26656 is open"
               runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
+  # A clock loses its source, and from the tenth minute on two seconds a minute. Another node is catching up.
+  - interval: 30s
+    input_series:
+      - { series: 'nyxd_block_time_ahead_seconds{job="nyxd", instance="slow"}', values: "-6x19 -6+1x80" }
+      - { series: 'nyxd_block_time_ahead_seconds{job="nyxd", instance="syncing"}', values: "-90000+900x99" }
+      - { series: 'node_timex_sync_status{job="node-exporter", instance="slow"}', values: "1x19 0x80" }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: ClockBehind, exp_alerts: [] }
+      - eval_time: 17m
+        alertname: ClockBehind
+        exp_alerts:
+          - exp_labels: { severity: page, job: nyxd, instance: slow }
+            exp_annotations:
+              summary: "the clock of slow is behind the validators'"
+              what_to_do: "synchronise it: at 60 s nyxd stops following the chain until it is restarted"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"
+      - eval_time: 26m
+        alertname: ClockNotSynchronised
+        exp_alerts:
+          - exp_labels: { severity: notice, job: node-exporter, instance: slow }
+            exp_annotations:
+              summary: "nothing synchronises the clock of slow"
+              what_to_do: "start systemd-timesyncd or chrony"
+              runbook: "docs/troubleshooting.md#the-chain-halts-or-a-validator-fails"

@@ -26,7 +26,7 @@ scrape_configs:
       credentials: "the proxy's NYM_CREDENTIAL_PROXY_AUTH_TOKEN"
     static_configs:
       - targets: ["127.0.0.1:8090"]
-  # Free disk space, from Prometheus's node exporter.
+  # Free disk space and the clock's state, from Prometheus's node exporter.
   - job_name: node-exporter
     static_configs:
       - targets: ["127.0.0.1:9100"]

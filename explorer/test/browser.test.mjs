@@ -5,5 +5,6 @@ import "./browser/details.mjs";
 import "./browser/hops.mjs";
 import "./browser/hostile.mjs";
 import "./browser/served.mjs";
-// This one comes last, because it moves the clock by days.
+// These come last, because they move the clock by days.
 import "./browser/history.mjs";
+import "./browser/governance.mjs";

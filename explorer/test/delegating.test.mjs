@@ -122,6 +122,9 @@ test("the search finds a node by its name, and its page has the operator's words
   const page = await visit(t, `#/search/${encodeURIComponent("@a1")}`, { settings });
   await shows(page.locator("h1"), `Node 7 “${NAME.replace("\u202e", "\ufffd")}”`);
   await shows(part(page, "Profile and yield"), ...Object.values(ABOUT));
+  await go(page, "#/");
+  await shows(part(page, "Node roles in this epoch"), `Node 7 “${NAME.replace("\u202e", "\ufffd")}”`);
+  await go(page, "#/node/7");
   assert.equal(await page.locator('main :is(img, a:not([href^="#/"]))').count(), 0);
 });
 
@@ -131,9 +134,13 @@ test("a phone shows stake, margin, yields, role and score, and a laptop its whol
   await shows(list, "Cost changes");
   await fitsWindow(page);
   const frame = await list.locator(".scrolls").boundingBox();
-  for (const name of ["Stake", "Margin", "Yield", "Realised", "In role", "Cost changes", "Role", "Score"]) {
-    const { x, width } = await list.locator(`th[data-head="${name}"]`).boundingBox();
-    assert.ok(x + width <= frame.x + frame.width, `${name} ends at ${x + width}`);
+  for (const name of ["Stake", "Margin", "Yield", "Realised", "Active", "Cost changes", "Role", "Score"]) {
+    for (const tag of ["th", "td"]) {
+      const { x, width } = await list.locator(`${tag}[data-head="${name}"]`).first().boundingBox();
+      assert.ok(x + width <= frame.x + frame.width, `${name} ends at ${x + width}`);
+    }
+    const label = await list.locator(`td[data-head="${name}"]`).first().evaluate((cell) => getComputedStyle(cell, "::before").content);
+    assert.equal(label, name === "Role" ? "none" : `"${name}"`);
   }
   await page.setViewportSize({ width: 1366, height: 768 });
   assert.equal(await list.locator(".scrolls").evaluate((frame) => frame.scrollWidth - frame.clientWidth), 0);
@@ -163,8 +170,8 @@ test("nym-cli lists the same names, countries, saturations and yields", async (t
 test("scores lower the yield as in the contract, and a lying or silent nym-api leaves the list standing", async (t) => {
   const answering = (json) => (page) => page.route(`**/${PROFILES}`, (route) => json && route.fulfill({ json, headers: { "access-control-allow-origin": "*" } }));
   const nodes = [
-    { node_id: 1, score: 73, performance: 73, history: [90, null, 73] },
-    { node_id: 2, name: { a: 1 }, country: "<b>", score: "x", performance: 1e9, history: 7 },
+    { node_id: 1, score: 73, performance: 73, history: [90, null, 73], exit_ports: "53,443", missing_ports: [22, 80] },
+    { node_id: 2, name: { a: 1 }, country: "<b>", score: "x", performance: 1e9, history: 7, exit_ports: 7, missing_ports: ["<b>"] },
     { node_id: 3, name: "W".repeat(1e6), history: Array(1e4).fill(-1) },
   ];
   const page = await visit(t, "#/nodes", { settings, before: answering({ days: ["2030-01-01", "2030-01-02", "2030-01-03"], nodes }) });
@@ -175,8 +182,11 @@ test("scores lower the yield as in the contract, and a lying or silent nym-api l
   assert.equal(first.score_history, "2030-01-01:0.90 2030-01-03:0.73");
   assert.equal(await page.locator(".history span").count(), 3);
   assert.deepEqual([second.name, second.country, second.score, second.expected_yield < 1, third.name.length], ["", "", "", true, 64]);
+  assert.equal(await page.getByText("Restricted exit").count(), 1);
   await page.getByLabel("Score from").fill("0.73");
   assert.deepEqual(await column(page, "Node"), ["Node 1"]);
+  const restricted = await visit(t, "#/node/1", { settings, before: answering({ days: [], nodes }) });
+  await shows(part(restricted, "Profile and yield"), "Exit ports53, 443 Restricted exit no port 22, 80");
   await shows(part(await visit(t, "#/nodes", { settings, before: answering(undefined) }), "Bonded nodes"), "1,000 of 1,000 nodes", "slow to answer");
 });
 

@@ -9,8 +9,9 @@ import { gzipSync } from "node:zlib";
 
 import { base64, fromHex, hex, sha256 } from "../web/read/bytes.js";
 import { csv, inNym } from "../web/read/csv.js";
-import { inWords, meaning } from "../web/read/proposals.js";
+import { inWords, meaning, reachesStakes } from "../web/read/proposals.js";
 import { Message, encode } from "../web/read/protobuf.js";
+import { SENTENCES, sentence } from "../web/read/sentences.js";
 import { taxCsv, totals } from "../web/read/statement.js";
 import { playKey } from "../web/wallet/play-key.js";
 
@@ -88,10 +89,12 @@ for (const { name, coverage, rows, ...files } of JSON.parse(readFileSync(join(im
 
 test("a tax file marks only what is missing within its days", () => {
   const coverage = { denom: "unym", first_height: 9, first_time: 5, time: 400_000, gaps: [{ from_time: 172_800, to_time: 172_900 }] };
-  const marks = (since, until) => taxCsv({ since, until, rows: [], coverage }, "paid").match(/missing-\d+/g);
+  const marks = (since, until, zone) => taxCsv({ since, until, zone, rows: [], coverage }, "paid").match(/missing-\d+/g);
   assert.deepEqual(marks("1970-01-01", "1970-01-02"), ["missing-5"]);
   assert.deepEqual(marks("1970-01-02", "1970-01-03"), ["missing-172900"]);
   assert.equal(marks("1970-01-04", "1970-01-05"), null);
+  assert.deepEqual(marks("1970-01-02", "1970-01-02", "America/New_York"), ["missing-172900"]);
+  assert.deepEqual(marks("1970-01-02", "1970-01-02", "Asia/Tokyo"), null);
 });
 
 test("a statement counts each reward once, and reconciles holding by holding", () => {
@@ -159,6 +162,30 @@ test("a proposal's text has every field, and no text passes for one", () => {
   assert.equal(words({ custom: 1 }), 'UNKNOWN MESSAGE {"custom":1}');
 });
 
+function messagesOf(contract) {
+  const { execute } = JSON.parse(readFileSync(join(web, `../../schema/${contract.replace("monitors", "network-monitors")}/api.json`), "utf8"));
+  return Object.assign({}, ...execute.oneOf.map(({ properties }) => properties));
+}
+
+// common/governance/src/actions/shared_cases.rs reads the same cases.
+test("a message has the effect and the reach that nym-cli gives it, and one without a case can reach stakes", () => {
+  const cases = JSON.parse(readFileSync(join(import.meta.dirname, "governance-cases.json"), "utf8"));
+  const nameOf = (address) => (address === "other" ? undefined : address);
+  const execute = (contract_addr, message) => ({ wasm: { execute: { contract_addr, msg: btoa(JSON.stringify(message)), funds: [] } } });
+  for (const [contract, message, reaches, effect] of cases) {
+    const words = inWords(execute(contract, message), nameOf, () => "");
+    assert.deepEqual([reachesStakes(execute(contract, message), nameOf), words.replace(/^[^:]+: | \(.*/g, "")], [reaches, effect], words);
+  }
+  for (const contract of Object.keys(SENTENCES)) {
+    for (const name of Object.keys(messagesOf(contract)).filter((name) => !cases.some(([its, message]) => its === contract && name in message))) {
+      assert.ok(reachesStakes(execute(contract, { [name]: {} }), nameOf), `${contract} ${name}`);
+    }
+  }
+  const others = [{ wasm: { migrate: {} } }, { wasm: { update_admin: {} } }, { custom: 1 }, execute("dkg", { trigger_reset: {}, other: {} }), { bank: { send: {} } }];
+  assert.deepEqual(others.map((message) => reachesStakes(message, nameOf)), [true, true, true, true, false]);
+  assert.equal(inWords(execute("multisig", { update_rules: { delay_secs: 259_261, voting_period_secs: 0 } }), nameOf), "multisig: change the rules of voting (delay: 3 days 1 min 1 s, voting period: 0 s)");
+});
+
 test("a move is described only for the mixnet contract, and only if it has one reading", () => {
   const source = '{"redelegate":{"node_id":1,"to_node_id":2,"amount":{"denom":"unym","amount":"1500000"}}}';
   assert.match(meaning("mixnet", btoa(source)), /^move stake .*\(node id: 1, to node id: 2, amount: 1\.5 NYM\)$/);
@@ -166,9 +193,29 @@ test("a move is described only for the mixnet contract, and only if it has one r
   for (const other of [source.replace(":2,", ':2,"to_node_id":3,'), "null", '"redelegate"', "{"]) assert.equal(meaning("mixnet", btoa(other)), undefined);
 });
 
+test("every sentence names a message of its contract's schema, and only fields of that message", () => {
+  for (const [contract, sentences] of Object.entries(SENTENCES)) {
+    const messages = messagesOf(contract);
+    for (const [name, wordings] of Object.entries(sentences)) {
+      assert.ok(messages[name], `${contract} ${name}`);
+      for (const [, field] of String(wordings).matchAll(/\{(\w+)\}/g)) assert.ok(field === "funds" || messages[name].properties[field], `${contract} ${name} ${field}`);
+    }
+  }
+});
+
+test("a call is put into a sentence only for the network's contracts, and the sender's values stay apart from it", () => {
+  const said = (contract, source) => sentence(contract, btoa(source), ["coins"])?.map((part) => (typeof part === "string" ? part : `<${part.value}>`)).join("");
+  assert.equal(said("mixnet", '{"delegate":{"node_id":4,"funds":"a million"}}'), "Delegate <coins> to <4>");
+  assert.equal(said("mixnet", '{"redelegate":{"node_id":1,"to_node_id":2,"amount":null}}'), "Move all stake from <1> to <2>");
+  assert.equal(said("dkg", '{"offer_admin":{"admin":"n1a"}}'), "Offer the dkg contract to <n1a>");
+  for (const name of ["delegate", "constructor"]) assert.equal(said("mixnet", `{"${name}":null}`), `Ask the mixnet contract for <${name}>`);
+  assert.equal(said(undefined, '{"delegate":{"node_id":4}}'), undefined);
+  for (const source of ['{"delegate":{"node_id":4,"node_id":5}}', '{"a":{},"b":{}}', '{"Send 5 NYM":{}}', '"delegate"', "[]", "{"]) assert.equal(said("mixnet", source), undefined, source);
+});
+
 test("new floors are described with their unit", () => {
   assert.match(meaning("mixnet", btoa('{"update_stake_floors":{"layer":"5000000","entry":"7","exit":"0"}}')),
-    /^set the least stake .* in base units.* \(layer: 5000000, entry: 7, exit: 0\)$/);
+    /^set the least stake .* in base units \(layer: 5000000, entry: 7, exit: 0\)$/);
 });
 
 test("only a rise of costs counts, within the contract's limits; moves are asked for from version 1.7.0", async () => {

@@ -6,7 +6,7 @@ import { base64, fromHex } from "../web/read/bytes.js";
 import { Message, encode } from "../web/read/protobuf.js";
 
 globalThis.location = new URL("file:///");
-const [{ chances }, { monthlyEarnings }, { beginsTooLate, realisedYields }, { breakdown, weakness }, { Refusal }, { roles, waiting }, { Reading, known }, { settings }] =
+const [{ chances }, { monthlyEarnings }, { realisedYields }, { betterNode, breakdown, weakness }, { Refusal }, { roles, waiting }, { Reading, known }, { settings }] =
   await Promise.all(["draw", "earnings", "history", "holdings", "http", "mixnet", "reading", "settings"].map((name) => import(`../web/read/${name}.js`)));
 Object.assign(settings, { rpc: new URL("http://127.0.0.1/"), history: location });
 const { shareOf, standing } = await import("../web/read/hops.js");
@@ -57,6 +57,7 @@ test("stake is pointed out for the worst reason, and not for what is unknown", (
     [undefined, {}, { budget: 0 }], [undefined, { roleShare: 0 }, { assigned: new Map([[1, "eg"]]) }], [undefined, { isPledge: true, node: node(5000, 1) }],
     ["unbonded idle", { bonded: false, node: null }], ["leaving", { bonded: false, performance: 0 }], ["down idle", { performance: 0 }], ["undrawn idle", { roleShare: 0 }],
     ["costs idle", { node: node(500, 1) }], ["costs idle", { node: node(500, 0.2, 100) }], ["rise", { performance: 50 }, queued(0.3)],
+    ["seldom", { roleShare: 1, activeShare: 0.4 }, { assigned: new Map([[1, "stb"]]) }], [undefined, { activeShare: 0.5 }], [undefined, { activeShare: 0.4 }, { assigned: new Map([[1, "eg"]]) }],
     ["score", { performance: 89 }], ["score", { performance: 89, isPledge: true }, queued(0.3)], ["saturated", { node: node(1100) }],
   ]) {
     const found = weakness({ ...terms, ...changes }, { bonded: true, node: node(), ...facts });
@@ -72,17 +73,38 @@ test("earnings add up by node and UTC month, with empty months and without claim
   }), { months: ["2026-12", "2027-01", "2027-02"], nodes: [{ id: 2, total: 9n, amounts: [0n, 0n, 9n] }, { id: 1, total: 7n, amounts: [7n, 0n, 0n] }] });
 });
 
-test("a range begins before the history unless it begins on a later day, or the history has the first block", () => {
-  const late = (first_height) => ["", "1970-01-01", "1970-01-02", "1970-01-03"].map((since) => beginsTooLate({ first_height, first_time: 90_000 }, since));
-  assert.deepEqual([late(2), late(1)], [[true, true, true, false], [false, false, false, false]]);
+test("a move is advised only to an active, well scored node that pays a tenth more with the moved stake", () => {
+  const costs = (margin) => ({ profit_margin_percent: String(margin), interval_operating_cost: coin(0) });
+  const node = (node_id, delegates, margin, is_unbonding) => ({ bond_information: { node_id, is_unbonding }, rewarding_details: { operator: 100, delegates, cost_params: costs(margin) } });
+  const terms = {
+    limits: { profit_margin: { minimum: "0", maximum: "1" }, interval_operating_cost: { minimum: "0", maximum: "9" } }, coming: new Map(),
+    assigned: new Map([[1, "eg"], [2, "l1"], [3, "xg"], [4, "stb"]]), budget: 100, saturationPoint: 1000, alpha: 0.3, places: 10, activeWork: 0.1, epochsInInterval: 10, epochSeconds: 3600,
+  };
+  // Node 1 is at 200% of saturation, so it pays half as much as one below saturation.
+  const advice = (others, delegation, changes) => betterNode({ ...terms, ...changes }, { node: node(1, 1900, 0.2), weak: { cause: "saturated" }, amount: 100, ...delegation },
+    others.map((other) => ({ performance: 100, ...(other.node ? other : { node: other }) })));
+  const { node_id, here, there } = advice([node(3, 100, 0.3), node(2, 100, 0.2)]);
+  assert.deepEqual([node_id, Number((there / here).toFixed(6))], [2, 2]);
+  assert.equal(advice([node(2, 100, 0.55)])?.node_id, 2);
+  for (const [why, ...given] of [
+    ["not a tenth more", [node(2, 100, 0.57)]], ["the amount saturates it", [node(2, 100, 0.2)], { amount: 1800 }],
+    ["seldom active", [{ node: node(2, 100, 0.2), activeShare: 0.5 }]], ["earlier advice fills it", [{ node: node(2, 100, 0.2), advised: 1700 }]],
+    ["drawn for the first time in a week", [{ node: node(2, 100, 0.2), activeShare: 0 }]],
+    ["on standby or without a role", [node(4, 100, 0), node(5, 100, 0)]], ["leaving", [node(2, 100, 0, true)]],
+    ["a low or unknown score", [{ node: node(2, 100, 0), performance: 89 }, { node: node(3, 100, 0), performance: undefined }]],
+    ["a queued rise", [node(2, 100, 0.2)], {}, { coming: new Map([[2, costs(0.9)]]) }], ["the same node", [node(1, 1900, 0.2)], { weak: { cause: "undrawn", idle: true } }],
+  ]) assert.equal(advice(...given), undefined, why);
+  assert.equal(advice([node(2, 100, 0.2)], { activeShare: 0.25 }).here, here / 4);
+  assert.equal(advice([node(2, 100, 0.9)], { weak: { cause: "down", idle: true } }).here, 0);
+  assert.equal(advice([node(2, 100, 0.7)], {}, { coming: new Map([[1, costs(0.9)]]) }).node_id, 2);
 });
 
 test("realised yields are read by window, and what is no figure is left out", async () => {
   const read = (api) => realisedYields({ note() {}, api });
   assert.equal(await read(() => Promise.reject(new Refusal())), undefined);
-  const node = { node_id: 4, yield: [0.1, null], days: [30, 0], role_share: ["x", 0], cost_changes: [2, -1] };
+  const node = { node_id: 4, yield: [0.1, null], days: [30, 0], role_share: ["x", 0.9], active_share: [-1, 0.6], cost_changes: [2, -1] };
   const { nodes } = await read(async () => ({ until: "2027-01-03", windows: [30, 7], costs_since: null, nodes: [node] }));
-  assert.equal(JSON.stringify([...nodes.get(4)]), '[[7,{"days":0,"roleShare":0}],[30,{"yearly":0.1,"days":30,"costChanges":2}],[365,{}]]');
+  assert.equal(JSON.stringify([...nodes.get(4)]), '[[7,{"days":0,"roleShare":0.9,"activeShare":0.6}],[30,{"yearly":0.1,"days":30,"costChanges":2}],[365,{}]]');
 });
 
 const ANY = { entry: true, exit_nr: true, exit_ipr: true, mixnode: true };

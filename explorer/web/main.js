@@ -1,4 +1,4 @@
-// The frame: which page an address means, search, theme, and the watch on the node.
+// The frame: which page an address means, search, theme, the banner, and the watch on the node.
 import { head } from "./read/blocks.js";
 import { reason } from "./read/http.js";
 import { Reading } from "./read/reading.js";
@@ -7,6 +7,7 @@ import { element, fill, h } from "./view/elements.js";
 import { ago, count, renewAges } from "./view/format.js";
 import { path } from "./view/links.js";
 import { refresh } from "./view/panel.js";
+import { pendingBanner } from "./view/pending.js";
 
 /** Each is a module in `pages/`, and stands under an entry of the navigation. */
 const PAGES = new Map(Object.entries({
@@ -47,7 +48,10 @@ systemIsDark.addEventListener("change", () => paint(stored.get("theme")));
 paint(stored.get("theme"));
 setInterval(renewAges, 1000);
 show();
-if (settings.rpc) watch();
+if (settings.rpc) {
+  main.before(pendingBanner());
+  watch();
+}
 
 async function show() {
   const { hash } = location;

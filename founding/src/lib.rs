@@ -11,10 +11,13 @@ mod error;
 mod genesis;
 mod home;
 mod join;
+mod messages;
 mod parameters;
 mod plan;
 #[cfg(feature = "internals")]
 mod renewal;
+#[cfg(feature = "internals")]
+mod takeover;
 mod validator;
 mod values;
 
@@ -35,7 +38,9 @@ pub use plan::{Draft, Plan};
 pub mod internals {
     pub use crate::check::contracts::longest_epoch;
     pub use crate::check::votes::shortest_vote;
+    pub use crate::messages::{ContractKind, Message};
     pub use crate::renewal::renewed;
+    pub use crate::takeover::Takeover;
     pub use crate::values::{EPOCH_SECS, MAX_PLACES, duration, share, weakness_of_threshold};
 
     /// The transaction that deploys the contracts, whose code IDs follow the order of [`crate::CONTRACTS`] as in the genesis.
@@ -45,6 +50,19 @@ pub mod internals {
     pub fn deployment(founding: &crate::Founding) -> Result<Vec<nyxd_client::Any>, crate::FoundingError> {
         let code_ids = crate::CONTRACTS.iter().map(|contract| contract.name).zip(1..).collect();
         Ok(founding.deployment()?.at_once(&founding.deployer()?, &code_ids)?)
+    }
+
+    /// The account that administers a contract, if it has one. This is not its wasm admin.
+    ///
+    /// # Errors
+    /// When the chain does not answer.
+    pub async fn admin_of(
+        chain: &nyxd_client::QueryClient,
+        kind: ContractKind,
+        address: &nyxd_client::AccountId,
+    ) -> Result<Option<String>, nyxd_client::ClientError> {
+        let Some(key) = kind.contract().admin_key else { return Ok(None) };
+        Ok(crate::contracts::stored(chain, address, key).await?.as_str().map(str::to_owned))
     }
 
     /// What `nym-cli network` tells founders besides its results.

@@ -1,15 +1,169 @@
-//! Copying the files of a server, and putting a backup in their place.
+//! Backups of a node or a signer. One is laid out as the server's folder, has a list of its files with their hashes, and is complete
+//! once it has `config/config.toml`.
 
-use std::ffi::OsString;
+use std::collections::BTreeSet;
+use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use crate::{FileError, failed, owner_only};
+use sha2::{Digest, Sha256};
 
+use crate::table::{LOST_AND_FOUND, Rule, Rules, Table, matches};
+use crate::{FileError, failed, folder_of, owner_only, write_private};
+
+/// The list of hashes, in the format of `sha256sum`. Earlier releases wrote none, and ignore it.
+const HASHES_FILE: &str = "SHA256SUMS";
+const MAX_HASHES_BYTES: u64 = 256 << 20;
+const CONFIG_FILE: &str = "config/config.toml";
+const DRAFT_CONFIG_FILE: &str = "config/config.incomplete";
+const PARTS: [&str; 2] = ["data", "config"];
+/// The files with which an operator gives up a lost one. They may be added to a backup, so the list leaves them out.
+pub(crate) const WAIVERS: &str = "*.lost";
 /// Links are followed, so they could form a loop.
 const MAX_DEPTH: usize = 16;
-const STAGING: &str = ".restoring";
+
+/// A backup that is being written. It holds secrets, so dropping it removes it unless it is finished.
+#[derive(Debug)]
+pub struct NewBackup {
+    folder: PathBuf,
+    is_finished: bool,
+}
+
+impl NewBackup {
+    /// `None` if the folder is not empty.
+    ///
+    /// # Errors
+    /// The system's.
+    pub fn begin(folder: &Path) -> Result<Option<Self>, FileError> {
+        if entries(folder)?.iter().any(|name| name != LOST_AND_FOUND) {
+            return Ok(None);
+        }
+        let backup = Self { folder: folder.to_owned(), is_finished: false };
+        PARTS.iter().try_for_each(|part| create_private_folder(&folder.join(part)))?;
+        Ok(Some(backup))
+    }
+
+    /// Copies the table's saved files, except `config.toml` and those whose name and rules `is_omitted` accepts.
+    ///
+    /// # Errors
+    /// The system's.
+    pub fn copy(&self, table: &Table, is_omitted: impl Fn(&OsStr, Rules) -> bool) -> Result<(), FileError> {
+        for part in &table.parts {
+            for file in table.found(part)? {
+                let to = Path::new(part.name).join(&file.name);
+                if file.rules.contains(&Rule::Saved)
+                    && !is_omitted(&file.name, file.rules)
+                    && to != Path::new(CONFIG_FILE)
+                {
+                    copy_private(&file.path, &self.folder.join(to))?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Where the configuration has to be written.
+    pub fn config_file(&self) -> PathBuf {
+        self.folder.join(DRAFT_CONFIG_FILE)
+    }
+
+    /// Writes the list of hashes, and then gives the configuration its name.
+    ///
+    /// # Errors
+    /// The system's.
+    pub fn finish(mut self) -> Result<(), FileError> {
+        let lines = hash_lines(&self.folder)?.into_iter().map(|line| match line.strip_suffix(DRAFT_CONFIG_FILE) {
+            Some(hash) => format!("{hash}{CONFIG_FILE}\n"),
+            None => line + "\n",
+        });
+        write_private(&self.folder.join(HASHES_FILE), lines.collect::<String>().as_bytes())?;
+        PARTS.iter().try_for_each(|part| sync_folder(&self.folder.join(part)))?;
+        let config = self.folder.join(CONFIG_FILE);
+        fs::rename(self.config_file(), &config).map_err(failed("write", &config))?;
+        sync_folder(folder_of(&config))?;
+        self.is_finished = true;
+        Ok(())
+    }
+}
+
+impl Drop for NewBackup {
+    fn drop(&mut self) {
+        if !self.is_finished {
+            for part in PARTS {
+                let _absent = fs::remove_dir_all(self.folder.join(part));
+            }
+            let _absent = fs::remove_file(self.folder.join(HASHES_FILE));
+        }
+    }
+}
+
+/// Checks that a copy of a backup has exactly the files of the backup's list. Returns whether there is a list.
+pub(crate) fn check_hashes(backup: &Path, copy: &Path) -> Result<bool, FileError> {
+    let (file, mut text) = (backup.join(HASHES_FILE), Vec::new());
+    if !file.try_exists().map_err(failed("read", &file))? {
+        tracing::warn!(
+            "{} does not exist, as in backups of earlier releases, so some damage cannot be found",
+            file.display()
+        );
+        return Ok(false);
+    }
+    if file.is_file() {
+        let read = File::open(&file).and_then(|opened| opened.take(MAX_HASHES_BYTES).read_to_end(&mut text));
+        read.map_err(failed("read", &file))?;
+    }
+    let Some(difference) = difference(&String::from_utf8_lossy(&text), &hash_lines(copy)?) else { return Ok(true) };
+    let advice =
+        format!("copy the backup again or take another; if you have changed it on purpose, delete its {HASHES_FILE}");
+    Err(failed("restore", backup)(io::Error::new(ErrorKind::InvalidData, format!("{difference}: {advice}"))))
+}
+
+/// The first difference between a list and the lines of the files that were found.
+fn difference(list: &str, found: &[String]) -> Option<String> {
+    fn name(line: &str) -> &str {
+        line.split_once("  ").map_or("", |(_, name)| name)
+    }
+    let listed: BTreeSet<_> = list.lines().collect();
+    let found: BTreeSet<_> = found.iter().map(String::as_str).collect();
+    let line = *listed.difference(&found).chain(found.difference(&listed)).next()?;
+    let has_name = |lines: &BTreeSet<&str>| lines.iter().any(|other| name(other) == name(line));
+    let shown = nym_input::shorten(name(line), 300);
+    Some(match (has_name(&listed), has_name(&found)) {
+        _ if shown.is_empty() => format!("{HASHES_FILE} is damaged"),
+        (true, true) => format!("{shown} does not match its hash in {HASHES_FILE}"),
+        (true, false) => format!("{shown} is missing, but {HASHES_FILE} lists it"),
+        (false, _) => format!("{shown} is not listed in {HASHES_FILE}"),
+    })
+}
+
+/// The lines that `sha256sum` prints for the files in the parts of a folder, which has no links.
+fn hash_lines(folder: &Path) -> Result<Vec<String>, FileError> {
+    let mut pending: Vec<_> = PARTS.map(PathBuf::from).into();
+    let mut lines = Vec::new();
+    while let Some(name) = pending.pop() {
+        let (path, text) = (folder.join(&name), name.to_string_lossy());
+        if path.is_dir() {
+            let mut names = entries(&path)?;
+            names.sort();
+            pending.extend(names.iter().rev().map(|entry| name.join(entry)));
+        } else if !matches(WAIVERS, &text) {
+            let hash = File::open(&path).and_then(sha256).map_err(failed("read", &path))?;
+            let escaped = text.replace('\\', "\\\\").replace('\n', "\\n").replace('\r', "\\r");
+            lines.push(format!("{}{hash}  {escaped}", if escaped == text { "" } else { "\\" }));
+        }
+    }
+    Ok(lines)
+}
+
+/// The SHA-256 hash of all that can be read, in hexadecimal.
+///
+/// # Errors
+/// The reader's.
+pub fn sha256(content: impl Read) -> io::Result<String> {
+    let mut hasher = Sha256::new();
+    io::copy(&mut io::BufReader::with_capacity(1 << 16, content), &mut hasher)?;
+    Ok(format!("{:x}", hasher.finalize()))
+}
 
 /// The names in a folder; none if there is no such folder.
 ///
@@ -25,12 +179,8 @@ pub fn entries(folder: &Path) -> Result<Vec<OsString>, FileError> {
 }
 
 /// Creates a folder and its parents, for their owner only.
-///
-/// # Errors
-/// The system's.
-pub fn create_private_folder(path: &Path) -> Result<(), FileError> {
+pub(crate) fn create_private_folder(path: &Path) -> Result<(), FileError> {
     let mut builder = fs::DirBuilder::new();
-    #[cfg(unix)]
     std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
     builder.recursive(true).create(path).map_err(failed("create", path))
 }
@@ -44,8 +194,19 @@ pub fn copy_private(from: &Path, to: &Path) -> Result<(), FileError> {
     copy_within(from, to, MAX_DEPTH)
 }
 
+/// As [`copy_private`], but a file that `to` already has stays.
+///
+/// # Errors
+/// A part of it may have been copied.
+pub fn copy_missing(from: &Path, to: &Path) -> Result<(), FileError> {
+    if from.is_dir() && to.is_dir() {
+        entries(from)?.iter().try_for_each(|name| copy_missing(&from.join(name), &to.join(name)))?;
+        return sync_folder(to);
+    }
+    if to.exists() { Ok(()) } else { copy_private(from, to) }
+}
+
 fn copy_within(from: &Path, to: &Path, depth: usize) -> Result<(), FileError> {
-    #[cfg(unix)]
     check_link(from, to)?;
     if from.is_dir() {
         let depth = depth.checked_sub(1).ok_or_else(|| failed("copy", from)(io::Error::other("it contains itself")))?;
@@ -70,7 +231,6 @@ fn copy_within(from: &Path, to: &Path, depth: usize) -> Result<(), FileError> {
 
 /// A restore gives every file to the service's user. So a copy into a folder of root's follows that user's links only to that user's
 /// files.
-#[cfg(unix)]
 fn check_link(from: &Path, to: &Path) -> Result<(), FileError> {
     use std::os::unix::fs::MetadataExt as _;
 
@@ -84,118 +244,50 @@ fn check_link(from: &Path, to: &Path) -> Result<(), FileError> {
 }
 
 /// Makes the names in a folder durable.
-///
-/// # Errors
-/// The system's.
-pub fn sync_folder(folder: &Path) -> Result<(), FileError> {
+pub(crate) fn sync_folder(folder: &Path) -> Result<(), FileError> {
     File::open(folder).and_then(|opened| opened.sync_all()).map_err(failed("write", folder))
-}
-
-/// A restore that is under way. The server's files stay as they are until the whole backup is in [`staging`](Self::staging).
-#[derive(Debug)]
-pub struct Restoration {
-    folder: PathBuf,
-}
-
-impl Restoration {
-    /// Creates the server's folder if it is missing.
-    ///
-    /// # Errors
-    /// The system's.
-    pub fn begin(folder: &Path) -> Result<Self, FileError> {
-        // A killed restore may have left its files.
-        drop(Self { folder: folder.to_owned() });
-        create_private_folder(&folder.join(STAGING))?;
-        Ok(Self { folder: folder.to_owned() })
-    }
-
-    /// An empty folder, to be filled as the server's shall be.
-    pub fn staging(&self) -> PathBuf {
-        self.folder.join(STAGING)
-    }
-
-    /// Replaces the folder's `parts` with the staged ones, and returns where the earlier ones are now. Those entries of the earlier
-    /// `data` that are to be `kept` stay in use if the backup has none of their name.
-    ///
-    /// # Errors
-    /// The system's. None of the server's files is deleted.
-    pub fn finish(self, parts: &[&str], kept: impl Fn(&str) -> bool) -> Result<Option<PathBuf>, FileError> {
-        let (folder, staging) = (&self.folder, self.staging());
-        // The kept files would be taken from wherever it leads.
-        if parts.contains(&"data") && folder.join("data").is_symlink() {
-            return Err(failed("replace", &folder.join("data"))(io::Error::other(
-                "it is a link: put the folder itself there",
-            )));
-        }
-        let mut places = (1_u32..).map(|number| folder.join(format!("replaced-{number}")));
-        let earlier = places.find(|place| place.symlink_metadata().is_err()).expect("some number is free");
-        for part in parts.iter().filter(|part| folder.join(part).symlink_metadata().is_ok()) {
-            create_private_folder(&earlier)?;
-            rename(folder, &earlier, part)?;
-        }
-        for part in parts.iter().filter(|part| staging.join(part).exists()) {
-            rename(&staging, folder, part)?;
-        }
-        let (from, to) = (earlier.join("data"), folder.join("data"));
-        let mut names: Vec<String> = entries(&from)?.into_iter().filter_map(|name| name.into_string().ok()).collect();
-        // SQLite's `-wal` and `-shm` files go with their database.
-        let is_restored =
-            |name: &str| to.join(name).exists() || to.join(name.split('-').next().unwrap_or(name)).exists();
-        names.retain(|name| kept(name) && !is_restored(name));
-        names.iter().try_for_each(|name| rename(&from, &to, name))?;
-        sync_folder(folder)?;
-        Ok(earlier.exists().then_some(earlier))
-    }
-}
-
-impl Drop for Restoration {
-    fn drop(&mut self) {
-        let _absent = fs::remove_dir_all(self.staging());
-    }
-}
-
-fn rename(from: &Path, to: &Path, name: &str) -> Result<(), FileError> {
-    let path = from.join(name);
-    fs::rename(&path, to.join(name)).map_err(failed("move", &path))
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
+    use std::os::unix::fs::{lchown, symlink};
+    use std::process::Command;
+
     use super::*;
-    use crate::write_private;
 
     #[test]
-    fn a_restore_keeps_what_the_backup_lacks_and_mixes_no_databases() {
-        let (folder, backup) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (data, saved) = (folder.path().join("data"), backup.path().join("data"));
-        for name in ["key", "a.db", "a.db-wal", "b.db", "b.db-wal"] {
-            write_private(&data.join(name), b"live").unwrap();
-        }
-        write_private(&saved.join("a.db"), b"saved").unwrap();
-        let restoration = Restoration::begin(folder.path()).unwrap();
-        copy_private(&saved, &restoration.staging().join("data")).unwrap();
-        let earlier = restoration.finish(&["data"], |name| name.contains(".db")).unwrap().unwrap();
+    fn sha256sum_accepts_the_list_and_an_unfinished_backup_is_removed() {
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        fs::create_dir(folder.join(LOST_AND_FOUND)).unwrap();
+        let begin = || {
+            let backup = NewBackup::begin(folder).unwrap().unwrap();
+            for file in [backup.config_file(), folder.join("data/deep/a  b"), folder.join("data/c\\d\ne")] {
+                write_private(&file, b"content").unwrap();
+            }
+            backup
+        };
+        drop(begin());
+        assert_eq!(entries(folder).unwrap(), [LOST_AND_FOUND]);
 
-        let mut names = entries(&data).unwrap();
-        names.sort();
-        assert_eq!(names, ["a.db", "b.db", "b.db-wal"]);
-        assert_eq!(fs::read(data.join("a.db")).unwrap(), b"saved");
-        assert!(earlier.join("data/key").exists() && !folder.path().join(STAGING).exists());
+        begin().finish().unwrap();
+        let checked =
+            Command::new("sha256sum").args(["--strict", "-c", HASHES_FILE]).current_dir(folder).output().unwrap();
+        assert!(checked.status.success(), "{checked:?}");
+        assert_eq!(String::from_utf8_lossy(&checked.stdout).matches(": OK").count(), 3);
+        assert!(check_hashes(folder, folder).unwrap() && NewBackup::begin(folder).unwrap().is_none());
+        write_private(&folder.join("data/db-wal"), b"added").unwrap();
+        assert!(check_hashes(folder, folder).unwrap_err().to_string().contains("data/db-wal is not listed"));
     }
 
-    #[cfg(unix)]
     #[test]
-    fn links_lead_no_foreign_file_into_a_backup_or_a_restored_folder() {
-        use std::os::unix::fs::{lchown, symlink};
-
+    fn links_lead_no_foreign_file_into_a_backup() {
         let root = tempfile::tempdir().unwrap();
         let [other, data, copy] = ["other", "data", "copy"].map(|name| root.path().join(name));
         write_private(&other.join("a.db"), b"foreign").unwrap();
         symlink(&other, &data).unwrap();
-        assert!(Restoration::begin(root.path()).unwrap().finish(&["data"], |_| true).is_err());
-        assert!(other.join("a.db").exists() && data.is_symlink());
         copy_private(&data, &copy).unwrap();
         // Only root can give a link away.
         if lchown(&data, Some(65534), None).is_ok() {

@@ -19,10 +19,14 @@ mod files;
 mod format;
 mod lock;
 pub mod pem;
+#[cfg(feature = "internals")]
+mod restore;
 mod secret;
 #[cfg(feature = "internals")]
 mod server;
 pub mod settings;
+#[cfg(feature = "internals")]
+mod table;
 
 pub use database::{DatabaseCopy, database_stamp};
 pub use files::{
@@ -37,8 +41,10 @@ pub use secret::{Secret, empty_is_none};
 /// For this project's programs alone. These items may change in any release.
 #[cfg(feature = "internals")]
 pub mod internals {
-    pub use crate::backup::{Restoration, copy_private, create_private_folder, entries, sync_folder};
+    pub use crate::backup::{NewBackup, copy_missing, copy_private, entries, sha256};
     pub use crate::database::check_sqlite;
     pub use crate::files::rename_without_replacing;
-    pub use crate::server::{INVENTORY_FILE, Location, NETWORK_FILE, ServerFolder};
+    pub use crate::restore::{Parts, Restoration, undo_interrupted_restore};
+    pub use crate::server::{FolderError, INVENTORY_FILE, Location, NETWORK_FILE, SETTINGS_FILE, ServerFolder};
+    pub use crate::table::{Rule, Rules, Table};
 }

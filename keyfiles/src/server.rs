@@ -5,14 +5,45 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use crate::restore::JOURNAL;
 use crate::{FileError, failed, folder_of, read, write_private};
 
 /// Lists, one name in a line, the files that a start must not create again.
 pub const INVENTORY_FILE: &str = "inventory";
 /// Lists, one name in a line, the settings that are not at their defaults.
-const SETTINGS_FILE: &str = "chosen-settings";
+pub const SETTINGS_FILE: &str = "chosen-settings";
 /// The env file of the network that the server was last started on.
 pub const NETWORK_FILE: &str = "saved-network.env";
+
+/// Why a server cannot use its folder. It is the payload of a [`FileError`]'s source.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum FolderError {
+    /// The server has had the file. The path is that of the file with which the operator can give it up.
+    #[error(
+        "it is missing or empty, but this server has had it: restore it from a backup, or create the file {} to give it up",
+        .0.display()
+    )]
+    Lost(PathBuf),
+    /// Another process is restoring it.
+    #[error("a restore is running there: wait until it has ended")]
+    RestoreRunning,
+    /// It has the files of two states.
+    #[error("a restore has not ended: wait for it, or start the server to undo it")]
+    RestoreUnfinished,
+}
+
+impl FolderError {
+    /// The one that this error carries.
+    pub fn of(error: &io::Error) -> Option<&Self> {
+        error.get_ref()?.downcast_ref()
+    }
+
+    pub(crate) fn at(self, path: &Path) -> FileError {
+        let kind = if matches!(self, Self::Lost(_)) { ErrorKind::NotFound } else { ErrorKind::ResourceBusy };
+        failed("use", path)(io::Error::new(kind, self))
+    }
+}
 
 /// The records of a server's folder. A failure to write them is logged, so that a full disk prevents no start.
 #[derive(Clone, Debug)]
@@ -38,17 +69,17 @@ impl ServerFolder {
     /// Earlier releases kept no inventory, so `is_implied` tells from other files whether the server has had this one.
     ///
     /// # Errors
-    /// The server has had the file, it is missing or empty, and the operator has not given it up.
+    /// The server has had the file, it is missing or empty, and the operator has not given it up. Also if a restore
+    /// is exchanging the files, so that nobody can tell.
     pub fn check_not_lost(&self, name: &str, path: &Path, is_implied: impl FnOnce() -> bool) -> Result<(), FileError> {
+        if self.data.join(JOURNAL).exists() {
+            return Err(FolderError::RestoreUnfinished.at(&self.data));
+        }
         let waiver = self.waiver(name);
         if !is_missing(path) || waiver.exists() || !(self.has_had(name) || is_implied()) {
             return Ok(());
         }
-        let reason = format!(
-            "it is missing or empty, but this server has had it: restore it from a backup, or create the file {} to give it up",
-            waiver.display()
-        );
-        Err(failed("use", path)(io::Error::new(ErrorKind::NotFound, reason)))
+        Err(FolderError::Lost(waiver).at(path))
     }
 
     /// Adds those of these files that exist to the inventory.

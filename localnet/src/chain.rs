@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use cosmrs::tx::{Body, Fee, Raw, SignerInfo};
 use cosmwasm_std::Coin;
 use nym_network::TrustAnchor;
 use nyxd_client::internals::is_nyxlet;
-use nyxd_client::{AccountId, Config, QueryClient};
+use nyxd_client::{AccountId, Any, Config, QueryClient};
 use nyxlet::chain::{Mining, Moment};
 use nyxlet::clock::Nanos;
 use nyxlet::{Handle, Nyxlet};
@@ -18,6 +19,10 @@ pub const DENOM: &str = "unym";
 
 /// How often a node is asked whether its time has come.
 const PACE: Duration = Duration::from_millis(200);
+
+/// The gas limit of a transaction that is sent for another account, which suffices for a migration, and its fee.
+const UNSIGNED_GAS: u64 = 20_000_000;
+pub const UNSIGNED_FEE: u128 = 500_000;
 
 /// A running chain.
 pub struct Chain {
@@ -87,6 +92,53 @@ impl Chain {
             Err(_) if node.chain().tip().block.time() >= goal => Ok(()),
             warped => Ok(warped.map(drop)?),
         }
+    }
+
+    /// Makes blocks at once. A node elsewhere makes its own.
+    pub async fn mine(&self, blocks: u64) -> Result<(), LocalnetError> {
+        if let Some(node) = self.node.as_ref().filter(|_| blocks > 0) {
+            node.chain().mine(blocks, None).await?;
+        }
+        Ok(())
+    }
+
+    /// How many transactions an account has sent.
+    pub async fn sent_by(&self, address: &AccountId) -> Result<u64, LocalnetError> {
+        Ok(self.queries.account(address).await?.map_or(0, |account| account.sequence))
+    }
+
+    /// Adds to an account's balance, which only the own chain can do.
+    pub async fn credit(&self, address: &AccountId, amount: u128) -> Result<(), LocalnetError> {
+        let Some(node) = &self.node else { return Ok(()) };
+        let balance = nyxlet::modules::bank::Coin::new(self.balance(address).await? + amount, DENOM);
+        node.chain().set_balance(address.to_bytes(), balance).await?;
+        Ok(())
+    }
+
+    /// Sends for an account without its key, by the own chain's impersonation. It pays [`UNSIGNED_FEE`].
+    pub async fn send_unsigned(&self, sender: &AccountId, messages: Vec<Any>, memo: &str) -> Result<(), LocalnetError> {
+        let failed = |detail: String| LocalnetError::Step { name: format!("{memo} for {sender}"), detail };
+        let chain = self.node.as_ref().ok_or_else(|| failed("its key is needed on this chain".into()))?.chain();
+        let fee = cosmrs::Coin::new(UNSIGNED_FEE, DENOM).expect("the denomination is valid");
+        let signer = SignerInfo::single_direct(None, self.sent_by(sender).await?);
+        let auth_info = signer.auth_info(Fee::from_amount_and_gas(fee, UNSIGNED_GAS));
+        let encoded = Body::new(messages, memo, 0_u32).into_bytes().and_then(|body_bytes| {
+            let (auth_info_bytes, signatures) = (auth_info.into_bytes()?, vec![vec![0; 64]]);
+            Raw::from(cosmrs::proto::cosmos::tx::v1beta1::TxRaw { body_bytes, auth_info_bytes, signatures }).to_bytes()
+        });
+        let bytes = encoded.map_err(|error| failed(error.to_string()))?;
+
+        let (impersonated, address) = (chain.app().impersonated(), sender.to_bytes());
+        let _has_room = impersonated.add(&address);
+        let included = match chain.submit_and_listen(&bytes) {
+            Ok((checked, _)) if checked.code != 0 => Err(checked.log),
+            Ok((_, included)) => included.await.map_err(|_| "the chain has dropped it".to_owned()),
+            Err(error) => Err(error.to_string()),
+        };
+        impersonated.remove(&address);
+        let included = included.map_err(failed)?;
+        let result = included.block.txs[included.index].result.clone().unwrap_or_default();
+        if result.code == 0 { Ok(()) } else { Err(failed(result.log)) }
     }
 
     /// The latest block; `None` on a nyxlet, which gives no proofs.

@@ -50,7 +50,8 @@ pub async fn locate(chain: &QueryClient, accounts: &Accounts, codes: &Codes) -> 
     for contract in &CONTRACTS {
         let (creator, wasm) = (&accounts.admin(contract.name).address, codes.get(contract.name));
         if let Some(found) = first_instance(chain, creator, &stored).await? {
-            if wasm.and_then(|wasm| code_id(&stored, wasm)) != Some(found.code_id) {
+            let is_ours = stored.iter().any(|code| code.id == found.code_id);
+            if is_ours && wasm.and_then(|wasm| code_id(&stored, wasm)) != Some(found.code_id) {
                 check_version(contract, &version(chain, &found.address).await?)?;
             }
             contracts.insert(contract.name.to_owned(), found.address);

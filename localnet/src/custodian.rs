@@ -17,23 +17,23 @@ const VESTING: u128 = 500 * NYM;
 /// What of it is delegated: more than will be vested for a year.
 const DELEGATED: u128 = 400 * NYM;
 
-/// Makes the custodian's account, from which the first node gets a delegation; what is there from an earlier run stays.
+/// Makes the custodian's account, from which the first node gets a delegation. That is its first transaction, and is not repeated.
 pub async fn delegate(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let Localnet { accounts, mixnet, contracts, .. } = network;
     let (custodian, contract) = (&accounts.custodian, &contracts["vesting"]);
+    if network.chain.sent_by(&custodian.address).await? > 0 {
+        return Ok(((), Outcome::held("left as it is")));
+    }
+    let Some(node_id) = network.nodes.iter().find_map(|node| node.id) else {
+        return Ok(((), Outcome::held("none: there is no node to delegate to")));
+    };
     let vesting = Vesting::new(network.client(custodian), contract.clone());
     if vesting.account(&custodian.address).await?.is_none() {
         let admin = Vesting::new(network.client(accounts.admin("vesting")), contract.clone());
         let (schedule, all) = (VestingSpecification::default(), PledgeCap::Absolute(VESTING.into()));
         admin.create_account(&custodian.address, None, schedule, Some(all), coin(VESTING)).await?;
     }
-    let Some(node) = mixnet.owned_node(&accounts.operators[0].address).await? else {
-        return Ok(((), Outcome::broken("there is no node to delegate to")));
-    };
-    let node_id = node.bond_information.node_id;
-    if vesting.delegated_to(&custodian.address, node_id).await?.amount.is_zero() {
-        vesting.delegate(node_id, coin(DELEGATED), None).await?;
-    }
+    vesting.delegate(node_id, coin(DELEGATED), None).await?;
 
     // Both contracts have to say the same.
     let through_vesting =

@@ -14,7 +14,8 @@ use crate::steps::Outcome;
 /// Three for compiling and ten for each byte of the transaction, in which code is zipped to less than half.
 const UPLOAD_GAS_PER_BYTE: u64 = 10;
 
-/// Instantiates the contracts that are missing and migrates those whose code has changed.
+/// Instantiates the contracts that are missing and migrates those whose code has changed, unless users have given them other code
+/// or another wasm admin.
 pub async fn contracts(network: &Localnet) -> Result<(), LocalnetError> {
     let Localnet { setup, accounts, contracts, .. } = network;
     let creators =
@@ -29,6 +30,10 @@ pub async fn contracts(network: &Localnet) -> Result<(), LocalnetError> {
     let wanted: Vec<_> = CONTRACTS.iter().map(|contract| contract.name).filter(is_wanted).collect();
     let (uploaded, mut codes) = mpsc::unbounded_channel();
     let stored = stored_codes(network.queries(), &network.accounts).await?;
+    let mut adds_contracts = false;
+    for name in &wanted {
+        adds_contracts |= deployed(network.queries(), &contracts[*name]).await?.is_none();
+    }
     // Ahead of the steps: the chain compiles one contract while the last is instantiated and read back.
     let uploads = async {
         for name in &wanted {
@@ -40,7 +45,10 @@ pub async fn contracts(network: &Localnet) -> Result<(), LocalnetError> {
         for name in &wanted {
             let step = async {
                 let code = codes.recv().await.expect("the sender outlives the steps")?;
-                deploy(network, &deployment, name, code).await
+                match kept(network, name, code, &stored, adds_contracts).await? {
+                    Some(outcome) => Ok(((), outcome)),
+                    None => deploy(network, &deployment, name, code).await,
+                }
             };
             network.steps.run(&format!("{name} contract"), step).await?;
         }
@@ -62,6 +70,26 @@ async fn upload(network: &Localnet, name: &str, stored: &[Code]) -> Result<u64, 
     Ok(code_id)
 }
 
+/// The outcome for a contract that stays as it is. Its links to the others are set only together with new code or new contracts.
+async fn kept(
+    network: &Localnet,
+    name: &str,
+    code_id: u64,
+    stored: &[Code],
+    adds_contracts: bool,
+) -> Result<Option<Outcome>, LocalnetError> {
+    let address = &network.contracts[name];
+    let Some(found) = deployed(network.queries(), address).await? else { return Ok(None) };
+    let is_ours = found.admin.as_ref() == Some(&network.accounts.admin(name).address)
+        && stored.iter().any(|code| code.id == found.code_id);
+    let is_current = found.code_id == code_id;
+    if is_ours && (!is_current || adds_contracts) {
+        return Ok(None);
+    }
+    let note = if is_current { String::new() } else { format!(", not migrated to code {code_id} of --contracts") };
+    Ok(Some(Outcome::held(format!("{name} at {address}{note}"))))
+}
+
 async fn deploy(
     network: &Localnet,
     deployment: &Deployment,
@@ -78,7 +106,7 @@ async fn deploy(
     };
     let messages = deployment.messages(queries, name, code_id).await?;
     if !messages.is_empty() {
-        network.client(creator).execute_messages(messages, "contract deployment").await?;
+        network.send_for(&creator.address, messages, "contract deployment").await?;
     }
     if is_new && name == "ecash" {
         match network.quorum_of(creator).ecash.adopt_shared_key().await {

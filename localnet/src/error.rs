@@ -78,6 +78,14 @@ pub enum LocalnetError {
         /// Why.
         reason: String,
     },
+    /// A task of a server in this process has ended or panicked.
+    #[error("{name} {reason}")]
+    Server {
+        /// Which server.
+        name: String,
+        /// What has happened to which task.
+        reason: String,
+    },
     /// `localnet client` finds no network.
     #[error("no localnet answers at {signer} ({reason}): start one, or select yours with --env-file or --signer")]
     NotRunning {

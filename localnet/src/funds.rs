@@ -1,5 +1,7 @@
 //! Who has how much when the network begins.
 
+use nyxd_client::AccountId;
+
 use crate::accounts::Account;
 use crate::chain::{DENOM, coin};
 use crate::error::LocalnetError;
@@ -9,7 +11,7 @@ use crate::steps::Outcome;
 use crate::words::nym;
 
 /// Money for fees, for each account that sends.
-const FEES: u128 = 1000 * NYM;
+pub const FEES: u128 = 1000 * NYM;
 /// The rewarder's fees: rewarding hundreds of nodes an hour for a year.
 const REWARDER_FEES: u128 = 100_000 * NYM;
 /// For whoever tries the network.
@@ -19,7 +21,7 @@ const RECEIVERS_AT_ONCE: usize = 300;
 
 /// Gives every account what it needs.
 pub async fn fund(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
-    let Localnet { chain, accounts, .. } = network;
+    let accounts = &network.accounts;
     let mut wanted: Vec<(&Account, u128)> = vec![(&accounts.rewarder, REWARDER_FEES)];
     wanted.push((&accounts.custodian, FEES));
     wanted.extend(accounts.admins.iter().map(|account| (account, FEES)));
@@ -35,10 +37,15 @@ pub async fn fund(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
             .sum();
         wanted.push((delegator, stakes + FEES));
     }
+    let wrong = open_accounts(network, &wanted).await?;
+    Ok(((), Outcome::of(&wrong, format!("{} accounts", wanted.len()))))
+}
 
-    // Only what has no account yet: an earlier run on the same home has funded the others.
+/// Funds those that have no account yet; an earlier run on the same home has funded the others. Returns what reads back wrong.
+pub async fn open_accounts(network: &Localnet, wanted: &[(&Account, u128)]) -> Result<Vec<String>, LocalnetError> {
+    let Localnet { chain, accounts, .. } = network;
     let mut missing = Vec::new();
-    for (account, amount) in &wanted {
+    for (account, amount) in wanted {
         if network.queries().account(&account.address).await?.is_none() {
             missing.push((account.address.clone(), vec![coin(*amount)]));
         }
@@ -55,7 +62,16 @@ pub async fn fund(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
             wrong.push(format!("{address} has {balance}{DENOM} instead of {}", coins[0]));
         }
     }
-    Ok(((), Outcome::of(&wrong, format!("{} accounts", wanted.len()))))
+    Ok(wrong)
+}
+
+/// Gives an account money for fees. Only if the master has none left is it created, which a history reports as a difference.
+pub async fn give(network: &Localnet, receiver: &AccountId, amount: u128) -> Result<(), LocalnetError> {
+    let master = &network.accounts.master;
+    if network.chain.balance(&master.address).await? < amount + NYM {
+        return network.chain.credit(receiver, amount).await;
+    }
+    Ok(network.client(master).send(receiver, vec![coin(amount)], "fees").await.map(drop)?)
 }
 
 /// Sends the mixnet contract what it pays rewards from.
@@ -63,6 +79,11 @@ pub async fn fund_pool(network: &Localnet) -> Result<((), Outcome), LocalnetErro
     let Localnet { chain, accounts, mixnet, setup, .. } = network;
     let pool = mixnet.rewarding_params().await?.interval.reward_pool;
     let promised = pool.to_uint_ceil().u128();
+    // Nodes bond after this step, so it is done if one has.
+    if chain.sent_by(&accounts.operators[0].address).await? > 0 {
+        let held = chain.balance(mixnet.address()).await?;
+        return Ok(((), Outcome::held(format!("{}, and the contract holds {}", nym(promised), nym(held)))));
+    }
     if chain.balance(mixnet.address()).await? == 0 {
         let amount = setup.pool_funding.unwrap_or(promised);
         network.client(&accounts.master).send(mixnet.address(), vec![coin(amount)], "reward pool").await?;

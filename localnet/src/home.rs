@@ -7,10 +7,12 @@ use std::path::Path;
 
 use nym_founding::CONTRACTS;
 use nym_keyfiles::{FolderFormat, write_public};
+use nym_mixnet_contract::types::Rewarders;
 use serde::{Deserialize, Serialize};
 
 use crate::contracts::check_version;
 use crate::error::LocalnetError;
+use crate::network::Localnet;
 use crate::setup::Setup;
 use crate::signer;
 
@@ -24,6 +26,10 @@ pub struct Deployment {
     contract_versions: BTreeMap<String, String>,
     /// The epoch length to restore, while one epoch is extended to cover downtime.
     pub normal_epoch_secs: Option<u64>,
+    /// The rewarders and the rewarding validator to restore, while the localnet advances an epoch in their place.
+    pub normal_rewarders: Option<(Rewarders, String)>,
+    /// Whether the smoke test has unbonded the last node, which the next start bonds again. Earlier releases did not record it.
+    pub last_node_returns: Option<bool>,
 }
 
 impl Deployment {
@@ -40,6 +46,16 @@ impl Deployment {
         change(&mut deployment);
         let text = serde_json::to_string_pretty(&deployment).expect("all keys are strings") + "\n";
         Ok(write_public(&folder.join(DEPLOYMENT), text.as_bytes())?)
+    }
+}
+
+impl Localnet {
+    pub(crate) fn record(&self) -> Result<Deployment, LocalnetError> {
+        Deployment::load(&self.path(""))
+    }
+
+    pub(crate) fn update_record(&self, change: impl FnOnce(&mut Deployment)) -> Result<(), LocalnetError> {
+        Deployment::update(&self.path(""), change)
     }
 }
 

@@ -4,7 +4,7 @@ use std::io::{IsTerminal, Write, stderr};
 use std::process::ExitCode;
 
 use clap::{Args, Parser, Subcommand};
-use localnet::{LocalnetError, Options, Prompt};
+use localnet::{Extras, LocalnetError, Options, Prompt};
 use nym_program::{Common, Exit, KeptLog};
 
 /// What is logged unless `--log` says otherwise. Signers warn of nodes at private addresses, where all of a localnet's are; whether
@@ -19,9 +19,8 @@ const LOG_ON_A_TERMINAL: &str = "off,nyxlet::nyxlet=warn,nym_api::service::roles
 struct Cli {
     #[command(flatten)]
     options: Options,
-    /// List gateways in the env file, so that clients send all their requests through one. On nyxd they are always listed.
-    #[arg(long)]
-    relay: bool,
+    #[command(flatten)]
+    extras: Extras,
     #[command(flatten)]
     common: Common,
     #[command(flatten)]
@@ -48,7 +47,7 @@ enum Command {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    let Cli { options, relay, common, ignored, command } = nym_program::parse();
+    let Cli { options, extras, common, ignored, command } = nym_program::parse();
     if ignored != IgnoredFlags::default() {
         let _closed = writeln!(
             stderr(),
@@ -62,10 +61,12 @@ async fn main() -> ExitCode {
         common.start_log(LOG);
         KeptLog::default()
     };
+    // Its servers share this process's files. Each reports in its health checks if they are too few.
+    nym_io::open_files::raise(0);
     let result = match command {
         Some(Command::Client(prompt)) => prompt.run(common.output).await,
         None => match nym_program::stop_signal() {
-            Ok(stop) => localnet::run_with_relay(&options, relay, &common, Box::pin(stop)).await,
+            Ok(stop) => localnet::run_with(&options, extras, &common, Box::pin(stop)).await,
             Err(error) => return common.output.fail(&error, Exit::Other),
         },
     };

@@ -16,14 +16,15 @@ use nyxd_client::group::Group;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::multisig::Multisig;
 use nyxd_client::network_monitors::NetworkMonitors;
-use nyxd_client::{Ledger, QueryClient, QuorumContracts, SigningClient};
+use nyxd_client::{AccountId, Any, Ledger, QueryClient, QuorumContracts, SigningClient};
 use tokio::time::Instant;
 
 use crate::accounts::{Account, Accounts};
-use crate::chain::Chain;
+use crate::chain::{Chain, UNSIGNED_FEE};
 use crate::contracts::{self, Codes, Contracts};
 use crate::error::LocalnetError;
 use crate::node::Node;
+use crate::parameters::NYM;
 use crate::provider::Provider;
 use crate::setup::Setup;
 use crate::signer::{self, LocalSigner};
@@ -60,6 +61,8 @@ pub struct Localnet {
     pub(crate) codes: Codes,
     pub(crate) steps: Steps,
     pub(crate) lists_gateways: bool,
+    /// Whether the program has found it handed over to the quorum.
+    pub(crate) is_governed: bool,
     /// Gateways relay only to a credential proxy that the env file has named at their start.
     pub(crate) proxy_port: Option<u16>,
     anchor: Option<TrustAnchor>,
@@ -145,6 +148,7 @@ impl Localnet {
             codes,
             steps,
             lists_gateways: false,
+            is_governed: false,
             proxy_port: None,
             anchor: None,
             folder,
@@ -169,7 +173,7 @@ impl Localnet {
             self.nodes = self.steps.run("nodes", nodes::start(self)).await?;
             self.steps.run("reward pool", funds::fund_pool(self)).await?;
             let ids = self.steps.run("bond", nodes::bond(self)).await?;
-            self.nodes.iter_mut().zip(ids).for_each(|(node, id)| node.id = Some(id));
+            self.nodes.iter_mut().zip(ids).for_each(|(node, id)| node.id = id);
             for lossy in &self.setup.lose {
                 self.loss(lossy.node_id).await?.set(lossy.percent, lossy.percent);
             }
@@ -286,6 +290,23 @@ impl Localnet {
         Ok((generation, Outcome::of(&wrong, detail)))
     }
 
+    /// Checks that the servers in this process have all their tasks. Those in processes of their own exit instead.
+    ///
+    /// # Errors
+    /// [`LocalnetError::Server`] for the first that has lost one.
+    pub fn check_servers(&self) -> Result<(), LocalnetError> {
+        let failed = |failure: String| format!("failed: {failure}");
+        let here = self.signers.iter().filter(|signer| signer.process().is_none());
+        let signers = here.filter_map(|signer| Some((signer.name(), signer.ended()?)));
+        let nodes = self.nodes.iter().filter_map(|node| Some((node.name(), failed(node.in_process()?.failure()?))));
+        let proxy =
+            self.proxy.iter().filter_map(|proxy| Some(("the credential proxy", failed(proxy.service.failure()?))));
+        match signers.chain(nodes).chain(proxy).next() {
+            Some((name, reason)) => Err(LocalnetError::Server { name: name.to_owned(), reason }),
+            None => Ok(()),
+        }
+    }
+
     /// The signer with this number, from 1 as in its name; a number that none has is a mistake of the caller's.
     pub fn signer(&mut self, number: usize) -> &mut LocalSigner {
         &mut self.signers[number - 1]
@@ -315,6 +336,29 @@ impl Localnet {
     /// A client of the chain that sends from an account: one at a time, as clients do not know of each other.
     pub fn client(&self, account: &Account) -> SigningClient {
         account.client(self.queries())
+    }
+
+    /// Whether [`Localnet::send_for`] can send for this account.
+    pub(crate) fn can_send_for(&self, sender: &AccountId) -> bool {
+        self.setup.node.is_none() || self.accounts.all().any(|own| own.address == *sender)
+    }
+
+    /// Sends what a start needs of an account. On the own chain that may be any account, also a contract or one without money.
+    pub(crate) async fn send_for(
+        &self,
+        sender: &AccountId,
+        messages: Vec<Any>,
+        memo: &str,
+    ) -> Result<(), LocalnetError> {
+        match self.accounts.all().find(|own| own.address == *sender) {
+            Some(own) if self.setup.node.is_some() || self.chain.balance(sender).await? >= NYM => {
+                Ok(self.client(own).execute_messages(messages, memo).await.map(drop)?)
+            }
+            _ => {
+                funds::give(self, sender, UNSIGNED_FEE).await?;
+                self.chain.send_unsigned(sender, messages, memo).await
+            }
+        }
     }
 
     /// The mixnet contract in the name of an account.
@@ -429,7 +473,8 @@ impl Localnet {
         network.details.nym_vpn_api_url =
             self.proxy_port.and_then(|port| format!("http://127.0.0.1:{port}/").parse().ok());
         if self.lists_gateways {
-            let listed: Vec<_> = self.nodes.iter().take(LISTED_GATEWAYS).map(Node::listed).collect();
+            let listed: Vec<_> =
+                self.nodes.iter().filter(|node| node.id.is_some()).take(LISTED_GATEWAYS).map(Node::listed).collect();
             network.details = network.details.with_gateways(&listed);
         }
         Ok(nym_network::Network {

@@ -7,7 +7,9 @@ use std::path::Path;
 use ed25519_dalek::{Signer, SigningKey};
 use futures::{StreamExt, TryStreamExt, stream};
 use nym_keyfiles::{ED25519, write_private};
-use nym_mixnet_contract::types::{NodeConfigUpdate, NodeId, PendingEpochEventKind};
+use nym_mixnet_contract::msg::ExecuteMsg;
+use nym_mixnet_contract::types::{NodeConfigUpdate, NodeId, NymNodeBond, PendingEpochEventKind};
+use nyxd_client::execute_contract;
 use nyxd_client::mixnet::Bonding;
 use sha2::{Digest, Sha256};
 
@@ -31,46 +33,71 @@ pub async fn start(network: &Localnet) -> Result<(Vec<Node>, Outcome), LocalnetE
     Ok((nodes, Outcome::held(detail.unwrap_or_else(|| "none".into()))))
 }
 
-/// Bonds every operator's node, keys and all; those that are bonded already stay. Returns their ids.
-pub async fn bond(network: &Localnet) -> Result<(Vec<NodeId>, Outcome), LocalnetError> {
-    let Localnet { accounts, mixnet, .. } = network;
+/// Bonds the nodes that were never bonded, and moves the bonds of an earlier run to the new ports. Returns their ids; a node that
+/// a user has unbonded has none.
+pub async fn bond(network: &Localnet) -> Result<(Vec<Option<NodeId>>, Outcome), LocalnetError> {
+    let Localnet { accounts, chain, mixnet, .. } = network;
     let keys = network.path("keys");
     fs::create_dir_all(&keys).map_err(|source| LocalnetError::Write { file: keys.clone(), source })?;
-    let (mut ids, mut wrong) = (Vec::new(), Vec::new());
+    let (mut ids, mut wrong, returning) = (Vec::new(), Vec::new(), returning(network).await?);
     // One at a time: the contract numbers nodes in the order in which they bond.
-    for (index, operator) in accounts.operators.iter().enumerate() {
+    for (index, (operator, node)) in accounts.operators.iter().zip(&network.nodes).enumerate() {
+        let identity = bs58::encode(node.identity()).into_string();
+        let find = async || mixnet.node_by_identity(&identity).await.map(|found| Some(found?.bond_information));
+        if let Some(bond) = find().await? {
+            announce_port(network, &bond, node).await?;
+            ids.push((!bond.is_unbonding).then_some(bond.node_id));
+            continue;
+        }
+        // Bonding is an operator's first transaction.
+        let is_due = chain.sent_by(&operator.address).await? == 0 || returning == Some(index);
+        if !is_due || mixnet.owned_node(&operator.address).await?.is_some() {
+            ids.push(None);
+            continue;
+        }
         bond_one(network, operator, index, &keys).await?;
-        let key = identity_key(operator);
-        let Some(node) = mixnet.owned_node(&operator.address).await? else {
-            wrong.push(format!("{} owns no node", operator.role));
-            break;
-        };
-        let bond = node.bond_information;
-        ids.push(bond.node_id);
-        if bond.node.identity_key != bs58::encode(key.verifying_key().as_bytes()).into_string() {
-            wrong.push(format!("{} is bonded with another identity key", operator.role));
+        let bond = find().await?;
+        let pledge = coin(parameters::pledge(index));
+        if !bond
+            .as_ref()
+            .is_some_and(|bond| bond.owner.as_str() == operator.address.as_ref() && bond.original_pledge == pledge)
+        {
+            wrong.push(format!("{} has no bond with its identity key and a pledge of {pledge}", operator.role));
         }
-        if bond.original_pledge != coin(parameters::pledge(index)) {
-            wrong.push(format!("{} pledged {}", operator.role, bond.original_pledge));
-        }
+        ids.push(bond.map(|bond| bond.node_id));
     }
-    let mut detail = format!("{} nodes", ids.len());
-    for (number, id) in (1..).zip(&ids).filter(|(number, id)| number != *id) {
-        detail += &format!(", node-{number} has id {id}");
+    let mut detail = format!("{} nodes", ids.iter().flatten().count());
+    for (number, id) in (1..).zip(&ids).filter(|(number, id)| Some(*number) != **id) {
+        detail += &id.map_or(format!(", node-{number} is not bonded"), |id| format!(", node-{number} has id {id}"));
     }
     Ok((ids, Outcome::of(&wrong, detail)))
 }
 
-async fn bond_one(network: &Localnet, operator: &Account, index: usize, keys: &Path) -> Result<(), LocalnetError> {
-    let custom_http_port = Some(network.nodes[index].http_address().port());
-    if let Some(node) = network.mixnet.owned_node(&operator.address).await? {
-        // From an earlier run on the same home, in which it was at another port.
-        if node.bond_information.node.custom_http_port != custom_http_port {
-            let update = NodeConfigUpdate { custom_http_port, ..NodeConfigUpdate::default() };
-            network.mixnet_of(operator).update_node_config(update).await?;
-        }
+/// The index of the node that the smoke test has unbonded. In a home of an earlier release, the sign is that its delegator has
+/// the stake back.
+async fn returning(network: &Localnet) -> Result<Option<usize>, LocalnetError> {
+    let Localnet { accounts, chain, setup, .. } = network;
+    let last = accounts.operators.len() - 1;
+    let delegator = &accounts.delegators[last % accounts.delegators.len()];
+    let returns = network.record()?.last_node_returns != Some(false)
+        && chain.balance(&delegator.address).await? > parameters::delegation(setup.params, last)
+        && chain.balance(&accounts.operators[last].address).await? > parameters::pledge(last);
+    Ok(returns.then_some(last))
+}
+
+/// The owner may be another account by now, or have no money left.
+async fn announce_port(network: &Localnet, bond: &NymNodeBond, node: &Node) -> Result<(), LocalnetError> {
+    let (custom_http_port, owner) = (Some(node.http_address().port()), network.queries().address(bond.owner.as_str())?);
+    if bond.node.custom_http_port == custom_http_port || bond.is_unbonding || !network.can_send_for(&owner) {
         return Ok(());
     }
+    let update = ExecuteMsg::UpdateNodeConfig { update: NodeConfigUpdate { custom_http_port, ..Default::default() } };
+    let message = execute_contract(&owner, network.mixnet.address(), &update, &[])?;
+    network.send_for(&owner, vec![message], "updating node config").await
+}
+
+async fn bond_one(network: &Localnet, operator: &Account, index: usize, keys: &Path) -> Result<(), LocalnetError> {
+    let custom_http_port = Some(network.nodes[index].http_address().port());
     let key_file = keys.join(format!("{}.identity.pem", operator.role));
     let key = identity_key(operator);
     write_private(&key_file, ED25519.private_pem(key.as_bytes()).as_bytes())?;
@@ -110,45 +137,67 @@ fn identity_key(operator: &Account) -> SigningKey {
     SigningKey::from_bytes(&hash.finalize().into())
 }
 
-/// Delegates to every node; delegations that are there or on their way stay.
+/// Makes the delegations that were never made.
 pub async fn delegate(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let Localnet { accounts, mixnet, .. } = network;
-    stream::iter(accounts.delegators.iter().enumerate())
-        .map(|(number, delegator)| delegate_all(network, number, delegator))
+    let returning = returning(network).await?;
+    let made: Vec<_> = stream::iter(accounts.delegators.iter().enumerate())
+        .map(|(number, delegator)| delegate_all(network, number, delegator, returning))
         .buffered(AT_ONCE)
-        .try_collect::<Vec<()>>()
+        .try_concat()
         .await?;
+    network.update_record(|record| record.last_node_returns = Some(false))?;
 
-    let pending = mixnet.number_of_pending_events().await?.epoch_events;
+    let (queued, mut wrong) = (queued(network).await?, Vec::new());
+    for (delegator, node_id) in &made {
+        if !has_delegation(network, &queued, delegator, *node_id).await? {
+            wrong.push(format!("the chain has no delegation of {} to node {node_id}", delegator.role));
+        }
+    }
     let standing = mixnet.all_delegations().try_fold(0_usize, |count, _| async move { Ok(count + 1) }).await?;
-    let expected = accounts.operators.len();
-    let seen = standing + pending as usize;
-    let outcome = if seen >= expected {
-        Outcome::held(format!("{expected} delegations, {pending} of them from the next epoch on"))
-    } else {
-        Outcome::broken(format!("the chain has {seen} of {expected} delegations"))
-    };
-    Ok(((), outcome))
+    let pending = queued.iter().filter(|kind| matches!(kind, PendingEpochEventKind::Delegate { .. })).count();
+    let detail = format!("{} delegations, {pending} of them from the next epoch on", standing + pending);
+    Ok(((), Outcome::of(&wrong, detail)))
 }
 
-async fn delegate_all(network: &Localnet, number: usize, delegator: &Account) -> Result<(), LocalnetError> {
-    let Localnet { accounts, mixnet, setup, .. } = network;
-    let transactions = network.mixnet_of(delegator);
-    let queued: Vec<_> = mixnet.pending_epoch_events().map_ok(|queued| queued.event.kind).try_collect().await?;
-    for (index, operator) in accounts.operators.iter().enumerate() {
-        if index % accounts.delegators.len() != number {
-            continue;
+async fn delegate_all<'a>(
+    network: &Localnet,
+    number: usize,
+    delegator: &'a Account,
+    returning: Option<usize>,
+) -> Result<Vec<(&'a Account, NodeId)>, LocalnetError> {
+    let Localnet { accounts, chain, nodes, setup, .. } = network;
+    let (transactions, queued, mut made) = (network.mixnet_of(delegator), queued(network).await?, Vec::new());
+    // These delegations are its first transactions.
+    let sent = chain.sent_by(&delegator.address).await?;
+    for (earlier, (index, node)) in (0..).zip(nodes.iter().enumerate().skip(number).step_by(accounts.delegators.len()))
+    {
+        let Some(node_id) = node.id.filter(|_| earlier >= sent || returning == Some(index)) else { continue };
+        let amount = parameters::delegation(setup.params, index);
+        // It has no money for the nodes that a higher `--nodes` adds.
+        if chain.balance(&delegator.address).await? > amount
+            && !has_delegation(network, &queued, delegator, node_id).await?
+        {
+            transactions.delegate(node_id, coin(amount)).await?;
+            made.push((delegator, node_id));
         }
-        let Some(node) = mixnet.owned_node(&operator.address).await? else { continue };
-        let node_id = node.bond_information.node_id;
-        let is_queued = queued.iter().any(|kind| {
-            matches!(kind, PendingEpochEventKind::Delegate { owner, node_id: target, .. }
-                if *target == node_id && owner.as_str() == delegator.address.as_ref())
-        });
-        if is_queued || mixnet.delegation(node_id, &delegator.address).await?.delegation.is_some() {
-            continue;
-        }
-        transactions.delegate(node_id, coin(parameters::delegation(setup.params, index))).await?;
     }
-    Ok(())
+    Ok(made)
+}
+
+async fn queued(network: &Localnet) -> Result<Vec<PendingEpochEventKind>, LocalnetError> {
+    Ok(network.mixnet.pending_epoch_events().map_ok(|queued| queued.event.kind).try_collect().await?)
+}
+
+async fn has_delegation(
+    network: &Localnet,
+    queued: &[PendingEpochEventKind],
+    delegator: &Account,
+    node_id: NodeId,
+) -> Result<bool, LocalnetError> {
+    let is_queued = queued.iter().any(|kind| {
+        matches!(kind, PendingEpochEventKind::Delegate { owner, node_id: target, .. }
+            if *target == node_id && owner.as_str() == delegator.address.as_ref())
+    });
+    Ok(is_queued || network.mixnet.delegation(node_id, &delegator.address).await?.delegation.is_some())
 }

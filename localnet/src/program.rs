@@ -10,6 +10,7 @@ mod messages;
 mod playground;
 mod quorum;
 mod report;
+mod resumed;
 mod scores;
 mod screen;
 mod traffic;
@@ -22,8 +23,8 @@ use std::num::NonZeroU8;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use clap::Parser;
-pub(crate) use epochs::advance_without_signers;
+use clap::{Args, Parser};
+pub(crate) use epochs::{advance_as_rewarder, own_rewarders};
 pub use epochs::{appoint_rewarders, next_epoch};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
@@ -37,14 +38,17 @@ use traffic::Meter;
 
 use crate::error::LocalnetError;
 use crate::network::Localnet;
-use crate::setup::{Setup, parse_pause};
+use crate::setup::{Setup, parse_duration, parse_pause};
 use crate::steps::Steps;
-use crate::{artefacts, floors, home, parameters};
+use crate::{artefacts, floors, governance, home, parameters};
 
 /// Epochs for which a packet key is valid at least: they change when the first ones are over.
 const SHORTEST_ROTATION: u32 = 3;
 /// Enough to tell a node that loses 30 % from a good one. The usual number is a fifth of the walk's work.
 const FEW_TEST_PACKETS: NonZeroU8 = NonZeroU8::new(25).unwrap();
+
+/// What the multisig accepts.
+const MAX_DELAY: Duration = Duration::from_secs(30 * 86_400);
 
 /// Run a complete Nym network on this machine: chain, contracts, nodes and signers.
 #[derive(Clone, Debug, Parser)]
@@ -65,6 +69,27 @@ pub struct Options {
     /// Write a JSON report with endpoints, addresses, mnemonics and step results.
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
+}
+
+/// The program's options beyond [`Options`].
+#[derive(Clone, Debug, Default, Args)]
+#[non_exhaustive]
+pub struct Extras {
+    /// List gateways in the env file, so that clients send all their requests through one. On nyxd they are always listed.
+    #[arg(long)]
+    pub relay: bool,
+
+    /// Hand every contract to the quorum, as a founding does, to rehearse governance. It cannot be undone.
+    #[arg(long, conflicts_with = "no_quorum")]
+    pub governed: bool,
+
+    /// How long passed proposals wait with `--governed`, up to 30d. A founded network has 3d [default: six epochs].
+    #[arg(long, value_name = "DURATION", value_parser = parse_delay, requires = "governed")]
+    pub delay: Option<Duration>,
+}
+
+fn parse_delay(text: &str) -> Result<Duration, String> {
+    Some(parse_duration(text)?).filter(|delay| *delay <= MAX_DELAY).ok_or_else(|| "the longest delay is 30d".into())
 }
 
 impl Options {
@@ -103,6 +128,19 @@ pub fn run_with_relay<'a>(
     options: &'a Options,
     relay: bool,
     common: &'a Common,
+    stop: LocalBoxFuture<'a, ()>,
+) -> LocalBoxFuture<'a, Result<bool, LocalnetError>> {
+    run_with(options, Extras { relay, ..Extras::default() }, common, stop)
+}
+
+/// As [`run`], with all of the program's options.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_with<'a>(
+    options: &'a Options,
+    extras: Extras,
+    common: &'a Common,
     mut stop: LocalBoxFuture<'a, ()>,
 ) -> LocalBoxFuture<'a, Result<bool, LocalnetError>> {
     // Boxed: so it is compiled here, and not once more in every program and test that calls it.
@@ -118,7 +156,7 @@ pub fn run_with_relay<'a>(
         let told = screen.clone();
         let steps = Steps::announced_by(move |news| told.announce(news));
         let mut network = Localnet::prepare(setup, steps).await.inspect_err(|_| screen.rest())?;
-        network.lists_gateways = relay;
+        network.lists_gateways = extras.relay;
 
         let stop = async {
             tokio::select! {
@@ -126,7 +164,7 @@ pub fn run_with_relay<'a>(
                 () = screen.unread() => {}
             }
         };
-        let result = walk_then_turn(options, &mut network, &screen, stop).await;
+        let result = walk_then_turn(options, &extras, &mut network, &screen, stop).await;
         screen.rest();
         let checked = network.steps.check().inspect_err(|error| tracing::info!("{error}"));
         let has_failed = !matches!(result, Ok(()) | Err(LocalnetError::Interrupted)) || checked.is_err();
@@ -174,6 +212,7 @@ pub fn walked(setup: Setup, leaving: bool) -> LocalBoxFuture<'static, Result<Loc
         let key_validity = setup.key_validity.or(leaving.then_some(SHORTEST_ROTATION));
         let mut network = Localnet::prepare(Setup { key_validity, ..setup }, Steps::announced_by(|_| {})).await?;
         walk(&mut network, leaving).await?;
+        network.check_servers()?;
         network.steps.check()?;
         Ok(network)
     }
@@ -194,6 +233,7 @@ pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Localnet, Localnet
         if network.setup.enforce_zk_nyms {
             network.make_keys().await?;
         }
+        network.check_servers()?;
         network.steps.check()?;
         Ok(network)
     }
@@ -202,15 +242,27 @@ pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Localnet, Localnet
 
 async fn walk_then_turn(
     options: &Options,
+    extras: &Extras,
     network: &mut Localnet,
     screen: &Screen,
     stop: impl Future<Output = ()>,
 ) -> Result<(), LocalnetError> {
     let (mut stop, meter) = (std::pin::pin!(stop), Meter::new(Instant::now()));
+    let start = async {
+        walk(network, options.once).await?;
+        if extras.governed {
+            let epoch = network.mixnet.current_interval().await?.interval.epoch_length();
+            network.hand_over(extras.delay.unwrap_or((epoch * governance::DELAY_EPOCHS).min(MAX_DELAY))).await?;
+        }
+        network.is_governed = network.is_handed_over().await?;
+        Ok(())
+    };
     let result = tokio::select! {
-        result = walk(network, options.once) => result,
+        result = start => result,
         () = &mut stop => Err(LocalnetError::Interrupted),
     };
+    // A lost task is the likely cause of whatever else has failed.
+    let result = network.check_servers().and(result);
     // Before the report, which others wait for.
     let invitation = (result.is_ok() && !options.once).then(|| Invitation::write(network)).transpose()?;
     let has_playground = invitation.is_some() && !network.signers.is_empty();
@@ -233,23 +285,43 @@ async fn walk_then_turn(
     );
     tokio::select! {
         result = watch::for_ever(network, options.pace, screen, meter, &advice) => result,
+        result = watch::servers(network) => result,
         () = stop => Ok(()),
     }
 }
 
 async fn walk(network: &mut Localnet, leaving: bool) -> Result<(), LocalnetError> {
     network.fill().await?;
+    let is_set_up = resumed::is_set_up(network).await?;
+    if is_set_up {
+        resumed::admit_new_signers(network).await?;
+    }
     if !network.signers.is_empty() {
         network.start_signers().await?;
         report::write_signers(network)?;
     }
+    let has_signers = !network.signers.is_empty();
+    if is_set_up && !leaving {
+        resumed::await_service(network).await?;
+        if has_signers {
+            network.proxy = Some(Box::pin(crate::proxy::LocalProxy::start(network)).await?);
+        }
+        return Ok(());
+    }
     // Who withdraws and leaves counts to the unit, so no epoch may end in between. In real time the signers would not wait.
-    appoint_rewarders(network, !network.signers.is_empty() && (network.setup.warp || !leaving)).await?;
+    let holds_epochs = has_signers && leaving && !network.setup.warp;
+    if !is_set_up || holds_epochs {
+        appoint_rewarders(network, has_signers && !holds_epochs).await?;
+    } else if has_signers {
+        // A node that a signer has not heard of gets no role from it.
+        directory::complete(network).await?;
+    }
     // The first epoch's end executes the delegations and assigns roles. The second rewards them, and puts the floors in force.
     next_epoch(network).await?;
-    network.steps.run("floors", floors::set(network)).await?;
+    if !is_set_up {
+        network.steps.run("floors", floors::set(network)).await?;
+    }
     next_epoch(network).await?;
-    let has_signers = !network.signers.is_empty();
     let mut example = None;
     if has_signers {
         network.steps.run("directory", directory::complete(network)).await?;
@@ -293,6 +365,9 @@ async fn walk(network: &mut Localnet, leaving: bool) -> Result<(), LocalnetError
     }
     if let Some(example) = &example {
         network.steps.run("explain", example.explain(network)).await?;
+    }
+    if holds_epochs {
+        appoint_rewarders(network, true).await?;
     }
     Ok(())
 }

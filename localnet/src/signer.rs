@@ -225,9 +225,12 @@ impl LocalSigner {
         }
     }
 
-    /// How it ended, if it did so by itself.
+    /// How it ended, if it did so by itself. In this process, the end of one of its tasks counts.
     pub fn ended(&self) -> Option<String> {
-        self.process()?.ended()
+        match self.running.as_ref()? {
+            Running::Here(handle) => handle.failure().map(|failure| format!("failed: {failure}")),
+            Running::Process(process) => process.ended(),
+        }
     }
 
     /// Whether it signs with the keys of this epoch: after a start others have to confirm its database first.

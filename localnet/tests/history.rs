@@ -4,6 +4,9 @@
 mod contracts;
 mod dashboards;
 mod floors;
+mod front;
+mod gaps;
+mod providers;
 mod random;
 mod released;
 mod servers;
@@ -131,7 +134,7 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
     for (arguments, error) in [
         ("--csv paid.csv", "exists already"),
         ("--csv -", "the name of a file"),
-        ("--time-zone Europe/Berlin", "like +01:00"),
+        ("--time-zone Europe/Bern", "like Europe/Berlin"),
         ("--csv new.csv --prices paid.csv", "like date,EUR"),
         ("--since 01/02/2026", "like 2027-01-31"),
         ("--since 2101-01-03 --until 2101-01-02", "later than --until"),
@@ -229,10 +232,10 @@ async fn missing_blocks_are_a_gap_and_wrong_events_are_noticed() {
     followers[1].step().await.unwrap();
     assert!(matches!(followers[0].step().await, Err(HistoryError::Unusable(_))));
 
-    // An operator can skip blocks that no node can deliver.
+    // An operator can skip blocks that no node can deliver. The first gap is filled by now.
     chain.pass_days(&deployed, 1).await;
     let latest = deployed.chain().height().await.unwrap().try_into().unwrap();
-    assert_eq!(backfill(&deployed, &honest, &file, latest).await.coverage().await.unwrap().gaps.len(), 2);
+    assert_eq!(backfill(&deployed, &honest, &file, latest).await.coverage().await.unwrap().gaps.len(), 1);
 
     let mut other = deployed.network.details.clone();
     other.contracts.mixnet_contract_address = other.contracts.ecash_contract_address.clone();

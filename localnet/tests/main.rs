@@ -10,6 +10,7 @@ mod moving;
 mod names;
 mod options;
 mod released;
+mod resumed;
 mod scores;
 mod topology;
 mod upstream;

@@ -3,6 +3,7 @@
 
 mod approved;
 mod caches;
+mod ports;
 mod proofs;
 mod stakes;
 mod traffic;

@@ -9,9 +9,12 @@ mod doctor;
 mod earnings;
 mod endpoints;
 mod exits;
+mod files;
+mod help;
 mod identity;
 mod ignored;
 mod maintenance;
+mod naming;
 mod network;
 mod payment;
 mod run;
@@ -30,6 +33,7 @@ use exits::{Alone, Kind};
 use identity::{Sign, node_details};
 use network::NetworkArguments;
 use nym_keyfiles::folder_of;
+use nym_keyfiles::internals::undo_interrupted_restore;
 use nym_network::Network;
 use nym_node::{NodeFiles, NodeKeys};
 use nym_node_requests::BuildInformation;
@@ -70,7 +74,7 @@ pub(crate) enum Missing {
 /// Run a Nym mixnode, gateway or exit.
 #[derive(Debug, Parser)]
 #[command(name = "nym-node", version = VERSION, long_version = LONG_VERSION.as_str(), arg_required_else_help = true)]
-#[command(mut_arg("output", |option| option.env("NYMNODE_OUTPUT")))]
+#[command(mut_arg("output", |option| option.env("NYMNODE_OUTPUT")), mut_subcommands(help::arrange))]
 pub(crate) struct Cli {
     #[command(flatten)]
     network: NetworkArguments,
@@ -85,7 +89,7 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run the node; the first start creates its keys and configuration and prints the bonding command
+    /// Run the node; the first start creates its keys and settings and prints the bonding command
     Run(Box<Run>),
     /// Run a stand-alone exit for SOCKS clients; needs no bond or open port
     NetworkRequester(Box<Alone>),
@@ -104,7 +108,7 @@ enum Command {
     Sign(Sign),
     /// Check the process, disk, versions, clock, addresses, ports, bond, payouts, and whether the network lists this node
     Doctor(Instance),
-    /// Show the tickets taken, waiting, paid and lost, and the balance for fees; the node may be running or stopped
+    /// Show a gateway's ticket income and its balance for fees; `nym-cli mixnet query node` shows staking rewards
     Earnings(Instance),
     /// Start a maintenance window, in which downtime does not lower the score (at most twice in seven days)
     Maintenance {
@@ -129,7 +133,7 @@ enum Command {
 /// Which node.
 #[derive(Clone, Debug, Args)]
 struct Instance {
-    /// Node name; its files are in ~/.nym/nym-nodes/NAME
+    /// Local name of the node; its files are in ~/.nym/nym-nodes/NAME
     #[arg(long, env = "NYMNODE_ID", default_value = "default-nym-node", value_name = "NAME")]
     id: String,
     /// Node folder; overrides --id
@@ -206,9 +210,14 @@ fn own_version() -> String {
 }
 
 impl Instance {
-    /// The data folder. Every command finds its files through this, so none touches a newer format or leaves files of root's.
+    /// The data folder. Every command finds its files through this, so none sees half a restore, touches a newer format or leaves
+    /// files of root's.
     fn data(&self) -> anyhow::Result<PathBuf> {
-        let data = data_folder(&self.config_file()?)?;
+        let file = self.config_file()?;
+        if file.ends_with(files::CONFIG_PATH) {
+            undo_interrupted_restore(folder_of(folder_of(&file)), &SERVER_PARTS)?;
+        }
+        let data = data_folder(&file)?;
         self.owner.get_or_init(|| OwnerGuard::new(folder_of(&data), &SERVER_PARTS));
         Ok(data)
     }

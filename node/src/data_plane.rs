@@ -87,6 +87,11 @@ impl DataPlane {
         }
     }
 
+    /// Returns when the thread that sends delayed packets has ended.
+    pub(crate) async fn watch_delays(self: Arc<Self>) {
+        self.delays.watch_thread().await;
+    }
+
     /// Unwraps packets for ever, all together that wait. Run it once for each core.
     pub(crate) async fn work(self: Arc<Self>) {
         loop {

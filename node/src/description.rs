@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use ed25519_dalek::SigningKey;
+use nym_exits::internals::open_ports;
 use nym_exits::{Exit, Service};
 use nym_node_requests::{
     AnnouncedPorts, Announcement, AuxiliaryDetails, BuildInformation, Exits, HostInformation, HostKeys,
@@ -11,6 +12,7 @@ use nym_node_requests::{
 };
 use nym_packets::{NoiseVersion, PublicKey};
 use nym_sdk::mixnet::Recipient;
+use nym_topology::internals::{PortStatement, Ports};
 use parking_lot::Mutex;
 
 use crate::ExitAddresses;
@@ -38,6 +40,7 @@ pub(crate) struct Description {
     /// Of a gateway. As upstream, it is announced also while the VPN is off.
     pub(crate) authenticator: Option<Recipient>,
     pub(crate) vpn: Option<crate::vpn::Told>,
+    last_ports: Arc<Mutex<Option<Signed<PortStatement>>>>,
 }
 
 /// What has to be signed anew when the packet keys change.
@@ -172,7 +175,17 @@ impl Description {
             ip_packet_router,
             authenticator: gateway_enabled.then_some(addresses.authenticator),
             vpn,
+            last_ports: Arc::default(),
         }
+    }
+
+    /// What the policies of its exits allow at this moment.
+    pub(crate) fn exit_ports(&self) -> Option<Signed<PortStatement>> {
+        let vpn = self.vpn.as_ref().and_then(|vpn| vpn.policy.as_ref());
+        let ports = Ports::new(open_ports(self.exits().map(|exit| &exit.policy).chain(vpn))?);
+        let mut last = self.last_ports.lock();
+        *last = Some(PortStatement::renewed(last.take(), ports, &self.host.identity, crate::unix_time()));
+        last.clone()
     }
 
     pub(crate) fn exits(&self) -> impl Iterator<Item = &Exit> {

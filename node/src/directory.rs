@@ -165,7 +165,7 @@ impl Publisher {
                 }
                 (last, due, logged) = (Some(facts), clock::now() + pause, problems);
             }
-            tokio::time::sleep(interval).await;
+            nym_io::supervisor::sleep(interval).await;
         }
     }
 

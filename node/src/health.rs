@@ -14,7 +14,10 @@ use parking_lot::Mutex;
 /// The health route, below the node's base URL.
 pub const ROUTE: &str = "api/v1/health/checks";
 /// The causes that `nym_node_impaired` exports. The listing has a gauge of its own.
-pub(crate) const CAUSES: [Cause; 4] = [Cause::Disk, Cause::DiskLow, Cause::Unreachable, Cause::SecondCopy];
+pub(crate) const CAUSES: [Cause; 5] =
+    [Cause::Disk, Cause::DiskLow, Cause::Unreachable, Cause::SecondCopy, Cause::TaskStalled];
+/// The open files that a node needs for full ports and its links. Exits warn of their own limits.
+pub const OPEN_FILES: usize = 16_384;
 /// The bytes that should stay free.
 const DISK_RESERVE: u64 = 500_000_000;
 const DISK_INTERVAL: Duration = Duration::from_secs(30);

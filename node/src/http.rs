@@ -156,6 +156,7 @@ fn api() -> OpenApiRouter<Arc<Told>> {
         .routes(routes!(services::wireguard))
         .routes(routes!(services::network_requester))
         .routes(routes!(services::exit_policy))
+        .routes(routes!(services::exit_ports))
         .routes(routes!(services::ip_packet_router))
         .routes(routes!(services::authenticator))
         .routes(routes!(services::lewes_protocol))

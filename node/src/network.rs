@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use futures::future::join_all;
+use futures::FutureExt as _;
+use futures::future::{BoxFuture, join_all};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
 use nym_io::clock;
+use nym_io::supervisor::idle;
 use nym_topology::internals::{StakedTopology, follow_with_kind, read_agents, woken_by};
 use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources};
 use nyxd_client::internals::{Changes, Watcher};
@@ -36,14 +38,26 @@ pub(crate) fn watcher(chain: &QueryClient, poll_interval: Duration) -> Watcher {
     if is_own { Watcher::of(chain, poll_interval) } else { Watcher::default() }
 }
 
-/// The changes of the mixnet contract, and those of the monitors' contract.
-fn changes(source: &ChainSource, poll_interval: Duration) -> Option<(Changes, Changes)> {
+/// The watcher of the chain, the changes of the mixnet contract, and those of the monitors' contract.
+fn changes(source: &ChainSource, poll_interval: Duration) -> Option<(Watcher, Changes, Changes)> {
     let config = nyxd_client::Config::new(source.endpoints.first()?.clone());
     let watcher = watcher(&QueryClient::connect_with_fallbacks(config, source.endpoints.clone()).ok()?, poll_interval);
-    Some((watcher.changes([&source.contract]), watcher.changes(&source.monitors)))
+    Some((watcher.clone(), watcher.changes([&source.contract]), watcher.changes(&source.monitors)))
+}
+
+/// The loops that follow the network.
+pub(crate) struct Following {
+    pub(crate) watcher: Watcher,
+    /// Reads the list of nodes.
+    pub(crate) topology: BoxFuture<'static, ()>,
+    /// Applies each list, and makes and erases the packet keys.
+    pub(crate) key_rotation: BoxFuture<'static, ()>,
+    /// Reads the monitors' agents, if the network has any.
+    pub(crate) agents: Option<BoxFuture<'static, ()>>,
 }
 
 /// What a node does with what it hears of the network.
+#[derive(Clone)]
 pub(crate) struct NetworkListener {
     pub(crate) next_hops: Arc<NextHops>,
     pub(crate) packet_keys: Arc<PacketKeys>,
@@ -58,14 +72,15 @@ pub(crate) struct NetworkListener {
 impl NetworkListener {
     /// Makes the keys of the current rotation, and returns what keeps them and the list of nodes up to date. A node that has keys
     /// already starts without an answer.
-    pub(crate) async fn begin(self, config: &Config) -> Result<impl Future<Output = ()> + use<>, NodeError> {
+    pub(crate) async fn begin(self, config: &Config) -> Result<Following, NodeError> {
         let sources = Sources { nym_apis: config.nym_apis.clone(), chain: config.chain.clone() };
         let apis: Vec<_> = sources.nym_apis.iter().cloned().map(NymApiClient::new).collect::<Result<_, _>>()?;
         let (look, file, local) = (config.look, config.topology_file.clone(), config.local);
         let (refresh, with_vpn) = (Settings::default().refresh.min(DESCRIPTIONS_EVERY * look), config.vpn.is_some());
         let settings = Settings { look, refresh, file, local, with_vpn, asks_nodes: true, ..Settings::default() };
         let agents = config.chain.as_ref().map_or(Ok(None), |chain| Agents::new(chain, &settings))?;
-        let (nodes, monitors) = config.chain.as_ref().and_then(|chain| changes(chain, look)).unwrap_or_default();
+        let (watcher, nodes, monitors) =
+            config.chain.as_ref().and_then(|chain| changes(chain, look)).unwrap_or_default();
         let mut follower = woken_by(Follower::new(sources, settings)?, nodes);
         if config.mode.has_clients() {
             follower = follower.serving(self.cache.clone());
@@ -77,47 +92,53 @@ impl NetworkListener {
             Err(error) if self.packet_keys.all().is_empty() => return Err(error.into()),
             Err(error) => tracing::warn!(%error, "continuing with the stored Sphinx keys"),
         }
-        Ok(async move {
-            let next_hops = self.next_hops.clone();
-            let (heard, mut latest) = watch::channel(None);
+        let (heard, mut latest) = watch::channel(None);
+        let next_hops = self.next_hops.clone();
+        let topology = async move {
             let tell = |network: StakedTopology, is_upstream: bool| {
                 next_hops.upstream.set_upstream(is_upstream);
                 heard.send_replace(Some(network));
             };
-            let follow = follow_with_kind(follower, || next_hops.take_missed(), tell);
-            let apply = async {
-                loop {
-                    // Keys are also made and erased by the clock.
-                    let has_news = tokio::time::timeout(look, latest.changed()).await.is_ok();
-                    let news: Option<StakedTopology> = has_news.then(|| latest.borrow_and_update().clone()).flatten();
-                    rotation = news.as_ref().map(|network| network.topology.rotation).or(rotation);
-                    let is_new =
-                        rotation.is_some_and(|rotation| self.keep_keys(&mut schedule, &rotation, &mut are_stored));
-                    news.into_iter().for_each(|network| self.apply(network));
-                    if is_new {
-                        self.announce(&apis).await;
-                    }
+            follow_with_kind(follower, || next_hops.take_missed(), tell).await;
+        };
+        let this = Arc::new(self);
+        let agents = agents
+            .map(|agents| this.clone().follow_agents(agents, watcher.clone(), monitors, AGENTS_EVERY * look).boxed());
+        let key_rotation = async move {
+            loop {
+                // Keys are also made and erased by the clock.
+                let has_news = match idle(tokio::time::timeout(look, latest.changed())).await {
+                    Ok(Err(_follower_has_ended)) => return,
+                    changed => changed.is_ok(),
+                };
+                let news: Option<StakedTopology> = has_news.then(|| latest.borrow_and_update().clone()).flatten();
+                rotation = news.as_ref().map(|network| network.topology.rotation).or(rotation);
+                let is_new = rotation.is_some_and(|rotation| this.keep_keys(&mut schedule, &rotation, &mut are_stored));
+                news.into_iter().for_each(|network| this.apply(network));
+                if is_new {
+                    this.announce(&apis).await;
                 }
-            };
-            tokio::join!(follow, apply, self.follow_agents(agents, monitors, AGENTS_EVERY * look));
-        })
+            }
+        };
+        Ok(Following { watcher, topology: topology.boxed(), key_rotation: key_rotation.boxed(), agents })
     }
 
-    async fn follow_agents(&self, agents: Option<Agents>, mut changes: Changes, pause: Duration) {
-        while let Some(agents) = &agents {
-            match read_agents(agents).await {
+    async fn follow_agents(self: Arc<Self>, agents: Agents, watcher: Watcher, changes: Changes, pause: Duration) {
+        let read = || async {
+            match read_agents(&agents).await {
                 Ok(agents) => {
                     let links: Vec<_> = agents.iter().map(|agent| (agent.address, agent.noise_key)).collect();
                     self.next_hops.replace_agents(&links);
                     self.next_hops.upstream.replace_agents(&agents);
+                    true
                 }
                 Err(error) => {
                     tracing::debug!(%error, "cannot refresh the network monitor agents; keeping the previous list");
-                    changes.retry();
+                    false
                 }
             }
-            changes.wait(pause).await;
-        }
+        };
+        self.next_hops.upstream.agent_reads.serve(watcher, changes, pause, read).await;
     }
 
     fn apply(&self, network: StakedTopology) {

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fmt, fs, io};
 
+use nym_io::supervisor::idle;
 use nym_keyfiles::{FileError, create_private, failed, wipe};
 use nym_packets::{KeyRotation, SecretKey};
 use parking_lot::{Mutex, RwLock};
@@ -154,10 +155,10 @@ impl PacketKeys {
 /// Writes for ever down which packets have come, so that a restart does not forget them.
 pub(crate) async fn write_down(keys: Arc<PacketKeys>) {
     if keys.folder.is_none() {
-        return std::future::pending().await;
+        return idle(std::future::pending()).await;
     }
     loop {
-        keys.has_packets.notified().await;
+        idle(keys.has_packets.notified()).await;
         for pause in 1..=PAUSES_UNTIL_SYNC {
             tokio::time::sleep(PAUSE).await;
             let (all, syncs) = (keys.all(), pause == PAUSES_UNTIL_SYNC);

@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use nym_io::supervisor;
 use nym_topology::ChainSource;
 use nym_topology::internals::version_history;
 use semver::Version;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use crate::COMPATIBLE_RELEASE;
 
@@ -76,7 +77,7 @@ impl AnnouncedRelease {
                 tracing::warn!(%error, "cannot store the announced version");
             }
             self.0.send_replace(Some(release));
-            sleep(pause).await;
+            supervisor::sleep(pause).await;
         }
     }
 }

@@ -160,7 +160,7 @@ pub(crate) async fn follow(mixnet: Mixnet, apis: Vec<Url>, own: Own, release: An
             Ok(inputs) => *health.score_inputs.lock() = inputs,
             Err(error) => tracing::debug!(%error, "cannot read the factors of the score"),
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        nym_io::supervisor::sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -173,7 +173,8 @@ pub(crate) async fn follow(
     let (mut trouble, mut said) = (None, String::new());
     loop {
         let before = standing.borrow().clone();
-        if !before.as_ref().is_some_and(Standing::is_listed) {
+        // A node stays listed for a while at an address that it has left, so only a nym-api's visit shows that it is reachable.
+        if !before.as_ref().is_some_and(Standing::is_listed) || health.live.has(Cause::Unreachable) {
             let answers = join_all(apis.iter().map(|api| request_refresh(api, &identity))).await;
             let is_reached = answers.iter().flatten().any(Result::is_ok);
             if is_reached || answers.iter().any(|answer| matches!(answer, Some(Err((true, _))))) {
@@ -200,7 +201,7 @@ pub(crate) async fn follow(
                 }
                 *health.score.lock() = score;
                 health.live.record(Fact::Cause(Cause::NotListed, Some(!now.is_listed())).judge());
-                if !matches!(now, Standing::NotListed { .. }) {
+                if matches!(now, Standing::NotBonded { .. }) {
                     health.live.observe(&Fact::Cause(Cause::Unreachable, None));
                 }
                 standing.send_replace(Some(now));
@@ -216,7 +217,8 @@ pub(crate) async fn follow(
             }
         }
         let is_listed = standing.borrow().as_ref().is_some_and(Standing::is_listed);
-        tokio::time::sleep(if is_listed && !health.live.has(Cause::SecondCopy) { REST } else { LONG_REST }).await;
+        let has_fault = health.live.has(Cause::SecondCopy) || health.live.has(Cause::Unreachable);
+        tokio::time::sleep(if is_listed && !has_fault { REST } else { LONG_REST }).await;
     }
 }
 

@@ -1,12 +1,14 @@
 //! The rules that a node relaxes on upstream's contracts, because upstream's monitors and clients depend on that (7.2).
 //! On our contracts, and until the chain has been read, none of this applies.
 
+mod agent_reads;
 #[cfg(test)]
 mod tests;
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use agent_reads::AgentReads;
 use nym_packets::PublicKey;
 use nym_topology::internals::Agent;
 use parking_lot::RwLock;
@@ -16,6 +18,7 @@ use parking_lot::RwLock;
 pub(crate) struct UpstreamRules {
     is_upstream: AtomicBool,
     agents: RwLock<AgentKeys>,
+    pub(crate) agent_reads: AgentReads,
 }
 
 #[derive(Debug, Default)]
@@ -38,6 +41,13 @@ impl UpstreamRules {
             noise: agents.iter().map(|agent| PublicKey::from_bytes(agent.noise_key.x25519_pubkey)).collect(),
             identities: agents.iter().filter_map(|agent| agent.identity).collect(),
         };
+    }
+
+    /// Gives the node time to learn whether an unknown peer is an agent.
+    pub(crate) async fn wait_for_agents(&self) {
+        if self.apply() {
+            self.agent_reads.wait().await;
+        }
     }
 
     /// Whether the Noise link of this caller may repeat a header. The packet must also be

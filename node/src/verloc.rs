@@ -7,8 +7,8 @@ use std::time::Duration;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use futures::{StreamExt, stream};
 use nym_api_requests::NymApiClient;
-use nym_io::clock;
 use nym_io::net::{TcpListener, TcpStream};
+use nym_io::{clock, supervisor};
 use nym_topology::is_allowed;
 use parking_lot::Mutex;
 use serde::{Serialize, Serializer};
@@ -98,7 +98,7 @@ pub(crate) async fn measure(
     loop {
         let targets = targets(&apis, &identity.verifying_key(), is_local).await;
         if targets.is_empty() {
-            sleep(RETRY).await;
+            supervisor::sleep(RETRY).await;
             continue;
         }
         let earlier = std::mem::replace(&mut distances.lock().current, Results::MeasurementInProgress);
@@ -116,7 +116,7 @@ pub(crate) async fn measure(
         results.sort_by_key(|node| node.latest_measurement.as_ref().map_or(Duration::MAX, |times| times.minimum));
         let (nodes_tested, run_finished) = (results.len(), OffsetDateTime::now_utc());
         distances.lock().current = Results::Data { nodes_tested, run_started, run_finished, results };
-        sleep(INTERVAL).await;
+        supervisor::sleep(INTERVAL).await;
     }
 }
 

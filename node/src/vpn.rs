@@ -61,6 +61,8 @@ pub(crate) struct Told {
     pub(crate) declared: Signed<Declaration>,
     pub(crate) bridges: Option<BridgeParameters>,
     pub(crate) counters: Counters,
+    /// Of an exit.
+    pub(crate) policy: Option<Policy>,
 }
 
 impl Ports {
@@ -102,7 +104,14 @@ impl Ports {
         let bridges = bridge.as_ref().map(|bridge| bridge.parameters.clone()).or(options.external_bridge);
         Ok(Some(Self {
             peers: Arc::new(Peers::new(tunnels, settings, config.clients_file.is_some())),
-            told: Told { announced, lewes, declared, bridges, counters: settings.counters.clone() },
+            told: Told {
+                announced,
+                lewes,
+                declared,
+                bridges,
+                counters: settings.counters.clone(),
+                policy: settings.policy.clone(),
+            },
             control,
             bridge,
             metadata,

@@ -13,6 +13,7 @@ use nyxd_client::{Ledger, QueryClient, redacted};
 use prometheus::{IntGauge, Registry};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
+use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::context::{Context, PEER_TIMEOUT};
@@ -37,6 +38,8 @@ pub(crate) struct Gauges {
     validators: IntGauge,
     validators_absent: IntGauge,
     chain_proposals: IntGauge,
+    /// The same count for other tasks, since no contract's event announces its changes.
+    pub(crate) chain_votes: watch::Sender<usize>,
 }
 
 /// What a signer's status shows.
@@ -71,8 +74,13 @@ pub(crate) async fn watch(
             () = shutdown.triggered() => return,
         };
         if missing != logged {
+            let ready = gauges.serving.get();
+            let needed = gauges.threshold.get();
             match missing.join(", ") {
                 missing if missing.is_empty() => tracing::info!("all signers and RPC nodes work again"),
+                missing if ready < needed => {
+                    tracing::error!(ready, needed, missing, "the quorum cannot issue ticketbooks: too few signers work")
+                }
                 missing => tracing::warn!(missing, "some signers or RPC nodes do not work"),
             }
             logged = missing;
@@ -97,6 +105,7 @@ impl Gauges {
             validators: gauge("validators", "validators of the latest block's commit"),
             validators_absent: gauge("validators_absent", "validators without a vote in that commit"),
             chain_proposals: gauge("chain_proposals_open", "proposals that the validators are voting on"),
+            chain_votes: watch::Sender::new(0),
         }
     }
 
@@ -154,8 +163,11 @@ impl Gauges {
         }
         // The highest count, so that no node can hide a proposal.
         let open = join_all(working.iter().map(|node| timeout(PEER_TIMEOUT, ChainProposal::open(node)))).await;
-        if let Some(count) = open.into_iter().flatten().flatten().map(|open| open.len()).max() {
+        if let Some(count) = open.into_iter().flatten().flatten().map(|open| open.len()).max()
+            && self.chain_votes.borrow().ne(&count)
+        {
             set(&self.chain_proposals, count);
+            self.chain_votes.send_replace(count);
         }
         missing
     }

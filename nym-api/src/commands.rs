@@ -4,13 +4,14 @@
 mod doctor;
 mod epochs;
 mod failure;
+mod help;
 mod score;
 mod settings;
+mod start;
 mod start_checks;
 mod upkeep;
 mod upstream;
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
@@ -19,29 +20,25 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 use failure::Missing;
 pub(crate) use failure::exit_of;
-use nym_api::config::{Config, ConfigError, MonitorPurchases, Options, Secret, ShareBackup, default_folder};
+use nym_api::config::{Config, Options, Secret, default_folder};
 use nym_api::dkg::{Reader, Store, status};
-use nym_api::{QuorumKind, Service, identity, instance, node, openapi_json};
+use nym_api::{QuorumKind, instance, node, openapi_json};
 use nym_api_requests::directory::BuildInformation;
-use nym_input::Kind;
-use nym_network::{ChainDetails, Network};
-use nym_program::internals::{OwnerGuard, SERVER_PARTS, keep_spare_space};
-use nym_program::{COMMIT, Common, Format, VERSION, end_of_stdin, stop_signal};
+use nym_network::ChainDetails;
+use nym_program::internals::{OwnerGuard, SERVER_PARTS};
+use nym_program::{COMMIT, Common, Format, VERSION};
 use nyxd_client::AccountKey;
 use serde_json::json;
-use settings::Settings;
+use start::{Init, Run};
 use start_checks::network;
 use upkeep::IdentityCommand;
 
 /// The variable that the account's words come from where no file shall hold them.
 const MNEMONIC: &str = "NYMAPI_MNEMONIC_ARG";
 
-/// Where `init` puts `/metrics` unless told otherwise: not where everybody can read them.
-const METRICS_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8001);
-
 /// Serve a Nym network's node directory and, as a signer, issue and verify tickets.
 #[derive(Debug, Parser)]
-#[command(name = "nym-api", version = VERSION, arg_required_else_help = true)]
+#[command(name = "nym-api", version = VERSION, arg_required_else_help = true, mut_subcommands(help::arrange))]
 pub(crate) struct Cli {
     /// Network env file; `init` saves its path in the configuration
     #[arg(short, long, global = true, env = "NYMAPI_CONFIG_ENV_FILE_ARG", value_name = "FILE")]
@@ -88,15 +85,7 @@ enum Command {
         backup: PathBuf,
     },
     /// Restore a signer from a backup
-    Restore {
-        #[command(flatten)]
-        instance: Instance,
-        /// Directory created by `nym-api backup`
-        backup: PathBuf,
-        /// Replace the stopped signer in the folder; it keeps what backups omit, and its other files move to `replaced-NUMBER` there
-        #[arg(long)]
-        replace: bool,
-    },
+    Restore(upkeep::Restore),
     /// Manage the Ed25519 identity key that authenticates this signer
     Identity {
         #[command(subcommand)]
@@ -174,38 +163,6 @@ impl Instance {
     }
 }
 
-#[derive(Debug, Args)]
-struct Init {
-    #[command(flatten)]
-    instance: Instance,
-    /// Sign ticketbooks and take part in distributed key generation
-    #[arg(long, alias = "enable-coconut", alias = "enable_coconut", env = "NYMAPI_ENABLE_ZK_NYM_ARG")]
-    enable_zk_nym: bool,
-    /// File with the account's mnemonic, or - for standard input; the mnemonic is stored in config.toml
-    #[arg(long, value_name = "FILE", conflicts_with = "mnemonic")]
-    mnemonic_file: Option<PathBuf>,
-    /// Most that the monitor may spend on ticketbooks in a day; a bare number is in unym, and 0 buys none [default: 150000000]
-    #[arg(long, value_name = "AMOUNT")]
-    monitor_daily_limit: Option<settings::Amount>,
-    #[command(flatten)]
-    settings: Settings,
-}
-
-#[derive(Debug, Args)]
-struct Run {
-    #[command(flatten)]
-    instance: Instance,
-    /// Sign ticketbooks and take part in distributed key generation
-    #[arg(long, alias = "enable-coconut", alias = "enable_coconut", env = "NYMAPI_ENABLE_ZK_NYM_ARG")]
-    enable_zk_nym: Option<bool>,
-    /// Exit when standard input closes, so that the service stops with a parent process that holds a pipe to it, even if
-    /// the parent is killed
-    #[arg(long)]
-    until_stdin_ends: bool,
-    #[command(flatten)]
-    settings: Settings,
-}
-
 impl Cli {
     pub(crate) async fn run(self) -> anyhow::Result<ExitCode> {
         match self.command {
@@ -231,9 +188,7 @@ impl Cli {
             Command::Rewards(rewards) => rewards.run(env_file, output).await,
             Command::Epoch(epoch) => epoch.run(env_file, output).await,
             Command::Backup { instance, backup } => upkeep::backup(&instance, &backup, output).await,
-            Command::Restore { instance, backup, replace } => {
-                upkeep::restore(&instance, &backup, replace, output).await
-            }
+            Command::Restore(restore) => restore.run(output).await,
             Command::Identity { command } => command.run(env_file, output).await,
             Command::Transfer { instance, to } => upkeep::transfer(&instance, env_file, &to, output).await,
             Command::Upstream { command } => command.run(output).await,
@@ -259,83 +214,11 @@ impl Command {
             self,
             Self::Config { .. }
                 | Self::Backup { .. }
-                | Self::Restore { .. }
+                | Self::Restore(_)
                 | Self::Upstream { .. }
                 | Self::Openapi
                 | Self::BuildInfo
         )
-    }
-}
-
-impl Init {
-    async fn run(self, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
-        let path = self.instance.file();
-        instance::check_config_format(&path)?;
-        if path.exists() {
-            return Err(ConfigError::Exists { path }.into());
-        }
-        // With relative paths it would be another signer in every working directory.
-        let mut config = Config::in_folder(&self.instance.id, &std::path::absolute(self.instance.folder())?);
-        config.base.metrics_address = Some(METRICS_ADDRESS);
-        let share_backup = self.settings.share_backup.clone();
-        let history = self.settings.history(&config)?;
-        self.settings.apply(&mut config);
-        config.ecash_signer.enabled = self.enable_zk_nym;
-        if let Some(file) = &self.mnemonic_file {
-            let words = Kind::Mnemonic.read_text_or_stdin(file).map_err(nym_keyfiles::failed("read", file));
-            config.base.mnemonic = Some(Secret::new(words.map_err(ConfigError::File)?.trim()));
-        }
-        config.check_settings()?;
-        check_words(&config)?;
-        let network = env_file.as_deref().map(Network::read_env_file).transpose()?;
-        if let Some(file) = env_file {
-            config.base.network_env_file = std::path::absolute(file)?;
-        }
-        instance::check_formats(&config).await?;
-        let identity = identity::load_or_create(&config.base.storage_paths)?;
-        let limit = self.monitor_daily_limit.map_or(MonitorPurchases::USUAL_DAILY_LIMIT, settings::Amount::units);
-        MonitorPurchases::with_daily_limit(limit).store(&config)?;
-        history.store(&config)?;
-        if let Some(folder) = share_backup {
-            ShareBackup::store(&config, &folder)?;
-        }
-        config.store(&path)?;
-        start_checks::record(&self.instance.folder(), &config, network.as_ref());
-        let (path, identity) = (path.to_string_lossy(), upkeep::words(&identity));
-        output.print(format!("wrote {path}\nidentity {identity}"), &json!({ "config": path, "identity": identity }));
-        Ok(ExitCode::SUCCESS)
-    }
-}
-
-impl Run {
-    async fn run(self, env_file: Option<PathBuf>) -> anyhow::Result<ExitCode> {
-        start_checks::before_start(&self.instance.folder()).await?;
-        let mut config = self.instance.load().await?;
-        if let Some(folder) = &self.settings.share_backup {
-            ShareBackup::store(&config, folder)?;
-        }
-        let mut options = Options::load(&config)?;
-        options.history = self.settings.history(&config)?;
-        self.settings.apply(&mut config);
-        if let Some(enabled) = self.enable_zk_nym {
-            config.ecash_signer.enabled = enabled;
-        }
-        config.check()?;
-        check_words(&config)?;
-        let network = network(env_file, &config)?;
-        let config = node::settle(config, &network, node::START_PATIENCE).await;
-        let handle = Service::start_with(config.clone(), options, &network).await?;
-        let stop = stop_signal()?;
-        start_checks::record(&self.instance.folder(), &config, Some(&network));
-        keep_spare_space(&self.instance.folder().join("data"));
-        tracing::info!(address = %handle.address(), identity = handle.identity(), "started");
-        tokio::select! {
-            () = stop => {}
-            () = end_of_stdin(), if self.until_stdin_ends => {}
-        }
-        tracing::info!("stopping");
-        handle.stop().await;
-        Ok(ExitCode::SUCCESS)
     }
 }
 
@@ -379,6 +262,9 @@ async fn dkg_status(
     let records = records.exists().then(|| Store::at(&records));
     let every = watch.then_some(Duration::from_secs(1));
     let reader = Reader::new(ledger, node::dkg_contract(&network)?, config.ecash_signer.debug.dkg_format_1);
-    status::show(reader, records.as_ref(), every, json, &mut std::io::stdout()).await?;
+    let prefix = &network.details.chain_details.bech32_account_prefix;
+    let key = config.base.mnemonic.as_ref().and_then(|words| AccountKey::from_mnemonic(words.expose(), 0, prefix).ok());
+    let own = key.map(|key| key.address().to_string());
+    status::show_to(own.as_deref(), reader, records.as_ref(), every, json, &mut std::io::stdout()).await?;
     Ok(ExitCode::SUCCESS)
 }

@@ -276,6 +276,14 @@ impl Config {
         Ok((config, written.get("base").is_some()))
     }
 
+    /// Records where the relative paths in `file`, from which this was loaded, and in the options lead.
+    ///
+    /// For this project's programs alone. It may change in any release.
+    #[doc(hidden)]
+    pub fn record_relative_paths(&self, file: &Path) {
+        paths::record_relative(file, self);
+    }
+
     /// Writes a file that only its owner may read, since it holds the mnemonic.
     ///
     /// # Errors
@@ -445,7 +453,7 @@ mod tests {
         std::fs::write(&path, old).unwrap();
         let read = Config::load(&path).unwrap();
         assert_eq!(read.ecash_signer.debug.dkg_contract_polling_rate, Duration::from_secs(90));
-        assert_eq!(read.ecash_signer.storage_paths.ecash_key_path, PathBuf::from("k.pem"));
+        assert_eq!(read.ecash_signer.storage_paths.ecash_key_path, folder.path().join("k.pem"));
         assert!(read.check().unwrap_err().to_string().contains("base.mnemonic"));
 
         std::fs::write(&path, "[base]\nsecond_validater = \"https://rpc.example/\"\n").unwrap();

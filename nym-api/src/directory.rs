@@ -26,8 +26,9 @@ use std::time::{Duration, Instant};
 use asking::Asker;
 pub(crate) use asking::Description;
 pub(crate) use document::Document;
-use futures::StreamExt as _;
+use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
+use futures::{FutureExt as _, StreamExt as _};
 pub(crate) use lists::{Ability, Form, Selection};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, RefreshRequest};
@@ -95,6 +96,15 @@ pub(crate) struct Directory {
     scores: RwLock<Arc<Scores>>,
     snapshot: RwLock<Option<Arc<Snapshot>>>,
     publishing: Mutex<()>,
+}
+
+/// What keeps a [`Directory`] current.
+pub(crate) struct Loops {
+    pub(crate) contract: BoxFuture<'static, ()>,
+    pub(crate) approved: BoxFuture<'static, ()>,
+    pub(crate) hops: BoxFuture<'static, ()>,
+    pub(crate) descriptions: BoxFuture<'static, ()>,
+    pub(crate) saving: BoxFuture<'static, ()>,
 }
 
 impl Directory {
@@ -176,16 +186,20 @@ impl Directory {
         self.details.as_ref().ok_or_else(|| self.no_mixnet())
     }
 
-    /// Follows contract and nodes until the end, and looks at the chain at most every `look`.
-    pub(crate) async fn run(self: Arc<Self>, watcher: Watcher, look: Duration, shutdown: Shutdown) {
-        let Some(mixnet) = &self.mixnet else { return };
-        tokio::select! {
-            () = self.follow_contract(mixnet, watcher.changes([mixnet.address()]), look) => {}
-            () = self.follow_approved(look) => {}
-            () = self.follow_hops(look) => {}
-            () = self.ask_nodes() => {}
-            () = self.keep_saved(mixnet.address().as_ref(), look, &shutdown) => {}
-        }
+    /// The loops that run until the end, and read the chain at most every `interval`. A network without nodes has none.
+    pub(crate) fn loops(self: &Arc<Self>, watcher: &Watcher, interval: Duration, shutdown: &Shutdown) -> Option<Loops> {
+        let mixnet = self.mixnet.clone()?;
+        let changes = watcher.changes([mixnet.address()]);
+        let address = mixnet.address().to_string();
+        let end = shutdown.clone();
+        let [contract, approved, hops, descriptions, saving] = [(); 5].map(|()| self.clone());
+        Some(Loops {
+            contract: shutdown.until(async move { contract.follow_contract(&mixnet, changes, interval).await }).boxed(),
+            approved: shutdown.until(async move { approved.follow_approved(interval).await }).boxed(),
+            hops: shutdown.until(async move { hops.follow_hops(interval).await }).boxed(),
+            descriptions: shutdown.until(async move { descriptions.ask_nodes().await }).boxed(),
+            saving: async move { saving.keep_saved(&address, interval, &end).await }.boxed(),
+        })
     }
 
     /// Asks a node at once, as it wishes (§2.7).
@@ -260,7 +274,7 @@ impl Directory {
             }
             self.metrics.topology_age.set(i64::try_from(answered.elapsed().as_secs()).unwrap_or(i64::MAX));
             self.publish();
-            tokio::time::sleep(look).await;
+            nym_io::supervisor::sleep(look).await;
             tokio::select! {
                 () = changes.wait(Duration::ZERO) => {}
                 () = self.requested.notified() => {}
@@ -348,6 +362,8 @@ impl Directory {
         let at = (registry.interval.current_epoch_absolute_id(), self.height.load(Ordering::Relaxed));
         let bonds = registry.bonds().map(|bond| (bond.node_id, bond.node.clone())).collect();
         registry.stakes.iter().for_each(|table| nym_topology::internals::serve_stakes(&self.topology, table));
+        let statements = facts.described.values().filter_map(|said| said.exit_ports.as_ref());
+        nym_topology::internals::serve_ports(&self.topology, statements);
         self.topology.publish(
             at,
             bonds,

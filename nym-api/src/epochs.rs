@@ -16,6 +16,7 @@ use futures::StreamExt as _;
 pub(crate) use history::ConfirmedHistory;
 use nym_api_requests::scores::Scores;
 use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_sheet, monitors_of};
+use nym_io::supervisor;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::internals::Changes;
 use nyxd_client::mixnet::contract::types::{EpochId, Holder};
@@ -23,7 +24,6 @@ use prometheus::IntGauge;
 
 use crate::metrics::EpochMetrics;
 use crate::service::Roles;
-use crate::shutdown::Shutdown;
 
 /// After failures in a row a member rests for at most so many looks: a transaction that fails in its block costs a fee.
 const LONGEST_REST: u32 = 10;
@@ -46,23 +46,14 @@ pub(crate) struct Rewarder {
 }
 
 impl Rewarder {
-    /// Until the end. No audit, however slow its sources are, keeps the driver waiting.
-    pub(crate) async fn run(self: Arc<Self>, [driving, auditing]: [Changes; 2], shutdown: Shutdown) {
-        tokio::select! {
-            () = self.drive(driving) => {}
-            () = self.watch(auditing) => {}
-            () = shutdown.triggered() => {}
-        }
-    }
-
-    async fn drive(self: &Arc<Self>, mut changes: Changes) {
+    pub(crate) async fn drive(self: Arc<Self>, mut changes: Changes) {
         // Before the contract is deployed there is no epoch that this member could fail to advance.
         while self.mixnet.current_interval().await.is_err() {
-            tokio::time::sleep(self.look).await;
+            supervisor::sleep(self.look).await;
         }
         let directory = async {
             while self.roles.directory.snapshot().is_err() {
-                tokio::time::sleep(self.look).await;
+                supervisor::sleep(self.look).await;
             }
         };
         if tokio::time::timeout(DIRECTORY_PATIENCE, directory).await.is_err() {
@@ -77,7 +68,7 @@ impl Rewarder {
         loop {
             self.roles.context.fence.active().await;
             // First, so that the descriptions are approved before the roles are.
-            voter.step(self).await;
+            voter.step(&self).await;
             let step = if voter.early_until.is_some() { Ok(Step::Waiting) } else { driver.step().await };
             failures = if step.is_ok() { 0 } else { failures.saturating_add(1) };
             match step {
@@ -95,7 +86,7 @@ impl Rewarder {
                     if failures.is_power_of_two() {
                         tracing::warn!(%error, failures, "cannot advance the epoch; retrying");
                     }
-                    tokio::time::sleep(self.look * failures.min(LONGEST_REST)).await;
+                    supervisor::sleep(self.look * failures.min(LONGEST_REST)).await;
                 }
             }
         }

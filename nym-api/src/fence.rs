@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use nym_api_requests::SignedMessage;
 use nym_io::health::Cause;
+use nym_io::supervisor::idle;
 use nyxd_client::ClientError;
 use nyxd_client::dkg::Dkg;
 use serde::{Deserialize, Serialize};
@@ -107,7 +108,7 @@ impl Fence {
     /// Returns once this process may send transactions.
     pub(crate) async fn active(&self) {
         let mut standing = self.standing.subscribe();
-        let _open_while_self_lives = standing.wait_for(|standing| standing.is_active()).await.is_ok();
+        let _open_while_self_lives = idle(standing.wait_for(|standing| standing.is_active())).await.is_ok();
     }
 }
 

@@ -16,8 +16,18 @@ use crate::keys::{Generations, KeyError};
 use crate::metrics::register;
 
 /// What keeps a running signer from its work.
-pub const CAUSES: [Cause; 6] =
-    [Cause::Disk, Cause::ClockBehind, Cause::NodeSilent, Cause::NodeBehind, Cause::SecondCopy, Cause::ShareMissing];
+pub const CAUSES: [Cause; 8] = [
+    Cause::Disk,
+    Cause::ClockBehind,
+    Cause::NodeSilent,
+    Cause::NodeBehind,
+    Cause::SecondCopy,
+    Cause::ShareMissing,
+    Cause::RecordsMissing,
+    Cause::TaskStalled,
+];
+/// The open files that a nym-api needs for a full port and its own requests.
+pub const OPEN_FILES: usize = 4096;
 /// The bytes that should stay free, as the alert has it.
 const DISK_RESERVE: u64 = 2_000_000_000;
 
@@ -69,7 +79,9 @@ impl Health {
     }
 
     pub(crate) fn new(gauges: IntGaugeVec) -> Self {
-        Self { live: Live::default(), gauges }
+        let live = Live::default();
+        live.record(nym_io::open_files::check(OPEN_FILES));
+        Self { live, gauges }
     }
 
     pub(crate) fn observe(&self, fact: &Fact) {
@@ -87,12 +99,28 @@ impl Health {
         self.live.has(cause)
     }
 
-    /// Whether the signer's status says that it is disabled. The status has a field of its own for a missing share.
+    /// Whether the signer's status says that it is disabled. The status has a field of its own for a missing share, and
+    /// most tasks are not needed for signing.
     pub(crate) fn is_impaired(&self) -> bool {
-        CAUSES.into_iter().any(|cause| cause != Cause::ShareMissing && self.has(cause))
+        CAUSES.into_iter().any(|cause| !matches!(cause, Cause::ShareMissing | Cause::TaskStalled) && self.has(cause))
     }
 
     pub(crate) fn report(&self) -> Report {
         self.live.report()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::Metrics;
+
+    #[test]
+    fn a_stalled_task_raises_the_alerts_gauge_and_turns_no_buyer_away() {
+        let metrics = Metrics::new();
+        let health = Health::new(metrics.impaired.clone());
+        health.observe(&Fact::Tasks { stalled: vec!["history"] });
+        assert!(metrics.render().contains("nym_api_impaired{cause=\"task_stalled\"} 1"));
+        assert!(!health.report().ok && !health.is_impaired());
     }
 }

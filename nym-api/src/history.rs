@@ -4,9 +4,10 @@ mod yields;
 
 use std::time::Duration;
 
-use nym_history::{Contracts, Follower, HistoryError, Store};
+use nym_history::{Contracts, Follower, GapPolicy, HistoryError, Store};
 use nym_io::database::within;
 use nym_network::Network;
+use nyxd_client::QueryClient;
 use nyxd_client::internals::Changes;
 use prometheus::{IntGauge, Registry};
 pub(crate) use yields::YieldsCache;
@@ -18,6 +19,8 @@ use crate::shutdown::Shutdown;
 
 /// After failures it pauses for at most this many polling intervals.
 const MAX_BACKOFF: u32 = 6;
+/// It looks for the blocks of a gap once in this many polling intervals.
+const FILL_INTERVALS: u32 = 60;
 /// A step may load all positions, and compare them with the chain's.
 const STEP_TIMEOUT: Duration = Duration::from_secs(1800);
 
@@ -41,6 +44,12 @@ pub(crate) fn store(
     let (url, file) =
         (settings.database_url.as_ref().map(Secret::expose), HistorySettings::file(config).with_extension("sqlite"));
     Store::new(url, &file, contracts).map(Some).map_err(|error| ConfigError::Invalid(error.to_string()))
+}
+
+pub(crate) fn follower(chain: QueryClient, store: Store, settings: &HistorySettings, interval: Duration) -> Follower {
+    let mut policy = GapPolicy::default();
+    policy.fill_interval = interval.saturating_mul(FILL_INTERVALS);
+    Follower::new(chain, store, settings.start_height).with_policy(policy)
 }
 
 pub(crate) async fn follow(

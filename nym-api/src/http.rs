@@ -6,6 +6,7 @@ mod deprecated;
 mod directory;
 mod ecash;
 mod epochs;
+mod governance;
 mod handler;
 mod history;
 mod lanes;
@@ -153,6 +154,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .nest("/v1/nym-nodes", nodes)
         .nest("/v2/nym-nodes", nodes_v2)
         .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(route!(directory::by_addresses)))
+        .routes(route!(governance::governance_feed))
         .routes(route!(topology::whole))
         .routes(route!(topology::diff))
         .merge(deprecated::routes())

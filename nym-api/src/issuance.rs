@@ -24,7 +24,7 @@ use crate::context::Context;
 use crate::error::{ApiError, ApiResult};
 use crate::memory::{Memory, Recalled, keys_changing};
 use crate::metrics::Metrics;
-use crate::storage::{ForfeitRecord, IssueOutcome, IssuedRecord, RequestIdentity, Storage};
+use crate::storage::{ForfeitRecord, IssueOutcome, IssuedRecord, RequestIdentity, Storage, StoredRequest};
 use crate::workers::{Caller, Workers};
 
 /// Signs ticketbooks, and publishes which.
@@ -70,15 +70,13 @@ impl Issuance {
         if wanted_epoch.is_some_and(|wanted| wanted != epoch_id) {
             return Err(keys_changing());
         }
-        let request = Some(identity.digest());
+        let digest = identity.digest();
         let mut stored = self.storage.deposit_request(deposit_id, epoch_id).await?;
-        if let Some(answer) =
-            stored.as_ref().filter(|stored| stored.request == request).and_then(|stored| stored.answer)
-        {
+        if let Some(answer) = stored.as_ref().filter(|stored| stored.admits(digest)).and_then(|stored| stored.answer) {
             self.metrics.repeated_signatures.inc();
             return Ok(answer);
         }
-        if self.memory.recall(deposit_id, identity.digest(), &generation).await? == Recalled::FromOthers {
+        if self.memory.recall(deposit_id, digest, &generation).await? == Recalled::FromOthers {
             stored = self.storage.deposit_request(deposit_id, epoch_id).await?;
         }
         if stored.as_ref().is_some_and(|stored| stored.request.is_none()) && self.storage.is_closed(deposit_id).await? {
@@ -89,7 +87,8 @@ impl Issuance {
             stored = None;
         }
         match (stored, standing.missing) {
-            (Some(stored), _) if stored.request != request => return Err(taken(deposit_id)),
+            (Some(StoredRequest { request: None, .. }), _) => return Err(used(deposit_id)),
+            (Some(stored), _) if !stored.admits(digest) => return Err(taken(deposit_id)),
             (None, Some(missing)) => return Err(too_small(deposit_id, &missing)),
             _ => {}
         }
@@ -115,7 +114,7 @@ impl Issuance {
                 ApiError::refused(ErrorCode::InvalidProof, format!("the request cannot be signed: {error}"))
                     .with_consumed(Consumed::No)
             })?;
-        let (expiration, digest) = (identity.expiration, identity.digest());
+        let expiration = identity.expiration;
         let record = IssuedRecord { deposit_id, request: identity, user, epoch_id, answer, today };
         let generations = self.context.generations.clone();
         let is_in_service = move |epoch_id| generations.in_service().is_some_and(|now| now.epoch_id() == epoch_id);
@@ -262,6 +261,17 @@ fn taken(deposit_id: u32) -> ApiError {
         ErrorCode::DepositTaken,
         format!(
             "deposit {deposit_id} belongs to another request: resend the original request and use its stored secrets"
+        ),
+    )
+    .with_consumed(Consumed::Yes)
+}
+
+fn used(deposit_id: u32) -> ApiError {
+    ApiError::refused(
+        ErrorCode::DepositTaken,
+        format!(
+            "deposit {deposit_id} counts as used, because a request for it has expired or its records were lost with a \
+             revoked key: make a new deposit"
         ),
     )
     .with_consumed(Consumed::Yes)

@@ -7,29 +7,30 @@ mod comparison;
 mod handover;
 mod inheritance;
 mod inquiry;
+mod marks;
 #[cfg(test)]
 mod models;
 mod peers;
 mod testimony;
+mod trust;
 mod votes;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
 use inheritance::{Presented, Witnesses, always_meets};
 use inquiry::Inquiries;
-use nym_api_requests::memory::{DEPOSITS_PER_PAGE, MemoryMark, MemoryStatus};
+use nym_api_requests::memory::DEPOSITS_PER_PAGE;
 use nym_api_requests::payouts::RETENTION_DAYS;
 use nym_api_requests::quorum::KeyGeneration;
-use nym_api_requests::{Consumed, ErrorCode, SignedMessage};
+use nym_api_requests::{Consumed, ErrorCode};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use nyxd_client::internals::TimeBounds;
 use parking_lot::Mutex;
 use peers::{FORMER_RETENTION_DAYS, History};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use trust::{Event, Trust};
 pub(crate) use votes::EarlierVotes;
 
 use crate::QuorumKind;
@@ -145,10 +146,6 @@ impl Memory {
     /// decides whose memory it needs.
     pub(crate) async fn memory_of(&self, generation: &Generation) -> ApiResult<GenerationMemory> {
         let epoch_id = generation.epoch_id();
-        let current = *self.state.current.lock();
-        if let Some(memory) = current.filter(|memory| memory.epoch_id == epoch_id) {
-            return Ok(memory);
-        }
         let memories = self.storage.memories().await?;
         let memory = match memories.iter().find(|memory| memory.epoch_id == epoch_id) {
             Some(memory) => *memory,
@@ -177,15 +174,14 @@ impl Memory {
                 self.storage.begin_memory(epoch_id, first_deposit, votes_after).await?
             }
         };
-        self.begin_voting().await;
-        *self.state.current.lock() = Some(memory);
+        self.begin_voting(epoch_id).await;
         Ok(memory)
     }
 
     /// The first spend date for which this signer has all the tickets and votes that it ever recorded.
     async fn complete_from(&self) -> ApiResult<EcashDay> {
         let today = self.context.today().await?;
-        Ok(complete_from(today, *self.state.lost_at.lock(), self.state.kept_from, *self.state.erased_before.lock()))
+        Ok(complete_from(today, self.state.trust().lost_at(), self.state.kept_from, *self.state.erased_before.lock()))
     }
 
     /// Notes, before it happens, that tickets of earlier days are erased.
@@ -205,24 +201,20 @@ impl Memory {
         }
         let latest = now.latest();
         self.storage.vote_after_at_most(day_of(latest.saturating_add(86_400))?).await?;
-        if self.state.lost_at.lock().is_some_and(|lost_at| lost_at > latest.saturating_add(VOTING)) {
+        if self.state.trust().lost_at().is_some_and(|lost_at| lost_at > latest.saturating_add(VOTING)) {
             self.storage.lost_at_latest(latest).await?;
-            (*self.state.lost_at.lock(), *self.state.current.lock()) = (Some(latest), None);
+            self.state.note(Event::Corrected(latest));
         }
         Ok(())
     }
 
     /// Whether earlier deposits are refused here until there are new keys, or until [`FORGETTABLE`] has passed.
-    pub(crate) fn awaits_new_keys(&self, epoch_id: u64) -> bool {
-        let is_lost =
-            self.state.current.lock().is_some_and(|memory| memory.epoch_id == epoch_id && memory.lost_at.is_some());
-        is_lost && self.metrics.memory_pages_missing.get() > 0
-    }
-
-    /// Has the others confirm this database again, as after a start.
-    pub(crate) async fn doubt_records(&self) {
-        let records = self.storage.records().await.unwrap_or_default();
-        self.state.unconfirmed.lock().get_or_insert(AtStart::new(records, false));
+    pub(crate) async fn awaits_new_keys(&self, epoch_id: u64) -> ApiResult<bool> {
+        let memories = self.storage.memories().await?;
+        match memories.iter().find(|memory| memory.epoch_id == epoch_id && memory.lost_at.is_some()) {
+            Some(memory) => Ok(!self.missing_pages(memory).await?.is_empty()),
+            None => Ok(false),
+        }
     }
 
     /// Others may have voted for tickets that were spent up to this day, if they voted in this signer's place until now.
@@ -241,135 +233,6 @@ impl Memory {
         }
     }
 
-    /// Makes sure that nothing of this signer's was lost: others remember how much it had recorded.
-    pub(crate) async fn confirm(&self, generation: &Generation) -> ApiResult<()> {
-        if self.state.unconfirmed.lock().is_none() {
-            return Ok(());
-        }
-        let _turn = self.state.confirming.lock().await;
-        if self.state.unconfirmed.lock().is_none() {
-            return Ok(());
-        }
-        let needed = self.confirming(generation);
-        let heard = self.listen(generation, needed).await?;
-        if heard < needed {
-            return Err(incomplete(format!(
-                "this signer has restarted, and too few other signers ({heard} of {needed}) have confirmed that its \
-                 database is up to date: try again when they are reachable"
-            )));
-        }
-        Ok(())
-    }
-
-    /// How many others have to be heard before this signer's database counts as the latest: one of them tells the truth.
-    fn confirming(&self, generation: &Generation) -> usize {
-        let others = generation.public.signers.iter().filter(|signer| !self.context.is_this(signer)).count();
-        if self.kind.shares_records() { self.witnesses(&generation.public).honest.min(others) } else { 0 }
-    }
-
-    /// How much this signer has recorded, as far as that is confirmed.
-    async fn mark(&self) -> ApiResult<u64> {
-        let unconfirmed = *self.state.unconfirmed.lock();
-        match unconfirmed {
-            Some(at_start) => Ok(at_start.records),
-            None => Ok(self.storage.records().await?),
-        }
-    }
-
-    /// Hears from others how much they have recorded, and how much they heard of this signer. Ends with `enough` answers;
-    /// returns their number.
-    async fn listen(&self, generation: &Generation, enough: usize) -> ApiResult<usize> {
-        let own = generation.own.as_ref().and_then(|own| generation.public.signer(own.index)?.identity);
-        let own = own.unwrap_or_else(|| self.context.identity.verifying_key().to_bytes());
-        let needed = self.confirming(generation);
-        let is_outdated = |at_start: &AtStart| at_start.is_outdated && needed > 0;
-        if self.state.unconfirmed.lock().as_ref().is_some_and(is_outdated) {
-            self.lose_memory(generation, self.mark().await?).await?;
-        }
-        let mut asked = FuturesUnordered::new();
-        for signer in generation.public.signers.iter().filter(|signer| !self.context.is_this(signer)) {
-            asked.push(async move { (signer, self.context.peer(&signer.api).memory().await) });
-        }
-        let mut answers = 0;
-        while answers < enough {
-            let Some((signer, answer)) = asked.next().await else { break };
-            let status = match answer {
-                Ok(status) => status,
-                Err(error) => {
-                    tracing::debug!(index = signer.index, %error, "cannot fetch a signer's record count");
-                    continue;
-                }
-            };
-            answers += 1;
-            if let Some(identity) = signer.identity
-                && is_of(&status.own, &identity)
-            {
-                let message = serde_json::to_string(&status.own).unwrap_or_default();
-                let MemoryMark { identity, records } = status.own.body;
-                if let Err(error) = self.storage.hear(identity, records, message).await {
-                    tracing::debug!(%error, "cannot store a signer's record count");
-                }
-            }
-            let heard = status.heard.iter().find(|mark| is_of(mark, &own)).map_or(0, |mark| mark.body.records);
-            if heard > self.mark().await? {
-                self.lose_memory(generation, heard).await?;
-            }
-        }
-        self.state.unconfirmed.lock().take_if(|at_start| answers >= needed && !is_outdated(at_start));
-        Ok(answers)
-    }
-
-    /// This database is older than what others heard of this signer, or may be.
-    async fn lose_memory(&self, generation: &Generation, records: u64) -> ApiResult<()> {
-        let since = {
-            let mut unconfirmed = self.state.unconfirmed.lock();
-            let at_start = unconfirmed.get_or_insert(AtStart::new(records, true));
-            (at_start.records, at_start.is_outdated) = (records, true);
-            at_start.since
-        };
-        // First by the clock alone: tickets are checked with the others also while the chain does not answer.
-        let clock = self.context.now().await;
-        *self.state.lost_at.lock() = Some(clock);
-        let bounds = self.time_bounds().await?;
-        let now = bounds.latest();
-        *self.state.lost_at.lock() = Some(now);
-        // An earlier block can lack deposits and proposals of the lost records, which would then pass for new ones.
-        if bounds.earliest() < clock.saturating_sub_unsigned(since.elapsed().as_secs()) {
-            let reason = "this signer was restored, and waits for a block that is later than its start: try again in a \
-                          minute; if this lasts, its chain node is behind or its clock is ahead";
-            return Err(incomplete(reason.into()));
-        }
-        let outlook = self.chain.outlook().await?;
-        // The keys on this disk may be old as well: it may have signed with later ones.
-        let epoch_id = outlook.in_service.unwrap_or(generation.epoch_id());
-        let memory = GenerationMemory { epoch_id, first_deposit: outlook.next_deposit, lost_at: Some(now) };
-        let identity = self.context.identity.verifying_key().to_bytes();
-        self.begin_voting().await;
-        self.storage.lose_memory(memory, records, day_of(now)?, identity).await?;
-        *self.state.current.lock() = Some(memory);
-        *self.state.unconfirmed.lock() = None;
-        tracing::error!(
-            records,
-            first_deposit = memory.first_deposit,
-            "this database is older than the state last reported to other signers, or belongs to another identity: it \
-             was restored from a backup, or the disk was lost. Tickets and payouts that it may have forgotten are \
-             checked with the other signers. Earlier deposits are served again after the next key generation, which this \
-             signer begins by itself, or else after eight days"
-        );
-        Ok(())
-    }
-
-    /// This signer's mark, and those it heard of others.
-    pub(crate) async fn status(&self) -> ApiResult<MemoryStatus> {
-        let mark = MemoryMark { identity: self.context.identity_text(), records: self.mark().await? };
-        let heard = self.storage.heard(&self.context.known_signers()).await?;
-        Ok(MemoryStatus {
-            own: SignedMessage::sign(mark, &self.context.identity),
-            heard: heard.iter().filter_map(|message| serde_json::from_slice(message.as_bytes()).ok()).collect(),
-            is_confirmed: self.state.unconfirmed.lock().is_none(),
-        })
-    }
-
     fn witnesses(&self, generation: &KeyGeneration) -> Witnesses {
         let believe_fewer = self.settings.believe_fewer_former_signers;
         Witnesses::of(generation.signers.len(), generation.threshold, believe_fewer)
@@ -382,18 +245,14 @@ pub(crate) struct State {
     outlook: tokio::sync::Mutex<Outlook>,
     /// Held by whoever confirms that the database is the latest.
     confirming: tokio::sync::Mutex<()>,
-    /// Until others were heard, and none remembers more of this signer than it does itself.
-    unconfirmed: Mutex<Option<AtStart>>,
-    /// Of the generation in service.
-    current: Mutex<Option<GenerationMemory>>,
-    lost_at: Mutex<Option<i64>>,
+    trust: Mutex<Trust>,
+    started: tokio::time::Instant,
     /// An earlier release may have removed tickets spent before this day.
     kept_from: Option<EcashDay>,
     /// This release has erased those spent before this day.
     erased_before: Mutex<Option<EcashDay>>,
     history: tokio::sync::Mutex<Option<History>>,
-    /// The latest proposal when this signer started, got new keys or noticed a loss.
-    last_earlier_proposal: tokio::sync::Mutex<Option<u64>>,
+    last_earlier_proposal: tokio::sync::Mutex<Option<votes::LastProposal>>,
     attempts: Mutex<HashMap<(u64, u32), Turn>>,
     inquiries: Inquiries,
     signed: comparison::Signed,
@@ -411,14 +270,13 @@ impl State {
             storage.kept_from_at_latest(day).await?;
         }
         let kept_from = storage.kept_from().await?;
-        let at_start = AtStart::new(storage.records().await?, !storage.is_kept_under(identity).await?);
         let lost_at = storage.memories().await?.iter().filter_map(|memory| memory.lost_at).max();
+        let trust = Trust::at_start(storage.records().await?, lost_at, storage.is_kept_under(identity).await?);
         Ok(Self {
             outlook: tokio::sync::Mutex::default(),
             confirming: tokio::sync::Mutex::default(),
-            unconfirmed: Mutex::new(Some(at_start)),
-            current: Mutex::default(),
-            lost_at: Mutex::new(lost_at),
+            trust: Mutex::new(trust),
+            started: tokio::time::Instant::now(),
             kept_from,
             erased_before: Mutex::new(storage.erased_before().await?),
             history: tokio::sync::Mutex::default(),
@@ -431,9 +289,20 @@ impl State {
         })
     }
 
+    fn trust(&self) -> Trust {
+        *self.trust.lock()
+    }
+
+    /// The only way in which [`Self::trust`] changes.
+    fn note(&self, event: Event) -> Trust {
+        let mut trust = self.trust.lock();
+        *trust = trust.next(event);
+        *trust
+    }
+
     /// Whether tickets may have been forgotten that can still be spent again.
     fn is_lost(&self, now: i64) -> bool {
-        self.lost_at.lock().is_some_and(|lost_at| now < lost_at.saturating_add(FORGETTABLE))
+        self.trust().lost_at().is_some_and(|lost_at| now < lost_at.saturating_add(FORGETTABLE))
     }
 
     /// Held by a request for a deposit that waits for other signers' word.
@@ -461,25 +330,9 @@ impl State {
 /// When a page was asked for last, and how long it rests.
 #[derive(Clone, Copy, Debug)]
 struct Attempt {
+    first_at: Instant,
     at: Instant,
     rest: Duration,
-}
-
-/// What the database was like at the start. What is recorded since must not hide what it lacks.
-#[derive(Clone, Copy, Debug)]
-struct AtStart {
-    /// Its mark.
-    records: u64,
-    /// Whether others know a higher mark, or may know one under an earlier identity key.
-    is_outdated: bool,
-    /// Whatever it lacks was recorded before this.
-    since: tokio::time::Instant,
-}
-
-impl AtStart {
-    fn new(records: u64, is_outdated: bool) -> Self {
-        Self { records, is_outdated, since: tokio::time::Instant::now() }
-    }
 }
 
 /// Who reads a page of former signers' deposits, and the last attempt.
@@ -500,12 +353,6 @@ fn complete_from(
 pub(crate) fn day_of(time: i64) -> ApiResult<EcashDay> {
     EcashDay::containing(time)
         .map_err(|error| ApiError::refused(ErrorCode::DateOutOfRange, format!("the time is wrong: {error}")))
-}
-
-/// Whether a mark is that of the owner of an identity key.
-fn is_of(mark: &SignedMessage<MemoryMark>, identity: &[u8; 32]) -> bool {
-    mark.body.identity == bs58::encode(identity).into_string()
-        && ed25519_dalek::VerifyingKey::from_bytes(identity).is_ok_and(|key| mark.is_signed_by(&key))
 }
 
 /// This signer knows too little to answer; nothing is used up.

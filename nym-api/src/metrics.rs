@@ -69,6 +69,7 @@ pub struct Metrics {
     pub(crate) waiting_payouts: IntGauge,
     pub(crate) history: crate::history::Gauges,
     pub(crate) hops: crate::directory::hops::Gauges,
+    pub(crate) governance: crate::governance::Gauges,
     pub(crate) solvency: crate::solvency::Gauges,
     pub(crate) availability: crate::availability::Gauges,
     /// Ticketbooks that the monitor has bought, and attempts that gave none.
@@ -315,6 +316,7 @@ impl Metrics {
             ),
             history: crate::history::Gauges::new(&registry),
             hops: crate::directory::hops::Gauges::new(&registry),
+            governance: crate::governance::Gauges::new(&registry),
             solvency: crate::solvency::Gauges::new(&registry),
             availability: crate::availability::Gauges::new(&registry),
             monitor_purchases: counter("monitor_purchases_total", "ticketbooks that the monitor has bought"),

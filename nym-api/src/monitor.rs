@@ -16,6 +16,7 @@ use std::time::Duration;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
 use nym_api_requests::scores::{Confidence, MonitorId, Report, ReportBody, ReportError, Traffic, is_void};
+use nym_io::supervisor;
 use nym_keyfiles::FileError;
 use nym_network::Network;
 use nym_sdk::mixnet::probe::Tickets;
@@ -34,7 +35,6 @@ use crate::directory::{Directory, Snapshot};
 use crate::metrics::{self, Metrics};
 use crate::scores::{Scoreboard, StressTests};
 use crate::service::Roles;
-use crate::shutdown::Shutdown;
 
 /// Measures nodes.
 pub(crate) struct Monitor {
@@ -100,40 +100,33 @@ impl Monitor {
         }
     }
 
-    /// Looks every `look` whether an epoch lacks its report, until the end.
-    pub(crate) async fn run(self, look: Duration, shutdown: Shutdown) {
+    /// Checks every `interval` whether an epoch lacks its report. It returns only in a network without a mixnet contract.
+    pub(crate) async fn run(self, interval: Duration) {
         let Ok(mixnet) = self.directory.mixnet() else { return };
         self.metrics.monitor_enabled.set(1);
-        let rounds = async {
-            loop {
-                sleep(look).await;
-                let Ok(snapshot) = self.directory.snapshot() else { continue };
-                let is_due = !self.has_reported(snapshot.registry().interval.current_epoch_absolute_id());
-                if !is_due || !self.scores.listed_monitors().contains(self.identity) {
-                    continue;
+        loop {
+            supervisor::sleep(interval).await;
+            let Ok(snapshot) = self.directory.snapshot() else { continue };
+            let is_due = !self.has_reported(snapshot.registry().interval.current_epoch_absolute_id());
+            if !is_due || !self.scores.listed_monitors().contains(self.identity) {
+                continue;
+            }
+            // The tests are spread over the epoch, and each has its own timeout.
+            let pause = match supervisor::idle(self.round(mixnet, &snapshot)).await {
+                Ok(()) => self.settings.rest,
+                Err(error) => {
+                    tracing::warn!(%error, "cannot produce a report for a measurement round");
+                    self.settings.retry_pause
                 }
-                let pause = match self.round(mixnet, &snapshot).await {
-                    Ok(()) => self.settings.rest,
-                    Err(error) => {
-                        tracing::warn!(%error, "cannot produce a report for a measurement round");
-                        self.settings.retry_pause
-                    }
-                };
-                drop(snapshot);
-                sleep(pause).await;
-            }
-        };
-        let purchases = async {
-            match &self.purchases {
-                Some(purchases) => purchases.clone().run(self.settings.retry_pause).await,
-                None => std::future::pending().await,
-            }
-        };
-        tokio::select! {
-            () = rounds => {}
-            () = purchases => {}
-            () = shutdown.triggered() => {}
+            };
+            drop(snapshot);
+            supervisor::sleep(pause).await;
         }
+    }
+
+    /// What buys its tickets, if it may buy any.
+    pub(crate) fn purchases(&self) -> Option<impl Future<Output = ()> + use<>> {
+        Some(self.purchases.clone()?.run(self.settings.retry_pause))
     }
 
     async fn round(&self, mixnet: &Mixnet<Arc<dyn Ledger>>, snapshot: &Snapshot) -> Result<(), RoundError> {

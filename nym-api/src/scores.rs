@@ -86,19 +86,21 @@ impl Scoreboard {
         board
     }
 
-    /// Keeps the scores up to date every `look`, and asks the other members every `exchange_rate`, until the end.
-    pub(crate) async fn run(self: Arc<Self>, look: Duration, exchange_rate: Duration, shutdown: Shutdown) {
-        let exchange =
-            async { while shutdown.sleep(if self.exchange().await { exchange_rate } else { look }).await {} };
-        let refresh = async {
-            let mut known = Vec::new();
-            while shutdown.sleep(look).await {
-                self.refresh(&mut known).await;
-            }
-        };
-        tokio::select! {
-            () = exchange => {}
-            () = refresh => {}
+    /// Asks the other members every `exchange_rate`, or after `retry_pause` if that was incomplete, until the end.
+    pub(crate) async fn keep_exchanging(
+        self: Arc<Self>,
+        exchange_rate: Duration,
+        retry_pause: Duration,
+        shutdown: Shutdown,
+    ) {
+        while shutdown.sleep(if self.exchange().await { exchange_rate } else { retry_pause }).await {}
+    }
+
+    /// Keeps the scores up to date until the end.
+    pub(crate) async fn keep_current(self: Arc<Self>, interval: Duration, shutdown: Shutdown) {
+        let mut known = Vec::new();
+        while shutdown.sleep(interval).await {
+            self.refresh(&mut known).await;
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use nyxd_client::internals::Changes;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -35,8 +36,13 @@ impl Shutdown {
     pub async fn sleep(&self, duration: Duration) -> bool {
         tokio::select! {
             () = self.triggered() => false,
-            () = tokio::time::sleep(duration) => true,
+            () = nym_io::supervisor::sleep(duration) => true,
         }
+    }
+
+    /// Runs `work`, and drops it at the end.
+    pub(crate) fn until<F: Future<Output = ()>>(&self, work: F) -> impl Future<Output = ()> + use<F> {
+        self.0.clone().run_until_cancelled_owned(work).map(drop)
     }
 
     /// Waits as [`Changes::wait`] does; false if the end came first.

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_epochs::{Mixnet, mixnet_of};
-use nym_network::Network;
-use nyxd_client::internals::Changes;
+use nym_network::{ChainDetails, Network};
+use nyxd_client::internals::{Changes, display_amount};
 use nyxd_client::{ClientError, QueryClient};
 use prometheus::{IntGauge, Registry};
 
@@ -17,7 +17,7 @@ use crate::shutdown::Shutdown;
 pub async fn check(chain: &QueryClient, network: &Network) -> Option<Check> {
     let mixnet = mixnet_of(network, Arc::new(chain.clone())).ok()?;
     let (result, detail) = match Funding::read(&mixnet).await {
-        Ok(funding) => funding.verdict(mixnet.address().as_ref()),
+        Ok(funding) => funding.verdict(mixnet.address().as_ref(), &network.details.chain_details),
         Err(error) if error.chain_failure().is_some() => (
             CheckResult::Doubtful,
             "the mixnet contract rejects the solvency query: if it is outdated, migrate it (docs/upgrade.md)".into(),
@@ -91,17 +91,19 @@ impl Funding {
         })
     }
 
-    fn verdict(&self, contract: &str) -> (CheckResult, String) {
-        let Self { denom, shortfall, deficit, epochs } = self;
-        if *deficit > 0 {
+    fn verdict(&self, contract: &str, chain: &ChainDetails) -> (CheckResult, String) {
+        let [shortfall, deficit] =
+            [self.shortfall, self.deficit].map(|amount| display_amount(amount, &self.denom, chain));
+        let epochs = self.epochs;
+        if self.deficit > 0 {
             let detail = format!(
-                "the mixnet contract owes {deficit}{denom} more than it holds, so not every stake can be returned: \
-                 its admin must send that to {contract}, or {shortfall}{denom} to fund the reward pool too"
+                "the mixnet contract owes {deficit} more than it holds, so not every stake can be returned: \
+                 its admin must send that to {contract}, or {shortfall} to fund the reward pool too"
             );
             (CheckResult::Bad, detail)
-        } else if *shortfall > 0 {
+        } else if self.shortfall > 0 {
             let detail = format!(
-                "{shortfall}{denom} short, with funds for {epochs} full epoch budgets: the contract's admin should \
+                "{shortfall} short, with funds for {epochs} full epoch budgets: the contract's admin should \
                  send the rest to {contract}, or lower reward_pool"
             );
             (CheckResult::Doubtful, detail)
@@ -124,11 +126,11 @@ mod tests {
     #[tokio::test]
     async fn metrics_and_doctor_report_what_the_contract_lacks() {
         const POOL: u128 = 250_000_000_000_000;
-        for (lost, result, deficit, epochs) in [
-            (0, CheckResult::Good, 0, 35_999),
-            (POOL - 14_000_000_000, CheckResult::Doubtful, 0, 2),
-            (POOL, CheckResult::Doubtful, 0, 0),
-            (POOL + 59, CheckResult::Bad, 59, 0),
+        for (lost, result, deficit, epochs, words) in [
+            (0, CheckResult::Good, 0, 35_999, "holds all stakes"),
+            (POOL - 14_000_000_000, CheckResult::Doubtful, 0, 2, "249986000 nym short"),
+            (POOL, CheckResult::Doubtful, 0, 0, "250000000 nym short"),
+            (POOL + 59, CheckResult::Bad, 59, 0, "or 250000000.000059 nym to fund"),
         ] {
             let chain = LocalChain::default();
             let deploy = move |engine: &mut MultiTest| {
@@ -144,8 +146,8 @@ mod tests {
             for (name, value) in [("shortfall", lost), ("deficit", deficit), ("funded_epochs", epochs)] {
                 assert!(metrics.render().contains(&format!("\nnym_api_mixnet_{name} {value}\n")), "{name} {value}");
             }
-            let (found, detail) = funding.verdict(contract.as_str());
-            assert_eq!((found, detail.contains(&format!("{lost}unym"))), (result, lost > 0), "{detail}");
+            let (found, detail) = funding.verdict(contract.as_str(), &ChainDetails::nyx());
+            assert!(found == result && detail.contains(words), "{detail}");
         }
     }
 }

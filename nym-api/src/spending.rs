@@ -1,4 +1,4 @@
-//! Verification of spent tickets (`docs/protocol/nym-api.md` §7.4, §13.8).
+//! Verification of spent tickets (`docs/protocol/nym-api.md` §7.4, §7.10).
 //!
 //! A ticket is recorded for the provider that its payment names, whoever presents it: it arrives at the signers through
 //! many hands, the payer's own among them.

@@ -13,7 +13,7 @@ pub(crate) type Output = Box<dyn Any + Send>;
 /// A closure for a blocking thread.
 pub(crate) type Job = Box<dyn FnOnce() -> Output + Send>;
 
-/// Starts a background task.
+/// Starts a task that no supervisor watches. The lasting ones are listed in `service/tasks.rs`.
 pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
     tokio::spawn(Box::pin(task) as BoxFuture<'static, ()>)
 }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 pub use journal::{Journal, Payment, PaymentState};
 use nym_io::clock::SECONDS_PER_DAY as DAY;
+use nym_io::supervisor;
 use nym_keyfiles::FileError;
 use nym_network::Network;
 use nyxd_client::dkg::Dkg;
@@ -102,7 +103,7 @@ impl ValidatorRewarder {
                     }
                 }
                 self.metrics.unpaid.set(self.journal.payments.iter().map(|payment| i64::from(payment.is_open())).sum());
-                tokio::time::sleep(self.settings.polling_rate).await;
+                supervisor::sleep(self.settings.polling_rate).await;
             }
         };
         tokio::select! {
@@ -142,6 +143,8 @@ pub async fn check(config: &Config, chain: &QueryClient, account: &AccountId) ->
         let (balance, ahead) = (chain.balance(account, chain.mix_denom()).await?, DAYS_AHEAD * settings.daily_budget());
         let suffices = settings.monitor_only || balance.amount.u128() >= owed + ahead;
         let mode = if settings.monitor_only { "only monitors" } else { "pays" };
+        let [balance, owed, ahead] = [balance.amount.u128(), owed, ahead]
+            .map(|amount| nyxd_client::internals::display_amount(amount, chain.mix_denom(), &chain.config().chain));
         let detail = format!("{mode}; {account} holds {balance}, owes {owed} and needs {ahead} for a week");
         Ok::<_, RewarderError>((if suffices { CheckResult::Good } else { CheckResult::Doubtful }, detail))
     };

@@ -86,9 +86,9 @@ fn a_lost_file_is_named_and_a_restore_brings_it_back() {
     fs::write(machine.path("one/data/trust.json"), "verified").unwrap();
     machine.types("backup saved --folder one", 0);
     assert_eq!(fs::read(machine.path("saved/data/trust.json")).unwrap(), b"verified");
-    for folder in ["one", "saved"] {
-        fs::remove_file(machine.path(folder).join("data/trust.json")).unwrap();
-    }
+    fs::remove_file(machine.path("one/data/trust.json")).unwrap();
+    fs::remove_dir_all(machine.path("saved")).unwrap();
+    machine.types("backup saved --folder one", 0);
     fs::write(machine.path("one/data/validator_rewards.json"), "owed").unwrap();
     for (name, code) in [("config/config.toml", 9), ("data/options.toml", 9), ("data/private_identity.pem", 4)] {
         fs::write(machine.path("one").join(name), "").unwrap();
@@ -103,6 +103,29 @@ fn a_lost_file_is_named_and_a_restore_brings_it_back() {
     fs::remove_dir_all(machine.path("one/data")).unwrap();
     assert!(machine.types(&format!("{RUN} one"), 4).contains("private_identity.pem is missing"));
     assert!(!machine.path("one/data").exists());
+}
+
+#[test]
+fn a_backup_without_an_identity_key_is_restored_if_it_was_made_so() {
+    let machine = Machine::new();
+    machine.types(&format!("{INIT} one"), 0);
+    machine.types(&format!("{RUN} one"), 0);
+    fs::remove_file(machine.path("one/data/private_identity.pem")).unwrap();
+    machine.types("backup saved --folder one", 0);
+    assert!(machine.types("restore saved --folder two", 0).contains("identity replace"));
+}
+
+#[test]
+fn a_relative_path_does_not_lead_into_the_backup() {
+    let machine = Machine::new();
+    machine.types(&format!("{INIT} one"), 0);
+    machine.copy("one", "saved");
+    let settings = |folder: &str| machine.path(folder).join("config/config.toml");
+    let mut written: toml::Table = fs::read_to_string(settings("saved")).unwrap().parse().unwrap();
+    written["network_monitor"].as_table_mut().unwrap().insert("ticketbooks".into(), "books.db".into());
+    fs::write(settings("saved"), written.to_string()).unwrap();
+    machine.types("restore saved --folder two", 0);
+    assert_eq!(Config::load(&settings("two")).unwrap().network_monitor.ticketbooks, machine.path("two/books.db"));
 }
 
 #[test]
@@ -171,4 +194,16 @@ async fn an_aged_folder_of_upstreams_starts_and_writes_only_into_itself() {
     let (config, network) = (Config::load(&file).unwrap(), Network::local(NOWHERE, NOWHERE).unwrap());
     assert!(!config.base.local_validator_is_presumed);
     assert_eq!(nym_api::node::connect(&config, &network).unwrap().config().rpc_url.as_str(), "http://localhost:26657/");
+}
+
+/// With a read-only root, the folders that SQLite would choose do not exist or refuse its files.
+#[test]
+fn sqlite_needs_no_temporary_folder_of_the_system() {
+    let machine = Machine::new();
+    machine.types(&format!("{INIT} one"), 0);
+    let mut first_start = Command::new(env!("CARGO_BIN_EXE_nym-api"));
+    first_start.args(RUN.split(' ')).arg(machine.path("one")).env_clear().env("HOME", machine.0.path());
+    // Linux calls this folder writable, so SQLite chooses it, but no file can be created there.
+    let output = first_start.env("SQLITE_TMPDIR", "/proc/self/fd").stdin(Stdio::null()).output().unwrap();
+    assert!(output.status.success() && machine.path("one/data/db.sqlite").exists(), "{output:?}");
 }

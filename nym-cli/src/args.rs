@@ -45,6 +45,7 @@ Exit codes: 0 success, 1 other error, 2 invalid arguments, 3 network unknown or 
 /// Manage accounts, nodes, delegations and contracts of a Nym network.
 #[derive(Debug, Parser)]
 #[command(name = "nym-cli", version = nym_program::VERSION, after_help = AFTER_HELP, arg_required_else_help = true)]
+#[command(mut_subcommands = crate::help::complete)]
 pub struct Cli {
     #[command(flatten)]
     global: Global,
@@ -109,6 +110,11 @@ impl std::fmt::Debug for Global {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Show whether all is well with an account's node, delegations or signer, and what to do next
+    ///
+    /// Pending proposals and a verdict come first. What cannot be read in time is shown as unknown. The exit code is 0 whatever
+    /// the verdict; scripts read `verdict` from the JSON, which is good, unknown, doubtful or bad.
+    Status(crate::status::Arguments),
     /// Create accounts, query balances and send tokens
     #[command(subcommand)]
     Account(account::Command),
@@ -183,10 +189,24 @@ enum Mixnet {
     },
 }
 
+impl Command {
+    /// Whether it manages stake on the chain.
+    fn is_a_stakers(&self) -> bool {
+        use operators::{Command as Operators, NymNode};
+        match self {
+            Self::Mixnet(Mixnet::Operators(Operators::IdentityKey(_) | Operators::Nymnode(NymNode::Keys(_)))) => false,
+            Self::Mixnet(Mixnet::Operators(_) | Mixnet::Delegators(_) | Mixnet::CompleteExits { .. }) => true,
+            other => matches!(other, Self::VestingSchedule(_)),
+        }
+    }
+}
+
 impl Cli {
     /// The arguments of this process. It ends here after help or completions, and if they are wrong.
     pub fn of_this_process() -> Self {
-        nym_program::parse_from(with_output_files(std::env::args_os().collect()))
+        let words = with_output_files(std::env::args_os().collect());
+        crate::help::exit_with_short_help(nym_program::command::<Self>, &words);
+        nym_program::parse_from(words)
     }
 
     /// How results and errors are printed, and what is logged.
@@ -234,7 +254,17 @@ pub fn run(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
 pub async fn run_with<T>(cli: Cli, print: impl FnOnce(String) -> T) -> Result<T, CliError> {
     let invocation = cli.global.invocation()?;
     let command = async {
-        let printed = print(execute(cli).await?);
+        let is_json = cli.common().output == Format::Json;
+        let printed = match execute(cli).await {
+            Ok(text) => print(text),
+            Err(error) => {
+                let result = Invocation::current().and_then(|invocation| invocation.failed_check.get().cloned());
+                if let Some(json) = result.filter(|_| is_json) {
+                    print(json);
+                }
+                return Err(error);
+            }
+        };
         if let Some(journal) = Invocation::current().as_ref().and_then(|invocation| invocation.journal.get()) {
             journal.reported();
         }
@@ -249,7 +279,11 @@ fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
         let format = cli.common().output;
         let session = cli.global.session();
         session.log_single_variables();
+        if cli.command.is_a_stakers() {
+            crate::status::notice::warn_staker(&session).await;
+        }
         let output = match cli.command {
+            Command::Status(arguments) => arguments.run(&session).await,
             Command::Account(command) => command.run(&session).await,
             Command::Keys(command) => command.run(&session),
             Command::Signature(command) => command.run(&session).await,

@@ -13,6 +13,10 @@ use serde_json::json;
 use crate::output::for_people;
 use crate::{Exit, Format};
 
+/// The hint of a [`CliError::NotFound`] for a node that has left, whose `what` says so. A new variant would break callers' matches.
+pub(crate) const UNBONDED: &str =
+    "its pledge was returned, and its delegators get their stake with `nym-cli mixnet delegators undelegate`";
+
 /// Why a command failed. Messages say what to do; none holds a secret.
 #[derive(Debug, thiserror::Error)]
 pub enum CliError {
@@ -100,7 +104,7 @@ pub enum CliError {
     #[error("{0}")]
     Usage(&'static str),
     /// Something is not on the chain.
-    #[error("{what} was not found: {hint}")]
+    #[error("{what}{}: {hint}", if *hint == UNBONDED { "" } else { " was not found" })]
     NotFound {
         /// What was asked for.
         what: String,
@@ -212,7 +216,7 @@ fn refusal(failure: &ChainFailure) -> String {
         };
     };
     let words = words.strip_prefix("Generic error: ").unwrap_or(words);
-    let words = stake_refusal(words).unwrap_or_else(|| words.to_owned());
+    let words = stake_refusal(words).unwrap_or_else(|| nym_governance::with_dates(words));
     match (failure.stage, failure.hash) {
         (Stage::Query, _) => words,
         (Stage::Delivery, Some(hash)) => format!("{words}; the fee of transaction {hash} was still charged"),

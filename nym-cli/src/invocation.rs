@@ -35,6 +35,8 @@ pub(crate) struct Invocation {
     pub(crate) gas_price: Option<String>,
     /// The transactions that were held back because of the mode.
     pub(crate) previews: Mutex<Vec<Preview>>,
+    /// The JSON of a check that does not hold. It is printed although the command fails.
+    pub(crate) failed_check: OnceLock<String>,
     /// The global options that were given, and that the command has not used so far.
     pub(crate) unused: Mutex<Vec<GlobalOption>>,
 }

@@ -1,12 +1,9 @@
 //! JSON messages for contracts. They are checked, and then sent exactly as they were written.
 
-use std::collections::BTreeSet;
-use std::fmt;
 use std::path::Path;
 
-use nym_input::{Kind, quote, shorten};
+use nym_input::{Kind, shorten};
 use nym_keyfiles::failed;
-use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::value::{RawValue, Value};
 
 use crate::CliError;
@@ -28,7 +25,7 @@ pub(crate) fn read(argument: &str) -> Result<Box<RawValue>, CliError> {
 /// Checks that a text is JSON with only one meaning.
 pub(crate) fn parse(text: &str) -> Result<Box<RawValue>, String> {
     let text = text.trim_start_matches('\u{feff}');
-    serde_json::from_str::<UniqueKeys>(text).and_then(|UniqueKeys| serde_json::from_str(text)).map_err(|error| {
+    nym_governance::check_unique_keys(text.as_bytes()).and_then(|()| serde_json::from_str(text)).map_err(|error| {
         if error.is_data() {
             return error.to_string();
         }
@@ -50,48 +47,5 @@ fn float(value: &Value) -> Option<&Value> {
         Value::Array(items) => items.iter().find_map(float),
         Value::Object(entries) => entries.values().find_map(float),
         _ => value.is_f64().then_some(value),
-    }
-}
-
-/// Any JSON value in which no object repeats a key. Parsers differ in which of two values they keep.
-struct UniqueKeys;
-
-impl<'de> Deserialize<'de> for UniqueKeys {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Self)
-    }
-}
-
-macro_rules! accept {
-    ($($method:ident($($value:ty)?)),*) => {
-        $(fn $method<E: Error>(self $(, _: $value)?) -> Result<Self, E> {
-            Ok(self)
-        })*
-    };
-}
-
-impl<'de> Visitor<'de> for UniqueKeys {
-    type Value = Self;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("JSON")
-    }
-
-    accept!(visit_unit(), visit_bool(bool), visit_i64(i64), visit_u64(u64), visit_f64(f64), visit_str(&str));
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Self, A::Error> {
-        while items.next_element::<Self>()?.is_some() {}
-        Ok(self)
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Self, A::Error> {
-        let mut keys = BTreeSet::new();
-        while let Some(key) = entries.next_key::<String>()? {
-            if let Some(key) = keys.replace(key) {
-                return Err(Error::custom(format!("the key {} appears twice", quote(&key))));
-            }
-            entries.next_value::<Self>()?;
-        }
-        Ok(self)
     }
 }

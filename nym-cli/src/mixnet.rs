@@ -3,15 +3,16 @@
 pub(crate) mod costs;
 pub mod delegators;
 pub(crate) mod exits;
-pub(crate) mod floors;
 pub(crate) mod listing;
 pub(crate) mod moments;
 pub(crate) mod moves;
+pub(crate) mod names;
 pub mod operators;
 mod overview;
 pub(crate) mod portfolio;
 pub mod query;
 pub(crate) mod realised;
+pub(crate) mod report;
 pub(crate) mod statement;
 
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails};
@@ -65,7 +66,9 @@ impl NodeName {
             Self::Owner(owner) => (mixnet.owned_node(owner).await?, format!("bonded node of {owner}")),
         };
         let hint = "`nym-cli mixnet query nodes` lists the nodes that are bonded";
-        let found = found.ok_or(CliError::NotFound { what, hint })?;
+        let Some(found) = found else {
+            return Err(report::unbonded(mixnet, self).await.unwrap_or(CliError::NotFound { what, hint }));
+        };
         let bonded = &found.bond_information.node.identity_key;
         if let Self::Both(node_id, identity) = self
             && identity != bonded

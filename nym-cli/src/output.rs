@@ -64,7 +64,13 @@ impl Output {
 
     /// The result of a check: a failure with the same text, unless it holds.
     pub(crate) fn if_it_holds(self, holds: bool) -> Result<Self, CliError> {
-        if holds { Ok(self) } else { Err(CliError::Difference(self.text)) }
+        if holds {
+            return Ok(self);
+        }
+        if let Some(invocation) = Invocation::current() {
+            invocation.failed_check.get_or_init(|| escape_json(&self.json).into_owned());
+        }
+        Err(CliError::Difference(self.text))
     }
 
     pub(crate) fn print(self, format: Format) -> String {

@@ -2,6 +2,8 @@
 //! guessed at: what could be read in two ways is refused with its line.
 
 mod columns;
+pub(crate) mod dates;
+pub(crate) mod decimal;
 pub(crate) mod lines;
 #[cfg(test)]
 mod tests;
@@ -15,11 +17,12 @@ use nym_keyfiles::failed;
 use nym_network::ChainDetails;
 
 use self::columns::Columns;
+pub(crate) use self::columns::words;
 use self::lines::{Line, Lines};
 use crate::CliError;
 use crate::output::say;
 
-const MAX_ROWS: usize = 200_000;
+pub(crate) const MAX_ROWS: usize = 200_000;
 
 /// What a kind of table holds.
 pub(crate) struct Layout<'a> {
@@ -41,6 +44,15 @@ pub(crate) enum DecimalMark {
     Comma,
 }
 
+impl DecimalMark {
+    fn notation(self) -> Notation {
+        match self {
+            Self::Point => Notation::DecimalPoint,
+            Self::Comma => Notation::DecimalComma,
+        }
+    }
+}
+
 pub(crate) struct Row<Key> {
     pub(crate) line: u64,
     pub(crate) key: Key,
@@ -54,7 +66,7 @@ impl<Key> Row<Key> {
 }
 
 /// A line, and what is wrong with it.
-type Fault = (u64, String);
+pub(crate) type Fault = (u64, String);
 
 /// Reads all rows; there is at least one.
 pub(crate) fn read<Key>(
@@ -65,6 +77,11 @@ pub(crate) fn read<Key>(
 ) -> Result<Vec<Row<Key>>, CliError> {
     let text = Kind::Table.read_text(path).map_err(failed("read", path))?;
     parse(&text, layout, mark, key).map_err(|(line, reason)| CliError::Row { path: path.into(), line, reason })
+}
+
+/// Whether a cell labels a row of totals.
+pub(crate) fn is_total(cell: &str) -> bool {
+    ["total", "sum"].iter().any(|word| cell.to_lowercase().starts_with(word))
 }
 
 fn parse<Key>(
@@ -97,7 +114,7 @@ fn parse<Key>(
         }
         let key = match line.cell(columns.key) {
             "" => return Err(format!("the {} is missing: fill it in or delete the row", layout.key)),
-            cell if ["total", "sum"].iter().any(|word| cell.to_lowercase().starts_with(word)) => {
+            cell if is_total(cell) => {
                 return Err("this is a row of totals: delete it or start it with \"# \"".to_owned());
             }
             cell => key(cell)?,
@@ -149,10 +166,7 @@ impl Amounts<'_> {
         };
         let (number, own_unit) = split_amount(cell).map_err(wrong)?;
         let (denom, exponent) = self.layout.chain.unit(self.unit(line, own_unit)?);
-        let notation = match self.mark {
-            Some(DecimalMark::Comma) => Notation::DecimalComma,
-            _ => Notation::DecimalPoint,
-        };
+        let notation = self.mark.unwrap_or(DecimalMark::Point).notation();
         let units = match base_units(number, exponent, Notation::Spreadsheet) {
             Err(AmountError::Ambiguous { .. }) if self.is_mark_given || (exponent > 0 && self.is_decimal(number)) => {
                 base_units(number, exponent, notation)

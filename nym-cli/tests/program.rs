@@ -20,6 +20,64 @@ fn a_commands_own_options_come_first() {
     assert!(global.contains("--mnemonic-file"), "{help}");
 }
 
+/// Every command's words.
+fn commands() -> Vec<Vec<String>> {
+    let (mut found, mut left) = (Vec::new(), vec![(Vec::new(), nym_program::command::<nym_cli::Cli>())]);
+    while let Some((words, command)) = left.pop() {
+        let below = |child: &clap::Command| ([&words[..], &[child.get_name().to_owned()]].concat(), child.clone());
+        left.extend(command.get_subcommands().map(below));
+        found.push(words);
+    }
+    found
+}
+
+fn short_help(words: &[String]) -> String {
+    says(0, &words.iter().map(String::as_str).chain(["-h"]).collect::<Vec<_>>())
+}
+
+/// The long flags that a part of a help page lists.
+fn flags(section: &str) -> Vec<&str> {
+    let entries = section.lines().filter(|line| line.starts_with("  -") || line.starts_with("      --"));
+    entries.filter_map(|line| line.split_whitespace().find(|word| word.starts_with("--"))).collect()
+}
+
+#[test]
+fn the_short_help_of_every_command_fits_a_screen_and_groups_its_flags() {
+    const COLUMNS: usize = 120;
+    const ROWS: usize = 40;
+    let (commands, mut wrong, mut examples) = (commands(), Vec::new(), 0);
+    assert!(commands.len() > 200);
+    for words in commands {
+        let help = short_help(&words);
+        let rows: usize = help.lines().map(|line| line.chars().count().div_ceil(COLUMNS).max(1)).sum();
+        let longest = help.split("\n\n").map(|section| flags(section).len()).max().unwrap();
+        // Seven flags, and `--help`.
+        if rows > ROWS || longest > 8 || !(help.contains("\nCommands:") || help.contains("--help has the details")) {
+            wrong.push(format!("{}: {rows} rows, {longest} flags under one heading", words.join(" ")));
+        }
+        examples += usize::from(help.split_once("\nUsage:").unwrap().0.contains("\nExample:\n  nym-cli "));
+    }
+    assert_eq!(wrong, [""; 0]);
+    assert_eq!(examples, 20);
+}
+
+#[test]
+fn the_short_help_leaves_out_unused_global_options_which_are_still_accepted() {
+    let globals = |line: &str| {
+        let help = short_help(&line.split(' ').map(str::to_owned).collect::<Vec<_>>());
+        flags(help.split_once("Global options:").unwrap().1).join(" ")
+    };
+    assert_eq!(globals("account create"), "--output");
+    assert_eq!(globals("mixnet query nodes"), "--config-env-file --output");
+    assert_eq!(globals("account balance"), "--from --mnemonic-file --config-env-file --output");
+    assert_eq!(globals("--mnemonic x quorum vote"), "--from --dry-run --mnemonic-file --config-env-file --output");
+    assert!(!says(2, &["mixnet", "query"]).contains("--mnemonic"));
+    for page in [&["--help"][..], &["mixnet", "query", "nodes", "--help"], &["help", "account", "create"]] {
+        assert_eq!(flags(says(0, page).split_once("Global options:").unwrap().1).len(), 16, "{page:?}");
+    }
+    assert!(says(0, &["account", "create", "--gas-prices", "1unym"]).contains("did not use --gas-prices"));
+}
+
 #[test]
 fn values_that_cannot_be_meant_are_refused_with_advice() {
     let delegate = ["mixnet", "delegators", "delegate", "--mix-id", "1", "--amount"];

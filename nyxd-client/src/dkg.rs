@@ -1,4 +1,4 @@
-//! The DKG contract: ceremonies, and which keys are in service (`docs/protocol/quorum-contracts.md §4, §15`).
+//! The DKG contract: ceremonies, and which keys are in service (`docs/protocol/quorum-contracts.md §4`).
 //!
 //! [`Dkg`] asks and tells it. Messages and answers are the contract's own types.
 

@@ -1,5 +1,5 @@
 //! The ecash contract: deposits for ticketbooks, the blacklist, withheld deposits and payments for spent tickets
-//! (`docs/protocol/quorum-contracts.md §3, §15`).
+//! (`docs/protocol/quorum-contracts.md §3`).
 //!
 //! [`Ecash`] asks and tells it. Messages and answers are the contract's own types.
 

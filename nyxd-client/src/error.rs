@@ -44,13 +44,13 @@ pub enum ClientError {
         expected: String,
     },
     /// A request did not come back, or came back as something that is no answer.
-    #[error("{what} at {url} failed: {reason}; check that the node runs and that the address is its RPC port")]
+    #[error("{what} at {url} failed: {reason}")]
     Rpc {
         /// What was asked.
         what: &'static str,
         /// The node.
         url: String,
-        /// The transport's words.
+        /// The transport's words, and what to do.
         reason: String,
     },
     /// The node answered with an error of its own.

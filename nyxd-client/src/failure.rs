@@ -149,7 +149,9 @@ impl ChainFailure {
         self.codespace == "sdk"
             && self.contract_words().is_none()
             && (self.code == Self::INVALID_HEIGHT
-                || ["failed to load state", "unknown query path"].iter().any(|words| self.log.contains(words)))
+                || ["failed to load state", "has not been pruned", "unknown query path"]
+                    .iter()
+                    .any(|words| self.log.contains(words)))
     }
 
     /// Whether every node refuses this query alike.

@@ -1,10 +1,12 @@
 //! For this project's programs alone. These items may change in any release.
 
+mod amounts;
 mod chain_proposals;
 mod time_bounds;
 mod upstream_ledger;
 mod watcher;
 
+pub use amounts::display_amount;
 pub use chain_proposals::ChainProposal;
 use cosmrs::proto::traits::Message;
 use cosmwasm_std::Decimal;
@@ -18,7 +20,7 @@ pub use crate::agreement::{Answer, Doubt, Evidence, Policy, Round};
 use crate::proofs::light;
 pub use crate::proofs::light::relayed::RelayedProof;
 pub use crate::relay::{
-    MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions, SocketHook, is_local_network,
+    MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions, SocketHook, is_local_network, listed_servers,
 };
 use crate::rpc::gas;
 use crate::{ClientError, LightClient, ProofError, ProvedState, QueryClient};
@@ -43,6 +45,19 @@ pub async fn query_module<Answer: Message + Default>(
     request: &impl Message,
 ) -> Result<Answer, ClientError> {
     chain.service(path, request).await
+}
+
+/// A request through [`QueryClient::rpc`], with the deadline and the errors of the typed ones. The library's own errors hide the
+/// node's text.
+///
+/// # Errors
+/// When the node does not answer, or refuses.
+pub async fn request<T>(
+    chain: &QueryClient,
+    what: &'static str,
+    request: impl Future<Output = Result<T, tendermint_rpc::Error>>,
+) -> Result<T, ClientError> {
+    chain.within(what, request).await
 }
 
 /// Whether the node is the development chain.

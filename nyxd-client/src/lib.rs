@@ -4,7 +4,8 @@
 //! sends: it measures gas by simulation, numbers transactions so that concurrent sends of one account neither collide
 //! nor wait for each other's blocks, and follows each one into its block. [`mixnet`], [`vesting`], [`ecash`], [`dkg`],
 //! [`multisig`] and [`group`] are typed clients of the contracts, on any [`Ledger`]. It trusts the node that it asks, unless
-//! a [`LightClient`] verifies the answer, or a trust anchor makes it compare two. It reads events, never logs; the logs of failures are only passed on to people.
+//! a [`LightClient`] verifies the answer, or a trust anchor makes it compare two. It reads results from events.
+//! A failure's log is searched only where its code does not give the cause, as in simulations and queries.
 //!
 //! ```no_run
 //! use nyxd_client::{AccountKey, Config, QueryClient, SigningClient};

@@ -1,10 +1,9 @@
 //! A client's requests to the network's servers, sent through a gateway (`docs/protocol/relay.md`).
-//!
-//! `reqwest` takes no connector of ours, so a [`Relay`] gives it a SOCKS proxy on loopback. That proxy carries each connection in a
-//! WebSocket to a gateway.
 
 #![cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
 
+mod connector;
+mod failover;
 mod known;
 mod socks;
 mod tunnel;
@@ -15,16 +14,18 @@ use std::fmt;
 use std::future::poll_fn;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::time::Duration;
 
+use failover::{Cause, Choice, Failure, Paths};
 use known::Known;
 use nym_network::{ListedGateway, NymNetworkDetails};
 use rand::seq::SliceRandom as _;
 use reqwest::ClientBuilder;
-use socks::Listener;
 use tokio::net::TcpSocket;
-use tower::BoxError;
-use tower::util::MapErrLayer;
 use url::{Host, Url};
+
+use crate::machine_time;
+use crate::transport::host_and_port;
 
 /// The route on a gateway's port for clients. Its query is `to=HOST:PORT`.
 pub const RELAY_PATH: &str = "/api/v1/relay";
@@ -35,8 +36,10 @@ pub const MAX_RELAY_MESSAGE: usize = 16 << 10;
 
 /// Any value but an empty one, `0` or `false` makes a client's requests go direct.
 const DIRECT_REQUESTS: &str = "NYM_DIRECT_REQUESTS";
-/// Where no proxy listens, so that a request fails instead of going direct.
-const NO_PROXY: &str = "socks5h://127.0.0.1:0";
+/// Servers whose failures are remembered. Signers announce their own addresses, and can change them.
+const MAX_SERVERS: usize = 1024;
+/// For a relayed request: enough to give up one gateway, and to get the answer through another.
+const MIN_TIMEOUT: Duration = Duration::from_secs(15);
 
 thread_local! {
     static BOUND: RefCell<Relay> = RefCell::default();
@@ -50,7 +53,7 @@ pub type SocketHook = Arc<dyn Fn(&TcpSocket) + Send + Sync>;
 pub struct RelayOptions {
     /// The client's folder, where the entry is remembered for its other commands.
     pub folder: Option<PathBuf>,
-    /// The identity, in base58, of the entry that the user has chosen. If it is listed, a first start uses it.
+    /// The identity, in base58, of the entry that the user has chosen. If it is listed, it goes before the remembered one.
     pub preferred: Option<String>,
     /// For a program that must exempt these sockets from its own tunnel.
     pub on_socket: Option<SocketHook>,
@@ -74,10 +77,20 @@ enum Mode {
 struct Shared {
     options: RelayOptions,
     is_local: bool,
+    /// The servers with a private address that the user has named, as `HOST:PORT`.
+    own_servers: Mutex<BTreeSet<String>>,
     known: Mutex<Known>,
-    listener: Mutex<Option<Listener>>,
-    /// Why the last tunnel was not opened. SOCKS carries only a number.
-    failure: Mutex<Option<String>>,
+    /// By server, in the same form.
+    paths: Mutex<BTreeMap<String, Paths>>,
+}
+
+/// How a server is reached.
+#[derive(Debug, PartialEq, Eq)]
+enum Route {
+    Direct,
+    /// With its `HOST:PORT`.
+    Relayed(String),
+    Refused(&'static str),
 }
 
 impl Relay {
@@ -93,9 +106,18 @@ impl Relay {
         }
         let is_local = is_local_network(&listed);
         listed.shuffle(&mut rand::thread_rng());
-        let known = Mutex::new(Known::load(listed, options.folder.as_deref(), options.preferred.as_deref()));
-        let (listener, failure) = Default::default();
-        Self(Mode::Relayed(Arc::new(Shared { options, is_local, known, listener, failure })))
+        let known = Mutex::new(Known::load(listed, options.folder.as_deref(), options.preferred.clone()));
+        let shared = Shared { options, is_local, own_servers: Mutex::default(), known, paths: Mutex::default() };
+        let relay = Self(Mode::Relayed(Arc::new(shared)));
+        listed_servers(network).for_each(|url| relay.add_own_server(url));
+        relay
+    }
+
+    /// Takes note of a server that the user has named. If its address is private, requests to it go direct.
+    pub fn add_own_server(&self, url: &Url) {
+        if let Some(shared) = self.shared() {
+            lock(&shared.own_servers).extend(host_and_port(url));
+        }
     }
 
     /// Runs `build`. The chain and HTTP clients that it builds use this relay for as long as they exist.
@@ -126,9 +148,14 @@ impl Relay {
         self.shared().is_some()
     }
 
+    /// The timeout of a request that would have this one without a relay.
+    pub fn timeout(&self, direct: Duration) -> Duration {
+        if self.is_active() { direct.max(MIN_TIMEOUT) } else { direct }
+    }
+
     /// The gateway that is tried first.
     pub fn gateway(&self) -> Option<ListedGateway> {
-        lock(&self.shared()?.known).order().0.into_iter().next()
+        lock(&self.shared()?.known).order(machine_time()).into_iter().next().map(|(gateway, _)| gateway)
     }
 
     /// From now on only `wss://` gateways are used if the client `needs_tls`, and none with these identities in base58.
@@ -178,12 +205,21 @@ impl Relay {
                 );
             });
         }
-        let Some(shared) = self.shared() else { return builder };
-        let (routes, reasons) = (shared.clone(), shared.clone());
-        let explain = move |error: BoxError| lock(&reasons.failure).clone().map_or(error, BoxError::from);
-        builder
-            .proxy(reqwest::Proxy::custom(move |url| routes.proxy_for(url)))
-            .connector_layer(MapErrLayer::new(explain))
+        match self.shared() {
+            Some(shared) => connector::prepare(shared, builder),
+            None => builder,
+        }
+    }
+
+    /// What has gone wrong on the way to a relayed server, unless it has answered since.
+    pub(crate) fn failure(&self, url: &Url) -> Option<String> {
+        self.shared()?.with_paths(&host_and_port(url)?, |paths| paths.failure.as_ref().map(ToString::to_string))
+    }
+
+    /// The `HOST:PORT` of the gateway that has last carried something for a server.
+    pub(crate) fn gateway_to(&self, url: &Url) -> Option<String> {
+        let gateway = self.shared()?.with_paths(&host_and_port(url)?, |paths| paths.gateway.clone())?;
+        Some(format!("{}:{}", gateway.host, gateway.port))
     }
 
     fn shared(&self) -> Option<&Arc<Shared>> {
@@ -201,24 +237,65 @@ impl fmt::Debug for Relay {
 }
 
 impl Shared {
-    /// `None` for a server in the user's own network, which no gateway can reach.
-    fn proxy_for(self: &Arc<Self>, server: &Url) -> Option<String> {
-        if !self.is_local && server.host().is_some_and(|host| is_private_host(&host)) {
-            return None;
+    fn route(&self, url: &Url) -> Route {
+        let Some(server) = host_and_port(url) else { return Route::Refused("it has no host") };
+        let is_private = url.host().is_some_and(|host| is_private_host(&host));
+        match is_private {
+            _ if self.is_local => Route::Relayed(server),
+            true if lock(&self.own_servers).contains(&server) => Route::Direct,
+            true => Route::Refused(
+                "its address is private, and neither the network's file nor an option names it, so it is not contacted",
+            ),
+            false if url.scheme() == "https" => Route::Relayed(server),
+            false => Route::Refused("it has no https:// address, so a gateway could change its answers"),
         }
-        if !self.is_local && server.scheme() != "https" {
-            *lock(&self.failure) = Some("it has no https:// address, so a gateway could change its answers".to_owned());
-            return Some(NO_PROXY.to_owned());
-        }
-        let mut listener = lock(&self.listener);
-        // It ends with the runtime that started it.
-        if listener.as_ref().is_none_or(Listener::has_ended) {
-            let started = Listener::start(Arc::downgrade(self));
-            let failure = started.as_ref().err().map(|error| format!("cannot open a port on loopback: {error}"));
-            (*listener, *lock(&self.failure)) = (started.ok(), failure);
-        }
-        Some(listener.as_ref().map_or(NO_PROXY, Listener::url).to_owned())
     }
+
+    fn choose(&self, server: &str) -> Option<Choice> {
+        let now = machine_time();
+        let order = lock(&self.known).order(now);
+        self.with_paths(server, |paths| paths.choose(&order, now))
+    }
+
+    /// Whether a gateway has failed for all servers, while another has not.
+    fn has_failed(&self, gateway: &ListedGateway) -> bool {
+        let order = lock(&self.known).order(machine_time());
+        order.iter().skip(1).any(|(other, failed_at)| other == gateway && failed_at.is_some())
+    }
+
+    fn note_answer(&self, server: &str) {
+        let gateway = self.with_paths(server, |paths| {
+            paths.note_answer();
+            paths.gateway.clone()
+        });
+        gateway.iter().for_each(|gateway| lock(&self.known).note_answer(gateway));
+    }
+
+    fn note_failure(&self, server: &str, failure: Failure) -> Failure {
+        tracing::debug!(server, %failure, "a request was not relayed");
+        match failure.cause {
+            Cause::Address => lock(&self.known).note_unreachable(&failure.gateway),
+            Cause::Gateway => lock(&self.known).note_failure(&failure.gateway),
+            Cause::Refusal | Cause::Silence => {}
+        }
+        self.with_paths(server, |paths| paths.note_failure(failure.clone(), machine_time()));
+        failure
+    }
+
+    fn with_paths<T>(&self, server: &str, change: impl FnOnce(&mut Paths) -> T) -> T {
+        let mut paths = lock(&self.paths);
+        if paths.len() >= MAX_SERVERS {
+            paths.clear();
+        }
+        change(paths.entry(server.to_owned()).or_default())
+    }
+}
+
+/// A network's RPC endpoints, nym-apis and credential proxies.
+pub fn listed_servers(network: &NymNetworkDetails) -> impl Iterator<Item = &Url> {
+    let endpoints = network.endpoints.iter().map(|endpoint| &endpoint.nyxd_url);
+    let proxies = network.nym_vpn_api_urls.iter().flatten().map(|api| &api.url).chain(&network.nym_vpn_api_url);
+    endpoints.chain(network.nym_apis()).chain(proxies)
 }
 
 /// Whether a network with these gateways for a first start is one for tests, whose servers may be private and lack TLS.

@@ -21,6 +21,7 @@ mod sdk_json;
 mod signed;
 mod signing;
 mod simulation;
+mod spending;
 mod submission;
 mod subscription;
 mod tracker;

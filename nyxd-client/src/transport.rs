@@ -2,13 +2,16 @@
 
 use std::io;
 
-use http::Uri;
+use http::header::USER_AGENT;
+use http::{HeaderValue, Uri};
 use hyper_util::client::legacy::connect::proxy::{SocksV5, Tunnel};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::TokioIo;
 use nym_io::http::tls;
 use rustls::ClientConfig;
 use tokio::net::TcpStream;
+use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
+use tokio_tungstenite::tungstenite::handshake::client::Request;
 use tower::{Service as _, service_fn};
 use url::Url;
 
@@ -114,6 +117,13 @@ impl Proxy {
     }
 }
 
+/// The request that opens a WebSocket, with the `User-Agent` of HTTP requests.
+pub(crate) fn websocket_request(url: &str) -> Result<Request, String> {
+    let mut request = url.into_client_request().map_err(|error| error.to_string())?;
+    request.headers_mut().insert(USER_AGENT, HeaderValue::from_static(nym_io::http::USER_AGENT));
+    Ok(request)
+}
+
 /// A TCP connection to a URL's host, through its proxy if it has one.
 pub(crate) async fn dial(url: &Url) -> io::Result<TcpStream> {
     if crate::fronting::is_in_use(url) {
@@ -134,7 +144,7 @@ async fn connect(address: &str) -> io::Result<TcpStream> {
     TcpStream::connect(&crate::fronting::lookup(host, port).await?[..]).await
 }
 
-fn host_and_port(url: &Url) -> Option<String> {
+pub(crate) fn host_and_port(url: &Url) -> Option<String> {
     Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?))
 }
 

@@ -28,7 +28,7 @@ pub enum StoreKey {
 }
 
 impl StoreKey {
-    /// Every module store, in the order of [`StoreKey::index`].
+    /// Every module store, in the order of `StoreKey::index`.
     pub const ALL: [StoreKey; 4] = [StoreKey::Auth, StoreKey::Bank, StoreKey::Circuit, StoreKey::Wasm];
 
     /// The name under which a node serves the store (`/store/<name>/key`).

@@ -26,7 +26,11 @@ mod arguments;
 mod completions;
 #[cfg(feature = "internals")]
 mod disk;
+#[cfg(feature = "internals")]
+mod doctor;
 mod exit;
+#[cfg(feature = "internals")]
+mod flag_groups;
 mod format;
 pub mod heap;
 mod journal;
@@ -52,7 +56,15 @@ pub use stop::{end_of_stdin, hangup, stop_signal};
 #[cfg(feature = "internals")]
 pub mod internals {
     pub use crate::disk::{SPARE_FILE, free_space, keep_spare_space, make_room_for_start};
+    pub use crate::flag_groups::{FlagGroup, group_flags};
     pub use crate::owner::{OwnerGuard, SERVER_PARTS, check_access, repair_ownership};
+
+    /// The `doctor` of the servers.
+    pub mod doctor {
+        pub use crate::doctor::{
+            Checks, Layout, Outcome, RPC_TIMEOUT, Row, Server, check_files, check_rpc, check_signers, run,
+        };
+    }
 }
 
 /// The commit that this program was built from, or `unknown`.

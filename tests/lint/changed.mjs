@@ -22,7 +22,7 @@ const STAGES = [
   ["book", /\.md$|^(docs|schema|deploy\/(book|config|prometheus))\/|^scripts\/book$/],
   ["witnesses", /^(client\/typescript|explorer|schema)\/|^scripts\/(mixnet-client|wg-quick|typescript|explorer)$/],
   ["vpn-daemon", /^vpn\/|^scripts\/vpn-daemon$/],
-  ["deployment", /^deploy\/|^scripts\/package$/],
+  ["deployment", /^(deploy|tests\/nginx)\/|^scripts\/package$/],
 ];
 
 /**

@@ -1,7 +1,11 @@
-// Run by scripts/documents: prints every reference to a file, heading or numbered section that does not exist.
+// Run by scripts/documents: prints every reference to a file, heading or numbered section that does not exist,
+// and checks the sizes of the manual and the protocol.
 import { execFileSync } from "node:child_process";
 import { readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+
+/** The most bytes of Markdown in docs/protocol, and in the rest of docs. */
+const MAX_BYTES = { manual: 315_000, protocol: 700_000 };
 
 const listing = execFileSync("git", ["ls-files", "-z", "--cached", "--others", "--exclude-standard"], { encoding: "utf8" });
 const files = listing.split("\0").filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile());
@@ -69,4 +73,15 @@ for (const file of files) {
   const text = readFileSync(file, "utf8");
   if (headings.has(file)) checkPage(file, text);
   else check(file, text, /(?<!\w\/|\w)(docs\/[\w/-]+\.md)(?:#([\w-]+)|`? §?(\d+(?:\.\d+)*))?/g, resolves);
+}
+
+const sizes = { manual: 0, protocol: 0 };
+for (const page of headings.keys()) {
+  if (page.startsWith("docs/")) sizes[page.startsWith("docs/protocol/") ? "protocol" : "manual"] += statSync(page).size;
+}
+for (const part of /** @type {const} */ (["manual", "protocol"])) {
+  console.log(`${part}: ${sizes[part]} of ${MAX_BYTES[part]} bytes`);
+  if (sizes[part] <= MAX_BYTES[part]) continue;
+  console.error(`the ${part} is too long by ${sizes[part] - MAX_BYTES[part]} bytes: remove what is repeated or no longer true`);
+  process.exitCode = 1;
 }

@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
+const PAGE = "## 1.2 A `node`'s keys\n## Twice\n## Twice\n```sh\n# comment\n```\n";
+
 /** Runs the checker in a repository with one page and this file. @param {string} file @param {string[]} lines */
 function run(file, lines) {
   const cwd = mkdtempSync(join(tmpdir(), "documents-"));
@@ -13,8 +15,8 @@ function run(file, lines) {
   const env = { PATH: process.env.PATH };
   try {
     execFileSync("git", ["init", "--quiet"], { cwd, env });
-    mkdirSync(join(cwd, "docs"));
-    writeFileSync(join(cwd, "docs/a.md"), "## 1.2 A `node`'s keys\n## Twice\n## Twice\n```sh\n# comment\n```\n");
+    mkdirSync(join(cwd, "docs/protocol"), { recursive: true });
+    writeFileSync(join(cwd, "docs/a.md"), PAGE);
     writeFileSync(join(cwd, file), lines.join("\n"));
     return spawnSync(process.execPath, [fileURLToPath(new URL("documents.mjs", import.meta.url))], { cwd, env, encoding: "utf8" });
   } finally {
@@ -37,5 +39,18 @@ for (const [file, lines] of Object.entries(broken)) {
     const { status, stderr } = run(file, lines);
     assert.equal(status, 1);
     assert.deepEqual(stderr.match(/^\S+/gm), lines.map((_, index) => `${file}:${index + 1}:`));
+  });
+}
+
+const budgets = [
+  { part: "manual", file: "docs/b.md", room: 315_000 - PAGE.length },
+  { part: "protocol", file: "docs/protocol/b.md", room: 700_000 },
+];
+for (const { part, file, room } of budgets) {
+  test(`the ${part} may fill its budget of bytes, but not exceed it`, () => {
+    assert.equal(run(file, [" ".repeat(room)]).status, 0);
+    const { status, stderr } = run(file, [" ".repeat(room - 1) + "‖"]);
+    assert.equal(status, 1);
+    assert.match(stderr, new RegExp(`^the ${part} is too long by 2 bytes`));
   });
 }

@@ -118,6 +118,7 @@ propose_migration() {
     { cat target/contracts/mixnet_contract.wasm && printf '\0\x02\x01x'; } >"$(home ps1)/next/mixnet_contract.wasm"
     pass migrate mixnet --contracts next >"$lab/migration"
     if nym user quorum execute "$(cat "$lab/migration")" >/dev/null 2>&1; then fail "the migration did not wait"; fi
+    eventually 170 "the alert of the migration" fires s1 ProposalReachesStakes
 }
 
 migrate() {
@@ -132,7 +133,7 @@ migrate() {
 }
 
 lose_and_return() {
-    is_silent || fail "alerts fire on the healthy network"
+    eventually 170 "the healthy network to have no alert" is_silent
     halt v4 && halt "$(liar)" && halt s4
     buy_ticketbook
     eventually 420 "the alert of the lost validator" fires s1 ValidatorsAbsent

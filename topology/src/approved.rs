@@ -161,7 +161,7 @@ impl DescriptionList {
         let stakes = Arc::new(table.stakes(&nodes, &descriptions));
         let epoch = rotation.current_absolute_epoch_id;
         let status = Status { epoch, confirmation: Confirmation::OneEndpoint, read_at: now() };
-        StakedTopology { topology: Arc::new(Topology { rotation, nodes, status }), stakes }
+        StakedTopology::new(Arc::new(Topology { rotation, nodes, status }), stakes)
     }
 
     /// Other spellings of the same JSON could mean something else to another parser, such as a browser's.

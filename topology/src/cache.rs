@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use nym_api_requests::directory::AnnouncedNode;
+use nym_node_requests::Signed;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, RoleAssignment};
 use parking_lot::Mutex;
 
 use crate::UnsignedDetails;
 use crate::approved::DescriptionList;
 use crate::body::{Body, Committed, Latest, ProvedVersion};
+use crate::ports::{self, PortStatement};
 use crate::stakes::StakeTable;
 
 /// Versions from which there are diffs.
@@ -36,6 +38,8 @@ struct State {
     /// Proposed and approved descriptions.
     lists: Vec<Arc<Body>>,
     proof: Option<Bytes>,
+    /// The exits' statements.
+    ports: Option<Bytes>,
     /// Tables of stakes with their paths, the newest first.
     stakes: VecDeque<(String, Bytes)>,
     /// By path.
@@ -88,6 +92,15 @@ impl Cache {
         }
     }
 
+    pub(crate) fn set_ports<'a>(&self, statements: impl IntoIterator<Item = &'a Signed<PortStatement>>) {
+        let file = ports::compress(statements);
+        self.state.lock().ports = Some(file.into());
+    }
+
+    pub(crate) fn has_ports(&self) -> bool {
+        self.state.lock().ports.is_some()
+    }
+
     pub(crate) fn set_proof(&self, proved: &ProvedVersion) {
         self.state.lock().proof = serde_json::to_vec(proved).ok().map(Bytes::from);
     }
@@ -96,13 +109,17 @@ impl Cache {
         self.state.lock().latest.clone()
     }
 
-    /// The file at `latest`, `proof`, `VERSION` or `VERSION/from/VERSION`. It may have to be compressed first, so call this where a
+    /// The file at `latest`, `proof`, `ports`, `VERSION` or `VERSION/from/VERSION`. It may have to be compressed first, so call this where a
     /// thread may block.
     pub fn file(&self, path: &str) -> Option<CachedFile> {
         let json = |bytes| CachedFile { bytes, content_type: "application/json", cache_control: "public, max-age=5" };
         match path {
             "latest" => return Some(json(serde_json::to_vec(&self.latest()?).ok()?.into())),
             "proof" => return self.state.lock().proof.clone().map(json),
+            "ports" => {
+                let bytes = self.state.lock().ports.clone()?;
+                return Some(CachedFile { content_type: "application/gzip", ..json(bytes) });
+            }
             _ => {}
         }
         let known = || {

@@ -3,6 +3,7 @@
 mod approved;
 mod decision;
 mod gateway;
+mod ports;
 mod reading;
 mod stakes;
 
@@ -21,6 +22,7 @@ use tokio::time::Instant;
 use self::approved::HeldList;
 use self::decision::{Freshness, Role};
 use self::gateway::{OwnGateway, ProofSchedule};
+use self::ports::HeldPorts;
 use self::stakes::HeldStakes;
 use crate::asking::Asker;
 use crate::body::List;
@@ -94,6 +96,7 @@ pub struct Follower {
     lacks_list: bool,
     /// `None` if nobody needs them.
     stakes: Option<HeldStakes>,
+    ports: HeldPorts,
     read: Option<Instant>,
     /// Until the next look.
     pause: Duration,
@@ -151,8 +154,7 @@ impl Follower {
         if sources.nym_apis.is_empty() && sources.chain.is_none() {
             return Err(TopologyError::NoSource);
         }
-        let asker =
-            Asker::new(concat!("nym-topology/", env!("CARGO_PKG_VERSION")), settings.local || sources.are_local());
+        let asker = Asker::new(USER_AGENT, settings.local || sources.are_local());
         let http = http_client_as(settings.request_timeout, settings.user_agent.as_deref().unwrap_or(USER_AGENT))?;
         let trust_file = settings.file.as_ref().map(|file| file.with_extension("trust.json"));
         let chain = sources.chain.map(|source| Chain::new(source, settings.request_timeout, trust_file).map(Arc::new));
@@ -176,6 +178,7 @@ impl Follower {
             list: HeldList::default(),
             lacks_list: false,
             stakes: None,
+            ports: HeldPorts::default(),
             read: None,
             changes: Changes::default(),
         };
@@ -279,18 +282,24 @@ impl Follower {
             tokio::time::sleep(self.pause).await;
         }
         loop {
+            let mut news = None;
             match if wants() { self.read().await.map(Some) } else { self.look().await } {
                 Ok(Some(topology)) => {
                     let verification = self.verification();
                     if trusted.replace(verification) != Some(verification) {
                         tracing::info!(nodes = topology.nodes.len(), status = %topology.status, verification, "loaded the topology");
                     }
-                    tell(self.staked(topology), self.known.as_ref().is_some_and(|known| known.registry.is_upstream));
+                    let is_upstream = self.known.as_ref().is_some_and(|known| known.registry.is_upstream);
+                    tell(self.staked(topology.clone()), is_upstream);
+                    news = Some(topology);
                 }
                 Ok(None) => {}
                 Err(error) => tracing::warn!(%error, "cannot update the topology"),
             }
             Box::pin(self.serve_clients()).await;
+            if let Some(topology) = news {
+                Box::pin(self.serve_ports(&topology)).await;
+            }
             tokio::time::sleep(self.pause).await;
         }
     }
@@ -326,6 +335,7 @@ impl Follower {
             }
         };
         self.refresh_reported_stakes(topology.status.epoch).await;
+        Box::pin(self.refresh_ports(&topology, false)).await;
         self.store().await;
         Ok(self.note_read(topology))
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures::TryStreamExt as _;
 pub use nym_client_core::internals::{Floors, Pool, Stakes};
 pub use nym_client_core::topology::{HopKind, HopStake};
+use nym_node_requests::Signed;
 use nyxd_client::internals::{Changes, Policy};
 use nyxd_client::mixnet::Mixnet;
 
@@ -12,6 +13,7 @@ pub use crate::agents::Agent;
 pub use crate::approved::{DescriptionList, Review};
 use crate::chain::Chain;
 pub use crate::entry_gateway::EntryGateway;
+pub use crate::ports::{ExitPorts, PortStatement, Ports, StakeShare};
 pub use crate::price::{GroupStake, HopReport, HopsReport, NodeWeight, OperatorStake, Price, report_hops};
 pub use crate::staked::{Service, StakedTopology};
 pub use crate::stakes::{ReportedStakes, StakeTable, reported_stakes};
@@ -67,7 +69,13 @@ pub fn serve_stakes(cache: &Cache, table: &StakeTable) {
     cache.add_stakes(table);
 }
 
-/// Makes a follower read the stakes with every topology. It then uses no reading whose table it cannot get.
+/// Makes a cache serve these statements, instead of those that it was given before.
+pub fn serve_ports<'a>(cache: &Cache, statements: impl IntoIterator<Item = &'a Signed<PortStatement>>) {
+    cache.set_ports(statements);
+}
+
+/// Makes a follower read the stakes with every topology, and the exits' ports in every epoch. It then uses no reading whose table
+/// it cannot get.
 pub fn with_stakes(follower: Follower) -> Follower {
     follower.with_stakes()
 }

@@ -39,6 +39,7 @@ mod lists;
 mod mirror;
 mod mirrors;
 mod names;
+mod ports;
 mod price;
 pub mod provider_trait;
 mod routing;

@@ -53,6 +53,7 @@ pub(crate) enum MirrorError {
 impl Mirror {
     /// The settings of the HTTP client for [`Self::new`].
     pub(crate) fn client(request_timeout: Duration, user_agent: &str) -> reqwest::ClientBuilder {
+        let request_timeout = nyxd_client::internals::Relay::bound().timeout(request_timeout);
         let http = nyxd_client::http_builder().timeout(DOWNLOAD_PATIENCE).redirect(Policy::none());
         http.connect_timeout(request_timeout).read_timeout(request_timeout).user_agent(user_agent)
     }
@@ -110,6 +111,11 @@ impl Mirror {
     pub(crate) async fn stakes(&self, hash: Hash) -> Result<StakeTable, MirrorError> {
         let table = StakeTable::decompress(&self.get(&hex::encode(hash), MAX_TABLE_LENGTH).await?);
         table.filter(|table| table.hash() == hash).ok_or(MirrorError::Invalid("its table of stakes is not the chain's"))
+    }
+
+    /// The exits' statements. Nothing is checked here.
+    pub(crate) async fn ports(&self) -> Result<Vec<u8>, MirrorError> {
+        self.get("ports", LONGEST_BODY).await
     }
 
     async fn diff_or_whole(&self, version: &str, base: Option<&Body>) -> Result<(Body, Arc<Contents>), MirrorError> {

@@ -98,6 +98,12 @@ impl Mirrors {
         self.first(|mirror| Box::pin(mirror.stakes(hash))).await
     }
 
+    /// The client's own gateway, and then the nym-apis. In turn 0 they begin with the one that is asked first for other files.
+    pub(crate) fn in_turn(&self, turn: usize) -> Vec<&Mirror> {
+        let (earlier, later) = self.apis.split_at(turn.checked_rem(self.apis.len()).unwrap_or(0));
+        self.own.iter().chain(later.iter().chain(earlier).map(|(_, mirror)| mirror)).collect()
+    }
+
     async fn first<T>(&mut self, download: impl Fn(&Mirror) -> BoxFuture<'_, Result<T, MirrorError>>) -> Option<T> {
         for mirror in &self.own {
             if let Ok(file) = logged(download(mirror).await, mirror) {

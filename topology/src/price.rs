@@ -254,7 +254,7 @@ mod tests {
         let interval = Interval::beginning(3, Duration::from_secs(60), 0).unwrap();
         let rotation = KeyRotationInfo::new(&interval, KeyRotationState { validity_epochs: 2, initial_epoch_id: 0 });
         let status = Status { epoch: 12, confirmation: Confirmation::Program, read_at: 0 };
-        report_hops(&StakedTopology { topology: Arc::new(Topology { rotation, nodes, status }), stakes })
+        report_hops(&StakedTopology::new(Arc::new(Topology { rotation, nodes, status }), stakes))
     }
 
     fn mixnodes() -> Vec<Node> {

@@ -8,6 +8,7 @@ use nym_client_core::topology::HopKind;
 use nym_client_core::{DebugConfig, Recipient};
 
 use crate::body::percent;
+use crate::ports::ExitPorts;
 use crate::{Node, NymTopology, Topology};
 
 /// What a client chooses its hops from. [`Topology`] has no room for stakes, because programs name all its fields.
@@ -17,6 +18,8 @@ pub struct StakedTopology {
     pub topology: Arc<Topology>,
     /// Their stakes in its epoch.
     pub stakes: Arc<Stakes>,
+    /// The ports that its exits have stated.
+    pub ports: Arc<ExitPorts>,
 }
 
 /// What a client needs a node for. Each has its own candidates, and is held against the floor of its hop.
@@ -39,7 +42,12 @@ pub enum Service {
 impl StakedTopology {
     /// Without known stakes. Clients then choose evenly, and warn.
     pub fn without_stakes(topology: Arc<Topology>) -> Self {
-        Self { topology, stakes: Arc::default() }
+        Self::new(topology, Arc::default())
+    }
+
+    /// Without statements about ports, so all exits count as open.
+    pub fn new(topology: Arc<Topology>, stakes: Arc<Stakes>) -> Self {
+        Self { topology, stakes, ports: Arc::default() }
     }
 
     /// The choice of a client that wants scores of at least `minimum` percent.

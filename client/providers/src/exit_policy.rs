@@ -96,6 +96,11 @@ impl Rule {
         self.pattern.ip_pattern.0
     }
 
+    /// The ports that it is about. For this project's programs alone.
+    pub fn ports(&self) -> std::ops::RangeInclusive<u16> {
+        self.pattern.ports.start..=self.pattern.ports.end
+    }
+
     /// Whether it is an `accept6` or `reject6` of IPv4 addresses. To be safe, the first opens nothing and the second closes them.
     pub fn mixes_families(&self) -> bool {
         matches!((self.action, self.network()), (Action::Accept6 | Action::Reject6, Some(IpNet::V4(_))))

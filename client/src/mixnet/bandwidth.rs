@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use nym_node_requests::{ClientMessage, GatewayMessage, TypedError};
 use nym_packets::SessionKey;
+use nym_ticketbooks::internals::Answer;
 use rand::rngs::OsRng;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -78,7 +79,7 @@ async fn ask(
         match (&answer, wallet) {
             (Ok(GatewayMessage::Bandwidth { available_total, .. }), _) => connection.bandwidth = *available_total,
             (Ok(GatewayMessage::TypedError { error: TypedError::TicketReplay }), Some(wallet)) => {
-                wallet.replayed().await?;
+                wallet.settle(Answer::Spent).await?;
                 continue;
             }
             (Ok(_), _) => {
@@ -88,10 +89,8 @@ async fn ask(
             (Err(_), _) => {}
         }
         answer?;
-        match wallet {
-            Some(wallet) => wallet.answered(connection.bandwidth >= LOW).await?,
-            None => break,
-        }
+        let Some(wallet) = wallet else { break };
+        wallet.settle(Answer::Accepted).await?;
     }
     Ok(())
 }
@@ -109,16 +108,9 @@ impl Bandwidth {
             GatewayMessage::Send { remaining_bandwidth, .. } => self.note(*remaining_bandwidth),
             GatewayMessage::Bandwidth { available_total, .. } => {
                 tracing::debug!(available_total, "the gateway grants bandwidth");
-                self.answered(*available_total >= LOW).await;
+                self.answered(Answer::Accepted).await;
             }
-            GatewayMessage::TypedError { error: TypedError::TicketReplay } => {
-                self.stage = Stage::Idle;
-                if let Some(wallet) = &self.wallet
-                    && let Err(error) = wallet.replayed().await
-                {
-                    tracing::error!(%error, "the same ticket may be sent again without gaining bandwidth");
-                }
-            }
+            GatewayMessage::TypedError { error: TypedError::TicketReplay } => self.answered(Answer::Spent).await,
             GatewayMessage::TypedError { error: TypedError::OutOfBandwidth { available, .. } } => self.note(*available),
             other => tracing::debug!(?other, "ignoring a gateway message"),
         }
@@ -154,10 +146,14 @@ impl Bandwidth {
         self.rest = Instant::now() + if self.is_ready() { Duration::ZERO } else { RETRY };
     }
 
-    async fn answered(&mut self, has_enough: bool) {
+    async fn answered(&mut self, answer: Answer) {
+        // A payment that is not sent yet must stay reserved.
+        if !matches!(self.stage, Stage::Asked) {
+            return;
+        }
         self.stage = Stage::Idle;
         if let Some(wallet) = &self.wallet
-            && let Err(error) = wallet.answered(has_enough).await
+            && let Err(error) = wallet.settle(answer).await
         {
             tracing::error!(%error, "the same ticket may be sent again without gaining bandwidth");
         }
@@ -182,7 +178,20 @@ fn credential(payment: &[u8], key: &SessionKey) -> ClientMessage {
 
 #[cfg(test)]
 mod tests {
+    use nym_credential_storage::{Purse, ReadyStorage};
+    use nym_ecash::{EcashDay, TicketType};
+
     use super::*;
+    use crate::mixnet::ClientKeys;
+    use crate::mixnet::directory::Gateway;
+    use crate::mixnet::gateway::Access;
+
+    fn wallet(purse: Purse) -> Arc<Wallet> {
+        let keys = ClientKeys::generate_new(&mut OsRng).identity_keypair();
+        let gateway = Gateway { identity: *keys.public_key(), addresses: Vec::new(), tls: None };
+        let account = Account::new(keys, gateway, None, Access::default());
+        Arc::new(Wallet::new(purse, &account, nym_network::NymNetworkDetails::new("test")))
+    }
 
     fn sent(remaining_bandwidth: i64) -> GatewayMessage {
         GatewayMessage::Send { remaining_bandwidth, upgrade_mode: false }
@@ -193,6 +202,7 @@ mod tests {
         let mut bandwidth = Bandwidth::new(SessionKey::from_bytes([1; 32]), None, LOW);
         assert!(!bandwidth.is_ready());
         bandwidth.take(&sent(LOW - 1)).await;
+        bandwidth.take(&GatewayMessage::TypedError { error: TypedError::TicketReplay }).await;
         assert_eq!(bandwidth.request(), Some(ClientMessage::ClaimFreeTestnetBandwidth));
         bandwidth.take(&sent(LOW - 2)).await;
         assert_eq!(bandwidth.request(), None);
@@ -203,9 +213,8 @@ mod tests {
 
     #[tokio::test]
     async fn without_tickets_nothing_is_asked_for_and_the_connection_stays() {
-        let purse = nym_credential_storage::Purse::new(nym_credential_storage::ReadyStorage::default());
-        let wallet = Wallet::new(purse, [1; 32], nym_network::NymNetworkDetails::new("test"));
-        let mut bandwidth = Bandwidth::new(SessionKey::from_bytes([1; 32]), Some(Arc::new(wallet)), LOW);
+        let wallet = wallet(Purse::new(ReadyStorage::default()));
+        let mut bandwidth = Bandwidth::new(SessionKey::from_bytes([1; 32]), Some(wallet), LOW);
         bandwidth.take(&sent(0)).await;
         bandwidth.paying().await;
         bandwidth.take(&sent(0)).await;
@@ -214,16 +223,18 @@ mod tests {
 
     #[tokio::test]
     async fn a_gateway_that_grants_bandwidth_and_takes_it_back_is_paid_only_for_what_was_sent() {
-        let purse = nym_credential_storage::Purse::new(nym_credential_storage::ReadyStorage::default());
-        let wallet = Arc::new(Wallet::new(purse, [1; 32], nym_network::NymNetworkDetails::new("test")));
-        // The purse is empty, so a payment that is allowed fails for that reason.
-        let is_allowed = async || !matches!(wallet.payment().await, Err(GatewayClientError::GatewayError(_)));
-        for has_enough in [false, false, true, true] {
-            assert!(is_allowed().await);
-            let _no_such_payment = wallet.answered(has_enough).await;
+        let purse = Purse::new(ReadyStorage::default());
+        let (bundle, revision) = mixnet_rig::vpn::Mint::default().bundle(TicketType::V1MixnetEntry);
+        let today = EcashDay::containing(nyxd_client::machine_time()).expect("it is a date");
+        let store = purse.store().await.expect("it is in memory");
+        store.import_bundle(&bundle, revision, 0..50, today).await.expect("it is valid");
+        let wallet = wallet(purse);
+        for _ in 0..4 {
+            wallet.payment().await.expect("it is within the advance");
+            wallet.settle(Answer::Accepted).await.expect("the store works");
         }
-        assert!(!is_allowed().await);
+        assert!(matches!(wallet.payment().await, Err(GatewayClientError::GatewayError(_))));
         wallet.count(100_000_000);
-        assert!(is_allowed().await);
+        assert!(wallet.payment().await.is_ok());
     }
 }

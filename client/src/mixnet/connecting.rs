@@ -43,6 +43,8 @@ use crate::{ClientCoreError, Error, Result};
 
 /// Between looks for a network that is not there yet.
 const RETRY: Duration = Duration::from_secs(2);
+/// For the first payment, which may be slow, and then meet tickets that are too old or spent.
+const MAX_RECONNECTIONS: usize = 3;
 const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 /// A client that is about to connect.
@@ -235,12 +237,15 @@ impl Plan {
         self.relay.set_entry(&relay::addresses(&account.gateway, &self.access));
         directory.set_gateway(account.gateway.http(&self.access));
         // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
-        let wallet = || Arc::new(Wallet::new(self.purse.clone(), gateway.to_bytes(), self.network.clone()));
+        let wallet = || Arc::new(Wallet::new(self.purse.clone(), &account, self.network.clone()));
         let wallet = self.settings.pays.then(|| self.relay.bind(wallet));
         if let Some(wallet) = &wallet {
             let mut paid = top_up(&account, connection, Some(wallet), true).await;
-            // Upstream's gateways refuse a ticket that was reserved on an earlier day, and any gateway closes a silent connection.
-            if paid.is_err() && wallet.may_retry() {
+            // A gateway closes the connection after an error, and also when it is silent.
+            for _ in 0..MAX_RECONNECTIONS {
+                if paid.is_ok() || !wallet.may_retry() {
+                    break;
+                }
                 let connection = account.connect().await.map_err(|error| error.at(gateway))?;
                 paid = top_up(&account, connection, Some(wallet), true).await;
             }
@@ -315,7 +320,12 @@ impl Plan {
     /// The first that takes the client. The error is that of the first choice.
     async fn try_gateways(&self, listing: &Listing, known: &Registrations) -> Result<(Account, Connection)> {
         let mut failure = None;
-        for gateway in known.candidates(listing, self.gateway, self.settings.choice, &self.stakes)? {
+        let mut candidates = known.candidates(listing, self.gateway, self.settings.choice, &self.stakes)?;
+        if self.settings.pays && self.gateway.or(known.active).is_none() {
+            let barred = Wallet::barred(&self.purse).await;
+            candidates.sort_by_key(|gateway| barred.contains(&gateway.identity.to_bytes().to_vec()));
+        }
+        for gateway in candidates {
             let identity = gateway.identity;
             match self.visit(gateway, known).await? {
                 Ok(entered) => return Ok(entered),

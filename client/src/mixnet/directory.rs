@@ -8,8 +8,8 @@ use std::time::Duration;
 use nym_client_core::gateways::GatewayListeners;
 use nym_network::NymNetworkDetails;
 use nym_topology::internals::{
-    EntryGateway, HopKind, Pool, Service, StakedTopology, ThroughGateway as _, follow_with_kind, staked, stakes_of,
-    with_stakes,
+    EntryGateway, ExitPorts, HopKind, Pool, Service, StakedTopology, ThroughGateway as _, follow_with_kind, staked,
+    stakes_of, with_stakes,
 };
 use nym_topology::{Confirmation, Follower, NymTopology, RoutingNode, Settings, Sources, Status, TopologyProvider};
 use parking_lot::Mutex;
@@ -65,6 +65,7 @@ pub(super) struct Listing {
     pub(super) nodes: NymTopology,
     /// What it was made of, unless the program has chosen the nodes.
     pub(super) network: Option<Arc<nym_topology::Topology>>,
+    pub(super) ports: Arc<ExitPorts>,
     gateways: Vec<Gateway>,
     /// Those of them that a new client chooses from.
     entries: Pool<Gateway>,
@@ -237,6 +238,7 @@ impl Listing {
             entries,
             status: network.topology.status,
             network: Some(network.topology),
+            ports: network.ports,
         })
     }
 
@@ -247,7 +249,7 @@ impl Listing {
         let entries = stakes_of(&nodes).pool(HopKind::Entry, candidates, ());
         let read_at = metadata.refreshed_at.unix_timestamp().try_into().unwrap_or(0);
         let status = Status { epoch: metadata.absolute_epoch_id, confirmation: Confirmation::Program, read_at };
-        Ok(Self { topology, nodes, gateways, entries, status, network: None })
+        Ok(Self { topology, nodes, gateways, entries, status, network: None, ports: Arc::default() })
     }
 
     /// The gateways that a new client chooses from.

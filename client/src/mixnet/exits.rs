@@ -8,7 +8,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{DescribedNode, NodeRole};
 use nym_node_requests::Exits;
 use nym_topology::Node;
-use nym_topology::internals::{HopKind, stakes_of};
+use nym_topology::internals::{ExitPorts, HopKind, Pool, stakes_of};
 use url::Url;
 
 use super::directory::Listings;
@@ -55,6 +55,15 @@ impl ExitDirectory {
 
     /// In the order in which to try them.
     pub(super) fn list(&self, kind: ExitKind, countries: Option<&[String]>) -> Result<Vec<Recipient>> {
+        Ok(self.pool(kind, countries)?.order(&mut rand::thread_rng()).into_iter().copied().collect())
+    }
+
+    pub(super) fn ports(&self) -> Arc<ExitPorts> {
+        self.listings.current().ports.clone()
+    }
+
+    /// The exits with their stakes.
+    pub(super) fn pool(&self, kind: ExitKind, countries: Option<&[String]>) -> Result<Pool<Recipient>> {
         let listing = self.listings.current();
         let nodes = listing.network.iter().flat_map(|network| &network.nodes);
         let exits = nodes.filter_map(|node| Some((self.exit(node, kind)?, node.identity, node.performance)));
@@ -64,10 +73,9 @@ impl ExitDirectory {
             countries.is_none_or(|countries| countries.iter().any(is_in))
         };
         let pool = stakes_of(&listing.nodes).pool(HopKind::Exit, reachable, percent(self.minimum_performance));
-        let pool = pool.narrowed(is_wanted);
-        let order: Vec<Recipient> = pool.order(&mut rand::thread_rng()).into_iter().map(|(exit, _)| *exit).collect();
-        self.listings.stakes.admit(order.first().map(|_| pool.report()))?;
-        Ok(order)
+        let pool = pool.narrowed(is_wanted).filter_map(|(exit, _)| Some(exit));
+        self.listings.stakes.admit(pool.weights().next().map(|_| pool.report()))?;
+        Ok(pool)
     }
 
     /// Its address, and the country that its operator names.

@@ -134,6 +134,11 @@ impl Account {
         self.identity.public_key() == keys.identity_keypair().public_key()
     }
 
+    /// The key by which the gateway knows the client.
+    pub(super) fn client_key(&self) -> [u8; 32] {
+        self.identity.public_key().to_bytes()
+    }
+
     /// Agrees on a key.
     async fn register(&mut self) -> GatewayResult<Connection> {
         self.last_authentication = self.next_authentication();

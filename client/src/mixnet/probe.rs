@@ -101,11 +101,10 @@ impl Probe {
     pub fn new(gateway: NodeIdentity, tickets: Option<Tickets>) -> Self {
         let keys = ClientKeys::generate_new(&mut OsRng);
         let (identity, format) = (keys.identity_keypair(), Sphinx::new(keys, gateway));
-        let wallet = tickets
-            .map(|Tickets(store, network)| Arc::new(Wallet::new(store, gateway.to_bytes(), network).for_probe()));
         let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
         let access = Access { read_buffer: Some(READ_BUFFER), ..Access::new(PATIENCE) };
         let account = Account::new(identity, gateway, None, access);
+        let wallet = tickets.map(|Tickets(store, network)| Arc::new(Wallet::new(store, &account, network).for_probe()));
         Self { account, format, wallet, payments: Allowance::default() }
     }
 

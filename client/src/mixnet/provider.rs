@@ -59,7 +59,7 @@ impl NymApiTopologyProvider {
             NodeRole::EntryGateway | NodeRole::ExitGateway => true,
             _ => config.use_extended_topology || config.ignore_egress_epoch_role && node.entry.is_some(),
         });
-        Ok(StakedTopology { topology: Arc::new(network), stakes: Arc::new(self.stakes.stakes()) }.routing())
+        Ok(StakedTopology::new(Arc::new(network), Arc::new(self.stakes.stakes())).routing())
     }
 }
 

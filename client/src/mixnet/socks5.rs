@@ -1,9 +1,10 @@
 //! A SOCKS proxy on this machine whose connections leave the mixnet at a network requester
 //! (`docs/protocol/clients-and-exit.md` 2.7 and 3, whose section numbers stand in this module).
 //!
-//! `proxy` takes a connection, `handshake` reads where it shall go, `session` has the exit open it, and [`relay`] carries its
-//! bytes.
+//! `proxy` takes a connection, `handshake` reads where it shall go, `exits` chooses the exit, `session` has that open it, and
+//! [`relay`] carries its bytes.
 
+mod exits;
 pub mod handshake;
 mod proxy;
 pub mod relay;
@@ -208,9 +209,9 @@ impl Socks5MixnetClient {
         self.client.nym_address()
     }
 
-    /// The exit that was chosen last.
+    /// The exit that was chosen last. Connections to ports that it does not allow may use others.
     pub fn network_requester(&self) -> Recipient {
-        self.proxy.latest().exit
+        self.proxy.main_exit()
     }
 
     /// Returns when the client has given up on its gateway, or was shut down.

@@ -1,7 +1,7 @@
 //! What a client pays its gateway with (3.9).
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use nym_credential_storage::Purse;
@@ -9,70 +9,66 @@ use nym_credential_storage::error::StorageError;
 use nym_ecash::EcashDay;
 use nym_network::{Network, NymNetworkDetails};
 use nym_node_requests::GatewayMessage;
-use nym_ticketbooks::internals::{Answer, record_answer};
+use nym_ticketbooks::internals::{Answer, Fate, Payer, PaymentError, Stop, barred_gateways, ticket_limit};
 use nym_ticketbooks::{Buyer, HttpApis};
 use nym_topology::internals::is_development;
 use nyxd_client::{QueryClient, QuorumContracts, chain_time, machine_time};
+use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
+use super::gateway::Account;
 use crate::bandwidth::TicketType;
 use crate::error::{GatewayClientError, GatewayResult};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
-/// Tickets in a row for which a gateway gives nothing, after which it gets no more.
-const MOST_IN_VAIN: u32 = 3;
-/// How often a payment is made again at once that the gateway refuses for reasons of its own.
-const MOST_REFUSALS: u32 = 3;
-/// Tickets that a gateway gets whatever was sent. It gets one more each day, because bandwidth expires, and twice what the packets cost.
-const ADVANCE: u64 = 4;
 const PATIENCE: Duration = Duration::from_secs(5);
 /// A gateway may have closed the connection during a payment that has taken this long, as one after a check with the signers can.
 const SLOW_PAYMENT: Duration = Duration::from_secs(15);
 const SECONDS_PER_DAY: i64 = nym_io::clock::SECONDS_PER_DAY.cast_signed();
 
-/// Payments for one gateway.
+/// Payments for one gateway. The rules are those of the [`Payer`].
 #[derive(Debug)]
 pub(super) struct Wallet {
     purse: Purse,
-    gateway: [u8; 32],
+    payer: Mutex<Payer>,
     /// Tells the date of a local network, which may have moved it. Another chain would learn who is about to show a ticket.
     chain: Option<QueryClient>,
     /// The way to the signers, for their lists of spent tickets and for missing public data.
     quorum: Option<(QuorumContracts<QueryClient>, HttpApis)>,
-    /// A monitor's store pays every gateway, so no single one may stop it.
-    is_probe: bool,
-    refusals: AtomicU32,
-    in_vain: AtomicU32,
     may_retry: AtomicBool,
-    /// The client's own count of tickets and bytes, since this time of the machine.
-    paid: AtomicU64,
+    /// The client's own count of bytes, since this time of the machine.
     sent: AtomicU64,
     began: i64,
 }
 
 impl Wallet {
     /// Its requests take the relay that is bound.
-    pub(super) fn new(purse: Purse, gateway: [u8; 32], network: NymNetworkDetails) -> Self {
+    pub(super) fn new(purse: Purse, account: &Account, network: NymNetworkDetails) -> Self {
         let network = Network::from(network);
         let chain = QueryClient::from_network(&network).ok();
         let quorum = chain.clone().and_then(|chain| QuorumContracts::of(&network, chain).ok());
         Self {
             purse,
-            gateway,
+            payer: Mutex::new(Payer::new(TYPE, account.gateway.identity.to_bytes(), account.client_key())),
             chain: chain.filter(|_| is_development(&network.details)),
             quorum: quorum.zip(HttpApis::new(PATIENCE).ok()),
-            is_probe: false,
-            refusals: AtomicU32::new(0),
-            in_vain: AtomicU32::new(0),
             may_retry: AtomicBool::new(false),
-            paid: AtomicU64::new(0),
             sent: AtomicU64::new(0),
             began: machine_time(),
         }
     }
 
-    pub(super) fn for_probe(self) -> Self {
-        Self { is_probe: true, ..self }
+    pub(super) fn for_probe(mut self) -> Self {
+        self.payer.get_mut().is_monitor = true;
+        self
+    }
+
+    /// The gateways that get no ticket from this purse today. A store that fails says so at the payment.
+    pub(super) async fn barred(purse: &Purse) -> Vec<Vec<u8>> {
+        let (Ok(store), Ok(today)) = (purse.store().await, EcashDay::containing(machine_time())) else {
+            return Vec::new();
+        };
+        barred_gateways(store, TYPE, today).await.unwrap_or_default()
     }
 
     /// The gateway has been given a packet of this length.
@@ -83,7 +79,8 @@ impl Wallet {
     /// A payment with one ticket, the last one again until the gateway has answered it.
     ///
     /// # Errors
-    /// [`GatewayClientError::BandwidthControllerError`] without tickets, [`GatewayClientError::GatewayError`] if the gateway gives nothing for them.
+    /// [`GatewayClientError::BandwidthControllerError`] without tickets or after refusals, [`GatewayClientError::GatewayError`] if
+    /// the gateway demands too many or does not take them.
     pub(super) async fn payment(self: &Arc<Self>) -> GatewayResult<Vec<u8>> {
         let began = Instant::now();
         let payment = self.elsewhere(async |wallet| wallet.next_payment().await).await;
@@ -91,44 +88,24 @@ impl Wallet {
         payment
     }
 
-    /// The gateway has taken the last payment, and the client has enough now or not.
-    pub(super) async fn answered(self: &Arc<Self>, has_enough: bool) -> GatewayResult<()> {
-        let in_vain = if has_enough { 0 } else { self.in_vain.load(Ordering::Relaxed) + 1 };
-        self.in_vain.store(in_vain, Ordering::Relaxed);
-        self.settle(Answer::Accepted).await
-    }
-
-    /// The gateway calls the last ticket spent.
-    pub(super) async fn replayed(self: &Arc<Self>) -> GatewayResult<()> {
-        tracing::warn!("the gateway reports a ticket as already spent. Never use two copies of a ticketbook at once");
-        if self.is_probe { self.answered(false).await } else { self.settle(Answer::Spent).await }
-    }
-
-    async fn settle(self: &Arc<Self>, answer: Answer) -> GatewayResult<()> {
-        self.refusals.store(0, Ordering::Relaxed);
-        self.paid.fetch_add(1, Ordering::Relaxed);
+    /// Takes the gateway's answer to the last payment.
+    pub(super) async fn settle(self: &Arc<Self>, answer: Answer) -> GatewayResult<Fate> {
         self.elsewhere(async move |wallet| {
-            let today = EcashDay::containing(wallet.now().await).map_err(StorageError::from)?;
-            if record_answer(wallet.purse.store().await?, TYPE, answer, today).await.map_err(StorageError::from)? {
-                wallet.purse.answered(TYPE, &wallet.gateway).await?;
-            }
-            Ok(())
+            let mut payer = wallet.payer.lock().await;
+            Ok(wallet.purse.settle(&mut payer, answer, wallet.now().await).await?)
         })
         .await
     }
 
-    /// The gateway has answered the last payment with this error. The ticket stays reserved for it, unless the refusal is final
-    /// and the ticket is of an earlier day.
+    /// The gateway has answered the last payment with this error, which ends the connection.
     pub(super) async fn refused(self: &Arc<Self>, message: &str) -> GatewayResult<()> {
-        self.refusals.fetch_add(1, Ordering::Relaxed);
-        let is_final = GatewayMessage::Error { message: message.to_owned() }.postponement().is_none();
-        let is_dropped =
-            is_final && self.elsewhere(async |wallet| Ok(wallet.purse.refused(TYPE, &wallet.gateway).await?)).await?;
-        self.may_retry.store(is_dropped, Ordering::Relaxed);
+        let is_postponed = GatewayMessage::Error { message: message.to_owned() }.postponement().is_some();
+        let fate = self.settle(if is_postponed { Answer::Postponed } else { Answer::Refused }).await?;
+        self.may_retry.store(fate != Fate::Reserved, Ordering::Relaxed);
         Ok(())
     }
 
-    /// Whether a failed payment may succeed on a new connection, because it was slow or its ticket was too old.
+    /// Whether a failed payment may succeed on a new connection, because it was slow or the next one has another ticket.
     pub(super) fn may_retry(&self) -> bool {
         self.may_retry.load(Ordering::Relaxed)
     }
@@ -151,27 +128,23 @@ impl Wallet {
     }
 
     async fn next_payment(&self) -> GatewayResult<Vec<u8>> {
-        if self.in_vain.load(Ordering::Relaxed) >= MOST_IN_VAIN {
-            let reason = format!(
-                "it granted no bandwidth for {MOST_IN_VAIN} tickets: if their ticketbook is a copy, they were spent before, and it \
-                 must not be used any more; else choose another gateway"
-            );
-            return Err(GatewayClientError::GatewayError(reason));
-        }
-        let days = machine_time().abs_diff(self.began) / SECONDS_PER_DAY.unsigned_abs();
-        if self.paid.load(Ordering::Relaxed)
-            >= ADVANCE + days + 2 * self.sent.load(Ordering::Relaxed) / TYPE.bandwidth()
-        {
-            let reason = "it demands far more tickets than the packets sent have cost: choose another gateway";
-            return Err(GatewayClientError::GatewayError(reason.to_owned()));
-        }
-        if self.refusals.load(Ordering::Relaxed) >= MOST_REFUSALS {
-            self.refusals.store(0, Ordering::Relaxed);
-            let reason = "it does not take the ticket, which stays reserved for it: try again later".to_owned();
-            return Err(GatewayClientError::GatewayError(reason));
-        }
-        let (now, buyer) = (self.now().await, self.buyer().await?);
-        Ok(Box::pin(self.purse.prepared_payment(buyer.as_ref(), (TYPE, &self.gateway), now)).await?)
+        let mut payer = self.payer.lock().await;
+        let running = Duration::from_secs(machine_time().abs_diff(self.began));
+        // A gateway may charge twice what the packets cost.
+        let limit = ticket_limit(2 * self.sent.load(Ordering::Relaxed), TYPE.bandwidth(), running);
+        let has_budget = payer.tickets() < limit;
+        let (now, began) = (self.now().await, Instant::now());
+        let today = EcashDay::containing(now).map_err(StorageError::from)?;
+        let buyer = self.buyer().await?;
+        match Box::pin(payer.prepare(self.purse.store().await?, buyer.as_ref(), has_budget, today)).await {
+            Err(PaymentError::Stopped(stop @ (Stop::Budget | Stop::Pause))) => {
+                return Err(GatewayClientError::GatewayError(stop.to_string()));
+            }
+            prepared => prepared.map_err(StorageError::from)?,
+        };
+        // Upstream's gateways refuse a payment whose timestamp is from before a long check.
+        let now = now.saturating_add_unsigned(began.elapsed().as_secs());
+        Ok(Box::pin(self.purse.prepared_payment(&mut payer, buyer.as_ref(), now)).await?)
     }
 
     async fn now(&self) -> i64 {

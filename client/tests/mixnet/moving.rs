@@ -15,7 +15,7 @@ use nym_sdk::mixnet::{
 use nym_sphinx::anonymous_replies::{ReplySurb, ReplySurbWithKeyRotation, SurbEncryptionKey};
 use nym_sphinx::params::SphinxKeyRotation;
 use parking_lot::Mutex;
-use sqlx::{ConnectOptions, Connection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 use time::OffsetDateTime;
 
 use crate::in_time;
@@ -36,7 +36,7 @@ async fn write_published(file: &Path, active: &GatewayRegistration, other: &str)
              SELECT '{id}' AS gateway_id_bs58, x'{key}' AS derived_aes256_gcm_siv_key, 'ws://old.example' AS gateway_listener;
          CREATE TABLE custom_gateway_details AS SELECT '{other}' AS gateway_id_bs58, x'07' AS data;"
     );
-    sqlx::raw_sql(&rows).execute(&mut database).await.unwrap();
+    sqlx::raw_sql(AssertSqlSafe(rows)).execute(&mut database).await.unwrap();
     database.close().await.unwrap();
 }
 

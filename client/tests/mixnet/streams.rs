@@ -1,5 +1,7 @@
 //! Streams: their rules in virtual time, and many at once on real nodes.
 
+mod keepalive;
+
 use std::task::{Poll, Waker};
 use std::time::Duration;
 

@@ -1,80 +1,221 @@
 //! For this project's programs alone. These items may change in any release.
 //!
-//! The driver of [`crate::payer`]: it collects the facts from the store, and does the check.
+//! The driver of `crate::payer`: it collects the facts from the store, does the check, and keeps the reservation.
 
-use nym_ecash::{EcashDay, IssuedTicketBook, TicketType};
+mod owner;
+
+use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TICKETBOOK_SIZE, TicketType};
 use nyxd_client::Ledger;
+use owner::Owner;
 
-pub use crate::payer::{Answer, FEW_TICKETS, Occasion, Stock, is_renewal_due};
-use crate::payer::{Facts, MAX_REFUSALS, Step, after_answer, before_payment};
-use crate::store::book_key;
-use crate::{Apis, Buyer, Result, SpentCheck, Store, TicketbookError};
+pub use crate::payer::{Answer, FEW_TICKETS, Fate, Occasion, Stock, Stop, is_renewal_due, ticket_limit};
+use crate::payer::{Counts, End, Facts, MAX_REFUSALS, Offer, Reserved, Step, after_answer, before_payment};
+use crate::store::{HeldTicketbook, book_key};
+use crate::{Apis, Buyer, Result, SpentCheck, Store, TicketbookError, is_redated};
 
 /// Why no payment is made.
 #[derive(Debug, thiserror::Error)]
 pub enum PaymentError {
-    /// Each further ticket would probably be lost too.
-    #[error(
-        "{MAX_REFUSALS} tickets in a row were refused as spent, so no more are offered today: run `nym-cli ecash check-tickets` \
-         on the store to skip the spent ones, and choose another gateway if that finds none"
-    )]
-    Stopped,
+    /// A rule forbids it.
+    #[error("{0}{advice}", advice = advice(*.0))]
+    Stopped(Stop),
     /// The store has failed.
     #[error(transparent)]
     Store(#[from] TicketbookError),
 }
 
-/// Call it before each payment. `is_reserved` says that the gateway gets its last ticket again. A network without a quorum has no
-/// `buyer`. Returns false if the store is a copy that may hold spent tickets.
+/// One client's payments to one gateway. No other client gets its reserved payment until it is dropped or its process ends.
 ///
-/// # Errors
-/// [`PaymentError`].
-pub async fn prepare_payment(
-    store: &Store,
-    buyer: Option<&Buyer<impl Ledger, impl Apis>>,
-    (ticket_type, is_reserved): (TicketType, bool),
-    today: EcashDay,
-) -> Result<bool, PaymentError> {
-    let (_turn, mut has_checked) = (store.checks.preparing.lock().await, false);
-    loop {
-        let ((is_stamped, was_checked), refusals) =
-            (checks(store, today).await?, store.refusals(ticket_type, today).await?);
-        let was_checked = was_checked || has_checked;
-        match before_payment(Facts { is_reserved, is_stamped, was_checked, refusals }) {
-            Step::Pay => return Ok(is_stamped || buyer.is_none()),
-            Step::Stop => return Err(PaymentError::Stopped),
-            Step::Check => {
-                if let Some(buyer) = buyer {
+/// Each payment takes [`Self::prepare`], [`Self::payment`] and, if the gateway answers, [`Self::settle`], all with the same store.
+#[derive(Debug)]
+pub struct Payer {
+    /// What it pays with.
+    pub ticket_type: TicketType,
+    /// The gateway's identity.
+    pub gateway: [u8; 32],
+    /// A monitor has to pay every gateway, so it ignores what the others have refused.
+    pub is_monitor: bool,
+    /// The key by which the gateway knows the client. After a restart it finds its own payment by it.
+    client: [u8; 32],
+    reservation: Option<Reservation>,
+    end: End,
+    tickets: u64,
+}
+
+#[derive(Debug)]
+struct Reservation {
+    payment: CredentialSpendingData,
+    /// `None` if the caller keeps the payment.
+    owner: Option<Owner>,
+    is_inherited: bool,
+    rejections: u8,
+}
+
+/// They fail when the store does.
+#[allow(clippy::missing_errors_doc, reason = "it is the same for all")]
+impl Payer {
+    /// One without a reservation.
+    pub fn new(ticket_type: TicketType, gateway: [u8; 32], client: [u8; 32]) -> Self {
+        Self { ticket_type, gateway, is_monitor: false, client, reservation: None, end: End::First, tickets: 0 }
+    }
+
+    /// The new tickets that it has taken.
+    pub fn tickets(&self) -> u64 {
+        self.tickets
+    }
+
+    /// Whether its next payment needs no new ticket.
+    pub fn is_reserved(&self) -> bool {
+        self.reservation.is_some()
+    }
+
+    /// Tells it of a reserved payment that is kept outside the store: in a VPN session, or by an application's own storage.
+    pub fn hold(&mut self, payment: CredentialSpendingData) {
+        match &mut self.reservation {
+            Some(reservation) => reservation.payment = payment,
+            None => self.reserve(payment, None),
+        }
+    }
+
+    /// Decides on the next payment, after a check with the signers if one is due. A network without a quorum has no `buyer`.
+    /// `has_budget` says that the client is below its [`ticket_limit`]. Returns false if the store is a copy that may hold spent tickets.
+    pub async fn prepare(
+        &mut self,
+        store: &Store,
+        buyer: Option<&Buyer<impl Ledger, impl Apis>>,
+        has_budget: bool,
+        today: EcashDay,
+    ) -> Result<bool, PaymentError> {
+        let _turn = store.checks.preparing.lock().await;
+        loop {
+            self.renew(store, today).await?;
+            let counts = if buyer.is_some() { counts(store, today).await? } else { Counts::Current };
+            let abandoned =
+                Owner::find_ended(store, store.owners(self.ticket_type, &self.gateway).await?, &self.client)?;
+            let reserved = match &self.reservation {
+                Some(own) => Reserved::Own { rejections: own.rejections },
+                None => abandoned.as_ref().map_or(Reserved::None, |_| Reserved::Abandoned),
+            };
+            let mut by_gateway = store.refusals(self.ticket_type, today).await?;
+            let refusals = by_gateway.remove(self.gateway.as_slice()).unwrap_or(0);
+            let refusals_elsewhere = &Vec::from_iter(by_gateway.into_values().filter(|_| !self.is_monitor));
+            match before_payment(Facts { counts, reserved, refusals, refusals_elsewhere, has_budget }) {
+                Step::Check => {
                     tracing::info!("this store was restored, copied or imported into: looking for its spent tickets");
-                    buyer.skip_spent_tickets(today).await?;
+                    if let Some(buyer) = buyer {
+                        buyer.skip_spent_tickets(today).await?;
+                    }
                 }
-                has_checked = true;
+                Step::TakeOver => {
+                    let owner = Owner::new(store, &self.client)?;
+                    let former = abandoned.unwrap_or_default();
+                    let payment = store.take_over(self.ticket_type, &self.gateway, &former, &owner.name).await?;
+                    self.reservation = payment.map(|payment| Reservation {
+                        payment,
+                        owner: Some(owner),
+                        is_inherited: true,
+                        rejections: 0,
+                    });
+                }
+                Step::Repeat => return Ok(counts == Counts::Current),
+                Step::Pay(end) => {
+                    self.end = end;
+                    return Ok(counts == Counts::Current);
+                }
+                Step::Stop(stop) => {
+                    self.reservation.iter_mut().for_each(|own| own.rejections = 0);
+                    return Err(PaymentError::Stopped(stop));
+                }
             }
         }
     }
+
+    /// The payment that was prepared. It is on disk. `buyer` fetches public data that the store lacks.
+    pub async fn payment(
+        &mut self,
+        store: &Store,
+        mut buyer: Option<&Buyer<impl Ledger, impl Apis>>,
+        now: impl Fn() -> i64,
+    ) -> Result<CredentialSpendingData> {
+        loop {
+            if let Some(own) = &self.reservation {
+                return Ok(own.payment.clone());
+            }
+            let held = store.next_book(self.ticket_type, self.end, EcashDay::containing(now())?).await?;
+            let owner = Owner::new(store, &self.client)?;
+            match store.try_reserve(&held, self.end, &self.gateway, &owner.name, now()).await {
+                Ok(Some(payment)) => self.reserve(payment, Some(owner)),
+                Ok(None) => {}
+                Err(error @ (TicketbookError::Missing { .. } | TicketbookError::Ecash(_))) => {
+                    buyer.take().ok_or(error)?.fetch_public_data_of(held.epoch_id, held.expiration).await?;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Takes the gateway's answer to the reserved payment. Without one, nothing happens.
+    pub async fn settle(&mut self, store: &Store, answer: Answer, today: EcashDay) -> Result<Fate> {
+        let Some(own) = &mut self.reservation else { return Ok(Fate::Released) };
+        let is_old = is_redated(&own.payment) || own.payment.spend_date != today;
+        let is_suspect = answer != Answer::Accepted && is_suspect(store, &own.payment, today).await?;
+        let offer = Offer { is_old, is_inherited: own.is_inherited, is_suspect };
+        // The count is stored before the ticket is released, so that a kill hides no refusal.
+        let decide = |refusals| after_answer(answer, offer, refusals);
+        let fate = store.count_refusals(self.ticket_type, &self.gateway, today, decide).await?;
+        if answer == Answer::Spent && !own.is_inherited {
+            tracing::warn!(
+                "the gateway reports a ticket as already spent. Never use two copies of a ticketbook at once"
+            );
+        }
+        if fate == Fate::Reserved {
+            own.rejections = own.rejections.saturating_add(1);
+        } else {
+            self.release(store).await?;
+        }
+        Ok(fate)
+    }
+
+    /// Removes the reserved payment from the store, because it is settled or the caller has saved it elsewhere.
+    pub async fn release(&mut self, store: &Store) -> Result<()> {
+        if let Some(own) = &self.reservation {
+            store.forget(&own.payment).await?;
+        }
+        self.reservation = None;
+        Ok(())
+    }
+
+    fn reserve(&mut self, payment: CredentialSpendingData, owner: Option<Owner>) {
+        self.reservation = Some(Reservation { payment, owner, is_inherited: false, rejections: 0 });
+        self.tickets += 1;
+    }
+
+    /// Gives the store's reserved payment today's date, or releases it if its ticketbook has expired.
+    async fn renew(&mut self, store: &Store, today: EcashDay) -> Result<()> {
+        let Some(Reservation { payment, owner: Some(owner), .. }) = &mut self.reservation else { return Ok(()) };
+        match store.renew(self.ticket_type, &owner.name, payment, today).await? {
+            Some(renewed) => *payment = renewed,
+            None => self.release(store).await?,
+        }
+        Ok(())
+    }
 }
 
-/// Whether [`prepare_payment`] would check the store. A caller that may be offline must not use up that attempt.
+/// Whether [`Payer::prepare`] would check the store. A caller that may be offline must not use up that attempt.
 ///
 /// # Errors
 /// When the store fails.
 pub async fn is_check_due(store: &Store, today: EcashDay) -> Result<bool> {
-    Ok(!checks(store, today).await?.1)
+    Ok(counts(store, today).await? == Counts::CheckDue)
 }
 
-/// Whether all ticketbooks are stamped, and whether those that are not have had their check.
-async fn checks(store: &Store, today: EcashDay) -> Result<(bool, bool)> {
-    let unstamped = store.unstamped(&store.spendable(today).await?).await?;
-    Ok((unstamped.is_empty(), unstamped.iter().all(|key| store.checks.result(key).is_some())))
-}
-
-/// Whether this gateway has not answered its last payment, whose ticket is still valid.
+/// The identities of the gateways that get no more tickets of this type today.
 ///
 /// # Errors
 /// When the store fails.
-pub async fn is_reserved(store: &Store, ticket_type: TicketType, provider: &[u8; 32], today: EcashDay) -> Result<bool> {
-    let Some(earlier) = store.unanswered(ticket_type, provider).await? else { return Ok(false) };
-    Ok(earlier.spend_date == today || store.redate(&earlier, today).await?.is_some())
+pub async fn barred_gateways(store: &Store, ticket_type: TicketType, today: EcashDay) -> Result<Vec<Vec<u8>>> {
+    let all = store.refusals(ticket_type, today).await?.into_iter();
+    Ok(all.filter(|(_, count)| *count >= MAX_REFUSALS).map(|(gateway, _)| gateway).collect())
 }
 
 /// Whether the next ticket of a ticketbook in an application's own storage is to be skipped. Such storage has no stamps, so each of
@@ -89,19 +230,6 @@ pub async fn is_listed(buyer: &Buyer<impl Ledger, impl Apis>, book: &IssuedTicke
     }
 }
 
-/// Counts a gateway's answer, and returns whether the caller releases the ticket.
-///
-/// # Errors
-/// When the store fails.
-pub async fn record_answer(store: &Store, ticket_type: TicketType, answer: Answer, today: EcashDay) -> Result<bool> {
-    let before = store.refusals(ticket_type, today).await?;
-    let settlement = after_answer(answer, before);
-    if settlement.refusals != before {
-        store.set_refusals(ticket_type, today, settlement.refusals).await?;
-    }
-    Ok(settlement.releases)
-}
-
 /// The user's own check. It lets payments go on, whatever it finds, and returns a sentence about that.
 ///
 /// # Errors
@@ -112,4 +240,36 @@ pub async fn check_tickets(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDa
     buyer.store.clear_refusals().await?;
     let doubt = if check.is_complete { "" } else { "; too few signers have answered, so others may be spent too" };
     Ok((check, format!("tickets skipped as spent: {}{doubt}", check.skipped)))
+}
+
+async fn counts(store: &Store, today: EcashDay) -> Result<Counts> {
+    let books = store.spendable(today).await?;
+    let mut counts = Counts::Current;
+    for held in store.unstamped(&books).await? {
+        // Paying from the end of a ticketbook changes its key, and must not cause another check.
+        match (held.total..=TICKETBOOK_SIZE).find_map(|end| store.checks.result(&book_key(&held.book, end))) {
+            None => return Ok(Counts::CheckDue),
+            Some(checked) if !checked.is_complete() => counts = Counts::Unchecked,
+            Some(_) => {}
+        }
+    }
+    Ok(counts)
+}
+
+/// See [`Offer::is_suspect`].
+async fn is_suspect(store: &Store, payment: &CredentialSpendingData, today: EcashDay) -> Result<bool> {
+    let is_in_turn = |held: &HeldTicketbook| held.index_in(payment).is_some_and(|index| index < held.total);
+    if counts(store, today).await? != Counts::Unchecked {
+        return Ok(false);
+    }
+    Ok(store.unstamped(&store.ticketbooks().await?).await?.into_iter().any(is_in_turn))
+}
+
+fn advice(stop: Stop) -> &'static str {
+    match stop {
+        Stop::Store | Stop::Barred => {
+            ": run `nym-cli ecash check-tickets` on the store to skip the spent ones, and choose another gateway if that finds none"
+        }
+        Stop::Budget | Stop::Pause => "",
+    }
 }

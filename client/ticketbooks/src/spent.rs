@@ -46,7 +46,7 @@ pub struct SpentCheck {
     pub is_complete: bool,
 }
 
-/// The checks that were made since the store was opened.
+/// The checks that were made since the store was opened, and what else its clones share.
 #[derive(Debug, Default)]
 pub(crate) struct Checks {
     results: Mutex<HashMap<BookKey, Checked>>,
@@ -55,6 +55,9 @@ pub(crate) struct Checks {
     /// Held before a payment, so that none overtakes the skipping that follows a check.
     #[cfg(feature = "internals")]
     pub(crate) preparing: tokio::sync::Mutex<()>,
+    /// The living owners of reservations, if the store is in memory.
+    #[cfg(feature = "internals")]
+    pub(crate) owners: Mutex<std::collections::HashSet<Vec<u8>>>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -77,7 +80,7 @@ impl Checks {
 }
 
 impl Checked {
-    fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.retry_at.is_none()
     }
 }

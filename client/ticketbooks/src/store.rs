@@ -26,10 +26,11 @@ pub use books::{HeldTicketbook, Reservation};
 pub use emergency::Emergency;
 pub use globals::Kept;
 use nym_ecash::EcashDay;
+use nym_io::database::{linked_version, max_writers, warn_of_network_file_system};
 use parking_lot::Mutex;
 pub use purchases::{Purchase, SentDeposit, Stage};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
-use sqlx::{ConnectOptions, Connection, Row, SqliteConnection, SqlitePool};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, SqliteConnection, SqlitePool};
 
 use crate::public_data::PublicData;
 use crate::spent::Checks;
@@ -39,6 +40,10 @@ use crate::{Result, TicketbookError};
 const VERSION: i64 = 3;
 /// How long a write waits for another program's.
 const BUSY: Duration = Duration::from_secs(10);
+/// Each of them may write.
+const CONNECTIONS: u32 = 4;
+/// Temporary data is at most a few times as large as the store, and contains its secrets. A client may also have no folder for it.
+const TEMP_STORE: &str = "MEMORY";
 
 /// Dates are Unix seconds of their midnight; secrets are raw bytes, which is why the file is 0600. `used` is what counts:
 /// tickets below it are gone, whatever the packed ticketbook says.
@@ -146,6 +151,13 @@ CREATE TABLE IF NOT EXISTS refusal (
     day INTEGER NOT NULL,
     count INTEGER NOT NULL
 ) STRICT;
+CREATE TABLE IF NOT EXISTS gateway_refusal (
+    gateway BLOB NOT NULL,
+    ticket_type INTEGER NOT NULL,
+    day INTEGER NOT NULL,
+    count INTEGER NOT NULL,
+    PRIMARY KEY (gateway, ticket_type)
+) STRICT;
 ";
 
 /// From version 1, whose deposits had no last block: they count as ones whose last block is long past. What is not there
@@ -194,15 +206,18 @@ impl Store {
         if let Some(found) = stored_version(path).await {
             check_version(found)?;
         }
+        warn_of_network_file_system(path);
+        let version = linked_version().await.map_err(TicketbookError::database("open"))?;
         let options = SqliteConnectOptions::new()
             .filename(path)
+            .pragma("temp_store", TEMP_STORE)
             .journal_mode(SqliteJournalMode::Wal)
             // A count of spent tickets must survive a power cut before its payment leaves.
             .synchronous(SqliteSynchronous::Full)
             .busy_timeout(BUSY)
             .foreign_keys(true);
         let pool = SqlitePoolOptions::new()
-            .max_connections(4)
+            .max_connections(max_writers(&version, CONNECTIONS))
             .connect_with(options)
             .await
             .map_err(TicketbookError::database("open"))?;
@@ -221,6 +236,7 @@ impl Store {
         let failed = || TicketbookError::database("open");
         // This name gives a new database each time, which all connections with these options share.
         let options = "sqlite::memory:".parse::<SqliteConnectOptions>().map_err(failed())?.foreign_keys(true);
+        let options = options.pragma("temp_store", TEMP_STORE);
         let anchor = options.connect().await.map_err(failed())?;
         let pool = SqlitePoolOptions::new()
             .max_connections(1)
@@ -252,7 +268,7 @@ impl Store {
         if self.stamp_file.is_none() {
             return;
         }
-        let reason = match sqlx::query_scalar::<_, i64>("PRAGMA wal_checkpoint(TRUNCATE)").fetch_one(&self.pool).await {
+        let reason = match sqlx::query_scalar::<_, i64>(nym_io::database::CHECKPOINT).fetch_one(&self.pool).await {
             Ok(0) => return,
             Ok(_) => "it is busy".to_owned(),
             Err(error) => error.to_string(),
@@ -294,7 +310,11 @@ impl Store {
         if is_published {
             published::take_over(&mut change).await?;
         }
-        sqlx::raw_sql(&format!("PRAGMA user_version = {VERSION}")).execute(&mut *change).await.map_err(failed())?;
+        // SQLite would write the same value again.
+        if found != VERSION {
+            let raise = AssertSqlSafe(format!("PRAGMA user_version = {VERSION}"));
+            sqlx::raw_sql(raise).execute(&mut *change).await.map_err(failed())?;
+        }
         change.commit().await.map_err(failed())
     }
 }

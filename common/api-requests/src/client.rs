@@ -28,7 +28,7 @@ use crate::payee::PayeeStatement;
 use crate::signed::SignedMessage;
 
 /// What APIs are told of a program that says nothing else.
-pub const USER_AGENT: &str = concat!("nym-api-requests/", env!("CARGO_PKG_VERSION"));
+pub const USER_AGENT: &str = nym_io::http::USER_AGENT;
 /// Longest answer that is read. The largest, a hundred issued ticketbooks, is about 70 KiB.
 const MAX_ANSWER: usize = 4 << 20;
 /// Longest text of a refusal that is kept. The longest names a hundred tickets.
@@ -473,9 +473,13 @@ pub fn http_client(timeout: Duration) -> Result<reqwest::Client> {
 /// # Errors
 /// [`ClientError::Build`].
 pub fn http_client_as(timeout: Duration, user_agent: &str) -> Result<reqwest::Client> {
-    nyxd_client::http_builder()
-        .timeout(timeout)
-        .connect_timeout(timeout.min(Duration::from_secs(5)))
+    let (mut builder, relay) = (nyxd_client::http_builder(), nyxd_client::internals::Relay::bound());
+    // A relay has its own timeouts for a connection, and tries another gateway after them.
+    if !relay.is_active() {
+        builder = builder.connect_timeout(timeout.min(Duration::from_secs(5)));
+    }
+    builder
+        .timeout(relay.timeout(timeout))
         .redirect(reqwest::redirect::Policy::none())
         .user_agent(user_agent)
         .build()

@@ -1,4 +1,4 @@
-//! Payee statements: the account that a provider's tickets are paid to (`docs/protocol/nym-api.md` §13.8).
+//! Payee statements: the account that a provider's tickets are paid to (`docs/protocol/nym-api.md` §7.10).
 //!
 //! A ticket belongs to the ed25519 identity that its payment names. Whoever presents it to the signers, and in whose
 //! name, decides nothing; an account is paid once that identity has signed for it. One statement serves for all tickets
@@ -121,7 +121,7 @@ mod tests {
         SigningKey::from_bytes(&std::array::from_fn(|index| u8::try_from(index).unwrap()))
     }
 
-    /// docs/protocol/nym-api.md §13.8
+    /// docs/protocol/nym-api.md §7.10
     #[test]
     fn the_signed_bytes_are_the_specified_ones() {
         let statement = PayeeStatement::sign(&key(), "nyx", "n1account", 1_795_521_600);

@@ -1,4 +1,4 @@
-//! Limits and messages of payouts, shared by providers and signers (`docs/protocol/nym-api.md` §13.8).
+//! Limits and messages of payouts, shared by providers and signers (`docs/protocol/nym-api.md` §7.10).
 
 use std::fmt;
 

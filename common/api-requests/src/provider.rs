@@ -1,5 +1,5 @@
 //! What a provider of bandwidth asks of the quorum: the keys that its tickets may be signed with, the signers' word on each
-//! of them, and their votes for its payment (`docs/protocol/nym-api.md` §7.4, §7.5, §13.8).
+//! of them, and their votes for its payment (`docs/protocol/nym-api.md` §7.4, §7.5, §7.10).
 
 pub(crate) mod batches;
 pub(crate) mod payee;

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use nym_packets::{StreamFrame, StreamFrameKind};
 pub use ordered::Ordered;
-use signal::{Signal, UNDERSTOOD};
+use signal::{Signal, UNDERSTOOD, parse_ping};
 use stream::Stream;
 
 use crate::engine::{Engine, LaneNews, PacketFormat, Received};
@@ -27,7 +27,7 @@ const MOST_OF_A_SENDER: usize = 1024;
 const MOST_UNOPENED: usize = 1024;
 /// Weight of all that nobody has read yet. Beyond it the stream fails that holds most.
 const MOST_UNREAD: u64 = 256 << 20;
-/// What waits for the engine, with which openings are not even refused.
+/// What waits for the engine, with which openings are not even refused, and Pings are not answered.
 const MOST_ORDERS: usize = 1 << 14;
 
 /// One end of a stream. Only its peer can write into it, whoever else knows its number.
@@ -193,6 +193,12 @@ impl Streams {
             _ => return false,
         };
         let bytes = &received.message.message;
+        if let Some((id, nonce)) = parse_ping(bytes) {
+            if self.orders.len() < MOST_ORDERS {
+                self.with(StreamKey { id, peer }, |stream, orders| stream.take_ping(nonce, now, orders));
+            }
+            return true;
+        }
         let signal = Signal::from_bytes(bytes);
         let frame = StreamFrame::from_bytes(signal.map_or(bytes, |(.., rest)| rest)).ok();
         if let Some((id, signal, _)) = signal {

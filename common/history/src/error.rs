@@ -21,6 +21,29 @@ pub enum HistoryError {
         /// Why it failed.
         reason: String,
     },
+    /// The RPC node should have a block, and does not give it.
+    #[error(
+        "{cause}; use an RPC node that keeps all blocks and their results, or set start_height under [history] above {height}, \
+         which leaves a gap up to the oldest state that the node has"
+    )]
+    Stalled {
+        /// The block.
+        height: i64,
+        /// With the node's text.
+        cause: String,
+    },
+    /// The RPC nodes seem to have pruned a block.
+    #[error(
+        "{cause}; unless an RPC node gives it in {attempts} more attempts, the history goes on without the blocks before {oldest}"
+    )]
+    Pruned {
+        /// The first block that they have.
+        oldest: i64,
+        /// Those that are left.
+        attempts: u32,
+        /// With the node's text.
+        cause: String,
+    },
     /// The first backfill has not ended.
     #[error("the history is still being read from the chain, and has reached block {0}: try again later")]
     Backfilling(i64),

@@ -21,9 +21,10 @@ mod yields;
 
 pub use block::{Block, Call, Event, Transaction};
 pub use error::HistoryError;
-pub use follower::{Follower, Health};
+pub use follower::{Follower, GapPolicy, Health};
 pub use period::{Period, date_of, parse_date};
 pub use replay::{Contracts, Replay};
+pub use source::block as read_block;
 pub use store::Store;
 pub use types::*;
 pub use yields::{NodeYield, WINDOWS, Yields};

@@ -8,9 +8,8 @@ use cosmrs::proto::cosmos::authz::v1beta1::MsgExec;
 use cosmrs::proto::cosmos::tx::v1beta1::{TxBody, TxRaw};
 use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContract;
 use cosmrs::proto::traits::Message as _;
-use futures::TryFutureExt as _;
 use futures::future::try_join;
-use nyxd_client::internals::single_clients;
+use nyxd_client::internals::{request, single_clients};
 use nyxd_client::{Any, ClientError, QueryClient};
 use sha2::{Digest as _, Sha256};
 use tendermint::abci::EventAttribute;
@@ -18,17 +17,25 @@ use tendermint::abci::types::ExecTxResult;
 use tendermint::block::Height;
 use tendermint_rpc::client::Client as _;
 
-use crate::{Block, Call, Event, HistoryError, Result, Transaction};
+use crate::{Block, Call, Contracts, Event, HistoryError, Result, Transaction};
 
 /// A node that prunes may drop its oldest state while that is being read, so a later one is taken.
 const PRUNING_MARGIN: i64 = 50;
 
-pub(crate) async fn block(chain: &QueryClient, height: i64) -> Result<Block> {
+/// A block with its results.
+///
+/// # Errors
+/// The RPC node does not give them.
+pub async fn block(chain: &QueryClient, height: i64) -> Result<Block> {
     let what = || format!("the results of block {height}");
-    let results =
-        chain.rpc().block_results(Height::try_from(height).map_err(|_| missing(what(), "no block has this height"))?);
-    let results = results.map_err(|error| missing(what(), error.detail()));
-    let (block, results) = try_join(chain.block(Some(height.unsigned_abs())).err_into(), results).await?;
+    let named = Height::try_from(height).map_err(|_| missing(what(), "no block has this height"))?;
+    let results = request(chain, "block_results", chain.rpc().block_results(named));
+    let both = try_join(chain.block(Some(height.unsigned_abs())), results).await;
+    let (block, results) = both.map_err(|error| match error {
+        ClientError::Refused { what: "block", reason } => missing(format!("block {height}"), reason),
+        ClientError::Refused { reason, .. } => missing(what(), reason),
+        other => other.into(),
+    })?;
     let (header, outcomes) = (&block.block.header, results.txs_results.unwrap_or_default());
     if results.height != header.height || outcomes.len() != block.block.data.len() {
         return Err(missing(what(), "they are those of another block"));
@@ -48,18 +55,29 @@ pub(crate) async fn block(chain: &QueryClient, height: i64) -> Result<Block> {
     })
 }
 
-/// The first block that any endpoint has. A gap is permanent, so all must answer unless one has block `wanted`.
+pub(crate) async fn has_block(chain: &QueryClient, height: i64) -> bool {
+    block(chain, height).await.is_ok()
+}
+
+/// Whether a replay from block `first` sees the creation of the contracts.
+pub(crate) async fn is_before_creation(chain: &QueryClient, contracts: &Contracts, first: i64) -> Result<bool> {
+    let mut created = u64::MAX;
+    for contract in [&contracts.mixnet, &contracts.vesting] {
+        if !contract.is_empty() {
+            created = created.min(chain.contract_info(&chain.address(contract)?).await?.created_at.unwrap_or(0));
+        }
+    }
+    // A contract of the genesis may name a block of an earlier chain. The pool reports no height below that of the answers above.
+    Ok((first.unsigned_abs()..=chain.height().await?).contains(&created))
+}
+
+/// The first block that any endpoint has. All must answer unless one has block `wanted`.
 pub(crate) async fn oldest_block(chain: &QueryClient, wanted: i64) -> Result<i64> {
     let (mut oldest, mut failure) = (i64::MAX, None);
     for node in single_clients(chain) {
-        match node.rpc().status().await {
+        match request(&node, "status", node.rpc().status()).await {
             Ok(status) => oldest = oldest.min(status.sync_info.earliest_block_height.into()),
-            Err(error) => {
-                failure = Some(missing(
-                    format!("its status at {}", nyxd_client::redacted(&node.config().rpc_url)),
-                    error.detail(),
-                ))
-            }
+            Err(error) => failure = Some(HistoryError::from(error)),
         }
     }
     failure.filter(|_| oldest > wanted).map_or(Ok(oldest.max(1)), Err)

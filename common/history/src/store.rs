@@ -1,6 +1,7 @@
 //! The database (`docs/protocol/history.md` §3). The same statements run on SQLite and PostgreSQL.
 
 mod lowest;
+mod rewind;
 mod rows;
 mod series;
 mod statement;
@@ -12,9 +13,11 @@ use std::time::Duration;
 
 use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
+use nym_io::database::temporary_files_pragma;
 use sqlx::any::{AnyConnectOptions, AnyPoolOptions};
-use sqlx::{Any, AnyConnection, AnyPool, ConnectOptions as _, Executor as _, Row as _, Transaction};
+use sqlx::{Any, AnyConnection, AnyPool, AssertSqlSafe, ConnectOptions as _, Executor as _, Row as _, Transaction};
 use url::Url;
+pub(crate) use writer::Writer;
 
 use crate::batch::{Batch, Progress};
 use crate::period::Range;
@@ -27,6 +30,7 @@ const MAX_READERS: u32 = 3;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Another program's lock on a table fails the transaction, which would otherwise wait without end.
 const POSTGRES_BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ; SET LOCAL lock_timeout = '5s'";
+const STATEMENT_CACHE: &str = "statement-cache-capacity";
 /// A power cut may lose the last commits, whose blocks are then read again.
 const SQLITE_SETTINGS: &str =
     "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = 16777216";
@@ -58,16 +62,26 @@ impl Store {
         let sqlite =
             || Some(format!("sqlite://{}?mode=rwc", Url::from_file_path(std::path::absolute(file).ok()?).ok()?.path()));
         let url = postgres.map(str::to_owned).or_else(sqlite).unwrap_or_default();
-        let options = url.parse::<AnyConnectOptions>()?.disable_statement_logging();
-        let pool = |size| AnyPoolOptions::new().max_connections(size).acquire_timeout(CONNECT_TIMEOUT);
+        let mut options = url.parse::<AnyConnectOptions>()?.disable_statement_logging();
         let is_postgres = postgres.is_some();
-        let writer = pool(1).after_connect(move |connection, _| {
-            Box::pin(
-                async move { if is_postgres { Ok(()) } else { connection.execute(SQLITE_SETTINGS).await.map(drop) } },
-            )
-        });
-        let (readers, writer) =
-            (pool(MAX_READERS).connect_lazy_with(options.clone()), writer.connect_lazy_with(options));
+        // A pooler may give each transaction another connection, where named statements are missing or are somebody else's.
+        if is_postgres && options.database_url.query_pairs().all(|(key, _)| key != STATEMENT_CACHE) {
+            options.database_url.query_pairs_mut().append_pair(STATEMENT_CACHE, "0");
+        }
+        let pool = |size, settings: &'static str| {
+            let mut pool = AnyPoolOptions::new().max_connections(size).acquire_timeout(CONNECT_TIMEOUT);
+            if !is_postgres {
+                let file = file.to_owned();
+                pool = pool.after_connect(move |connection, _| {
+                    let (name, value) = temporary_files_pragma(&file);
+                    let pragmas = AssertSqlSafe(format!("PRAGMA {name} = {value}; {settings}"));
+                    Box::pin(async move { connection.execute(pragmas).await.map(drop) })
+                });
+            }
+            pool.connect_lazy_with(options.clone())
+        };
+        let readers = pool(MAX_READERS, "");
+        let writer = pool(1, SQLITE_SETTINGS);
         Ok(Self { readers, writer, is_postgres, contracts })
     }
 
@@ -82,22 +96,9 @@ impl Store {
             let (progress, commits) = self.progress(&mut db).await?;
             // A release that does not know this table still works with the database, so the format is the same.
             self.create_if_missing(&mut db, "node_cost", include_str!("store/node_cost.sql")).await?;
-            let mut stakes = stakes_at(&mut db, None, i64::MAX).await?;
-            let sums =
-                "SELECT account, CAST(SUM(vesting) AS BIGINT) FROM account_day WHERE vesting <> 0 GROUP BY account";
-            let sums: Vec<(String, i64)> = sqlx::query_as(sums).fetch_all(&mut *db).await?;
-            stakes.vesting.extend(sums.into_iter().map(|(owner, sum)| (owner, sum.into())));
-            let costs = "SELECT node_id, margin, cost FROM node_cost ORDER BY node_id, height";
-            let costs: Vec<(i64, String, String)> = sqlx::query_as(costs).fetch_all(&mut *db).await?;
-            for (node, margin, cost) in costs {
-                let costs = Costs {
-                    margin: margin.parse().map_err(rows::damaged)?,
-                    cost: cost.parse().map_err(rows::damaged)?,
-                };
-                stakes.costs.insert(u32::try_from(node).map_err(rows::damaged)?, costs);
-            }
+            let replay = self.replay_at(&mut db, progress, commits).await?;
             db.commit().await?;
-            Ok(Replay { contracts: self.contracts.clone(), progress, stakes, batch: Batch::default(), commits })
+            Ok(replay)
         })
     }
 
@@ -113,6 +114,22 @@ impl Store {
     pub async fn close(&self) {
         self.readers.close().await;
         self.writer.close().await;
+    }
+
+    /// The replay that continues after the last rows of the tables.
+    async fn replay_at(&self, db: &mut AnyConnection, progress: Progress, commits: i64) -> Result<Replay> {
+        let mut stakes = stakes_at(db, None, i64::MAX).await?;
+        let sums = "SELECT account, CAST(SUM(vesting) AS BIGINT) FROM account_day WHERE vesting <> 0 GROUP BY account";
+        let sums: Vec<(String, i64)> = sqlx::query_as(sums).fetch_all(&mut *db).await?;
+        stakes.vesting.extend(sums.into_iter().map(|(owner, sum)| (owner, sum.into())));
+        let costs = "SELECT node_id, margin, cost FROM node_cost ORDER BY node_id, height";
+        let costs: Vec<(i64, String, String)> = sqlx::query_as(costs).fetch_all(&mut *db).await?;
+        for (node, margin, cost) in costs {
+            let costs =
+                Costs { margin: margin.parse().map_err(rows::damaged)?, cost: cost.parse().map_err(rows::damaged)? };
+            stakes.costs.insert(u32::try_from(node).map_err(rows::damaged)?, costs);
+        }
+        Ok(Replay { contracts: self.contracts.clone(), progress, stakes, batch: Batch::default(), commits })
     }
 
     /// Begins a request, all of whose queries see the same commit.
@@ -143,6 +160,11 @@ impl Store {
                     nyxd_client::redacted(&pool.connect_options().database_url)
                 )))
             }
+            // The driver always sends this parameter.
+            Err(sqlx::Error::Database(error)) if error.message().contains("extra_float_digits") => {
+                let advice = "in pgbouncer.ini, set ignore_startup_parameters = extra_float_digits";
+                Err(HistoryError::Unusable(format!("{}; {advice}", error.message())))
+            }
             begun => Ok(begun?),
         }
     }
@@ -153,13 +175,13 @@ impl Store {
         } else {
             format!("SELECT 1 FROM sqlite_master WHERE name = '{table}'")
         };
-        Ok(!sqlx::query(&query).fetch_all(db).await?.is_empty())
+        Ok(!sqlx::query(AssertSqlSafe(query)).fetch_all(db).await?.is_empty())
     }
 
     async fn create_if_missing(&self, db: &mut AnyConnection, table: &str, schema: &str) -> Result<()> {
         if !self.has_table(db, table).await? {
             let schema = schema.replace("WITHOUT ROWID", if self.is_postgres { "" } else { "WITHOUT ROWID" });
-            db.execute(schema.as_str()).await?;
+            db.execute(AssertSqlSafe(schema)).await?;
         }
         Ok(())
     }
@@ -207,7 +229,7 @@ async fn stakes_at(db: &mut AnyConnection, account: Option<&str>, day: i64) -> R
         if account.is_some() { "=" } else { "<>" }
     );
     let (mut found, mut stakes) =
-        (sqlx::query(&query).bind(account.unwrap_or_default()).bind(day).fetch(db), Stakes::default());
+        (sqlx::query(AssertSqlSafe(query)).bind(account.unwrap_or_default()).bind(day).fetch(db), Stakes::default());
     while let Some(row) = found.try_next().await? {
         let (key, position) = rows::position(&row)?;
         stakes.set_position(&key, position);

@@ -39,8 +39,13 @@ pub struct NodeYield {
     pub yearly: [Option<f64>; 3],
     /// The days with delegations, of which the yield is the mean.
     pub days: [u16; 3],
-    /// The share of epochs in any role, on the days on which the node was bonded. It is null without such an epoch.
+    /// The share of epochs in any role, standby included, on the days on which the node was bonded. It is null without such
+    /// an epoch.
     pub role_share: [Option<f64>; 3],
+    /// The share of the same epochs in which it is known to have been a mixnode or a gateway. Standby, which earns far less,
+    /// does not count. Older servers omit it.
+    #[serde(default)]
+    pub active_share: [Option<f64>; 3],
     /// How often its profit margin or operating cost has changed.
     pub cost_changes: [u32; 3],
     /// How many of those changes are known to have raised either.
@@ -55,6 +60,7 @@ pub(crate) struct DayEnd {
     pub(crate) has_delegations: bool,
     pub(crate) unit_reward: f64,
     pub(crate) epochs_in_role: i64,
+    pub(crate) active_epochs: i64,
 }
 
 /// A day that the history covers completely.
@@ -75,6 +81,7 @@ struct Sums {
     growth: f64,
     days: u16,
     epochs_in_role: i64,
+    active_epochs: i64,
     epochs: i64,
 }
 
@@ -104,7 +111,10 @@ impl NodeYield {
                 }
                 if before.is_bonded {
                     sums.epochs += epochs;
-                    sums.epochs_in_role += if after.day == day { after.epochs_in_role } else { 0 };
+                    if after.day == day {
+                        sums.epochs_in_role += after.epochs_in_role;
+                        sums.active_epochs += after.active_epochs;
+                    }
                 }
             }
         }
@@ -118,7 +128,8 @@ impl NodeYield {
             node_id,
             yearly: sums.map(Sums::yearly),
             days: sums.map(|sums| sums.days),
-            role_share: sums.map(Sums::role_share),
+            role_share: sums.map(|sums| sums.share(sums.epochs_in_role)),
+            active_share: sums.map(|sums| sums.share(sums.active_epochs)),
             cost_changes: count(false),
             cost_rises: count(true),
         })
@@ -132,8 +143,8 @@ impl Sums {
     }
 
     /// An epoch's rewards can fall on the day before its end, so the sum of roles can be one too high.
-    fn role_share(self) -> Option<f64> {
-        (self.epochs > 0).then(|| ((self.epochs_in_role as f64 / self.epochs as f64).min(1.0) * 1e3).round() / 1e3)
+    fn share(self, epochs: i64) -> Option<f64> {
+        (self.epochs > 0).then(|| ((epochs as f64 / self.epochs as f64).min(1.0) * 1e3).round() / 1e3)
     }
 }
 

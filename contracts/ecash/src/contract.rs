@@ -222,6 +222,9 @@ pub fn query_any(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, Contr
             let mixnet_contract = PAYOUT_RESTRICTION.may_load(deps.storage)?;
             Ok(to_json_binary(&PayoutRestrictionResponse { mixnet_contract })?)
         }
+        AnyQueryMsg::Payout(PayoutQuery::GetPayoutLimit {}) => {
+            Ok(to_json_binary(&crate::payout_limit::state(deps.storage, env.block.time)?)?)
+        }
         AnyQueryMsg::SharedKey(SharedKeyQuery::GetSharedKey {}) => {
             let adopted_at_height = SHARED_KEY_ADOPTED_AT.may_load(deps.storage)?;
             Ok(to_json_binary(&SharedKeyResponse { public_key: SHARED_PUBLIC_KEY.to_owned(), adopted_at_height })?)

@@ -10,7 +10,7 @@ mod shared_key;
 pub use any::{AnyExecuteMsg, AnyQueryMsg};
 pub use execute::{AdminAction, ExecuteMsg, InstantiateMsg, MigrateMsg, Pardon};
 pub(crate) use execute::{DEFAULT_PRICE, reduced_price_of};
-pub use payee::{PayeeMsg, PayoutMsg, PayoutQuery, PayoutRestrictionResponse};
+pub use payee::{PayeeMsg, PayoutLimitResponse, PayoutMsg, PayoutQuery, PayoutRestrictionResponse};
 pub use query::QueryMsg;
 pub use responses::*;
 pub use shared_key::{SharedKeyMsg, SharedKeyQuery, SharedKeyResponse};

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
-use cosmwasm_std::{Binary, Deps, DepsMut, Env, MessageInfo, Response, StdResult, to_json_binary};
+use cosmwasm_std::{Binary, Deps, DepsMut, Env, MessageInfo, Reply, Response, StdResult, to_json_binary};
 use cw_utils::nonpayable;
 use cw3::Vote;
 use cw3_flex_multisig::msg::InstantiateMsg as StockInstantiateMsg;
@@ -15,7 +15,7 @@ use crate::error::{GovernanceError, MultisigError};
 use crate::msg::{AnyExecuteMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg, SudoMsg};
 use crate::propose::{calls_only, propose};
 use crate::state::{CONFIG, Config, EXPIRY_SINCE, MIXNET, PROPOSALS};
-use crate::{execution, governance, keys};
+use crate::{execution, governance, keys, payouts};
 
 /// Sets the group, the contracts that may propose, and the voting rules.
 ///
@@ -76,11 +76,13 @@ pub fn execute_any(
         AnyExecuteMsg::Vote { proposal_id, vote } => {
             let info = MessageInfo { sender: keys::voter(deps.as_ref(), info.sender, proposal_id)?, ..info };
             let response = cast(deps.branch(), &env, info, proposal_id, vote)?;
+            payouts::enqueue_if_passed(deps.storage, &env, proposal_id)?;
             governance::note_if_passed(deps, &env, proposal_id)?;
             Ok(response)
         }
         AnyExecuteMsg::Execute { proposal_id } => {
             let last = execution::before_execution(deps.as_ref(), &env, proposal_id)?;
+            payouts::take_turn(deps.branch(), &env, proposal_id)?;
             Ok(execute(deps, env, info, ExecuteMsg::Execute { proposal_id })?.add_messages(last))
         }
         AnyExecuteMsg::Close { proposal_id } => {
@@ -101,7 +103,17 @@ pub fn execute_any(
         AnyExecuteMsg::EnsureGovernable {} => governance::ensure_governable(deps.as_ref()),
         AnyExecuteMsg::SetGovernanceKey { member, key } => keys::set(deps, &env, info.sender, &member, key.as_deref()),
         AnyExecuteMsg::SetRpcEndpoints { urls } => governance::set_rpc_endpoints(deps, &env, &info.sender, &urls),
+        AnyExecuteMsg::AdvancePayouts {} => payouts::advance(deps, env, info),
     }
+}
+
+/// Takes the failure of a payout that `advance_payouts` has executed. The reply's id is the proposal's.
+///
+/// # Errors
+/// When there is no such proposal.
+#[cfg_attr(feature = "entry-points", entry_point)]
+pub fn reply(deps: DepsMut, _env: Env, reply: Reply) -> StdResult<Response> {
+    payouts::note_failure(deps.storage, reply.id)
 }
 
 /// Records a ballot. An abstention stays out of the tally, where cw3 would let it lower the threshold.

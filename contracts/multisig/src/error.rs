@@ -105,6 +105,18 @@ pub enum GovernanceError {
     /// A contract has proposed something else than a call of itself.
     #[error("a contract can propose only one message to itself, without coins")]
     NotToItself,
+    /// The payout limit does not cover all payouts that have passed.
+    #[error("the daily limit delays payouts, and they are paid in the order of passing: proposal {first} is next")]
+    EarlierPayout {
+        /// The payout that passed first.
+        first: u64,
+    },
+    /// The queue of payouts cannot advance now.
+    #[error("no payout is queued, or a pause or the daily limit holds it back")]
+    NoPayoutDue,
+    /// The sender has no vote.
+    #[error("only voting members of the group can advance the payouts")]
+    NotAVoter,
 }
 
 impl From<StdError> for GovernanceError {

@@ -1,7 +1,7 @@
 //! When a proposal that has passed can be executed, and when it has lapsed (`docs/protocol/governance.md` §2).
 
 use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Deps, DepsMut, Env, Order, Response, StdResult, Storage, WasmMsg};
+use cosmwasm_std::{Addr, Deps, DepsMut, Env, Order, Response, StdResult, WasmMsg};
 use cw_utils::Expiration;
 use cw3::{Proposal, Status, Vote, Votes};
 use cw3_flex_multisig::ContractError as StockError;
@@ -10,6 +10,7 @@ use nym_contracts_common::quorum::to_itself;
 
 use crate::error::{GovernanceError, MultisigError};
 use crate::msg::AnyExecuteMsg;
+use crate::payouts;
 use crate::state::{BALLOTS, CONFIG, Config, EXPIRY_SINCE, MIXNET, PASSED_AT, PROPOSALS, SCHEDULES, Schedule};
 
 /// Turns a voting period that is given in blocks into time.
@@ -43,7 +44,7 @@ pub(crate) fn before_execution(deps: Deps, env: &Env, id: u64) -> Result<Option<
         return Err(MultisigError::Stock(StockError::WrongExecuteStatus {}).into());
     }
     let (schedule, now) = (SCHEDULES.may_load(deps.storage, id)?, env.block.time.seconds());
-    let (from, until) = window(deps.storage, env, &proposal, schedule)?;
+    let (from, until) = window(deps, env, id, &proposal)?;
     if now < from {
         return Err(GovernanceError::TooEarly { from });
     }
@@ -70,33 +71,42 @@ pub(crate) fn close_if_lapsed(deps: DepsMut, env: &Env, sender: &Addr, id: u64) 
     if proposal.current_status(&env.block) != Status::Passed || !proposal.expires.is_expired(&env.block) {
         return Ok(None);
     }
-    let (_, until) = window(deps.storage, env, &proposal, SCHEDULES.may_load(deps.storage, id)?)?;
-    if env.block.time.seconds() <= until && passes_today(deps.as_ref(), env, id, &proposal)? {
+    if !has_lapsed(deps.as_ref(), env, id, &proposal)? {
         return Ok(None);
     }
     PROPOSALS.save(deps.storage, id, &Proposal { status: Status::Rejected, ..proposal })?;
+    payouts::dequeue(deps.storage, id)?;
     let response = Response::new().add_attribute("action", "close").add_attribute("sender", sender);
     Ok(Some(response.add_attribute("proposal_id", id.to_string())))
 }
 
+/// Whether a passed proposal has lost its votes or is too old.
+#[inline(never)]
+pub(crate) fn has_lapsed(deps: Deps, env: &Env, id: u64, proposal: &Proposal) -> StdResult<bool> {
+    Ok(!passes_today(deps, env, id, proposal)? || env.block.time.seconds() > window(deps, env, id, proposal)?.1)
+}
+
 /// The first and the last second in which a passed proposal can be executed.
 #[inline(never)]
-fn window(storage: &dyn Storage, env: &Env, proposal: &Proposal, schedule: Option<Schedule>) -> StdResult<(u64, u64)> {
+fn window(deps: Deps, env: &Env, id: u64, proposal: &Proposal) -> StdResult<(u64, u64)> {
     let now = env.block.time.seconds();
     let end_of_vote = match proposal.expires {
         Expiration::AtTime(end) => end.seconds(),
         Expiration::AtHeight(end) => now.saturating_sub(env.block.height.saturating_sub(end) * USUAL_BLOCK_SECS),
         Expiration::Never {} => now,
     };
-    let (from, counted_from) = match schedule {
+    let (from, counted_from) = match SCHEDULES.may_load(deps.storage, id)? {
         Some(Schedule { delay_secs, passed_at, .. }) => {
             // With a quorum threshold, a proposal can pass by the end of its voting period.
             let from = passed_at.unwrap_or(end_of_vote).saturating_add(delay_secs);
             (from, from)
         }
-        None => (0, end_of_vote.max(EXPIRY_SINCE.load(storage)?)),
+        None => (0, end_of_vote.max(EXPIRY_SINCE.load(deps.storage)?)),
     };
-    Ok((from, counted_from.saturating_add(ADMIN_ACTION_SECS)))
+    // The query costs gas, so it is made only where it can matter.
+    let is_old = now > counted_from.saturating_add(ADMIN_ACTION_SECS);
+    let held_until = if is_old { payouts::held_until(deps, id)? } else { None };
+    Ok((from, counted_from.max(held_until.unwrap_or(0)).saturating_add(ADMIN_ACTION_SECS)))
 }
 
 /// Votes count by the weights at the proposal's start, so members who were removed since could otherwise still decide. cw3 would

@@ -73,6 +73,8 @@ pub enum AnyExecuteMsg {
     /// Publish the chain's RPC endpoints, which `nym-cli network env` gives to newcomers. Only the multisig itself or its
     /// wasm admin.
     SetRpcEndpoints { urls: Vec<String> },
+    /// Execute the payout that passed first. One that has lapsed or fails leaves the queue of payouts. Voting members only.
+    AdvancePayouts {},
 }
 
 /// What the validators can do through the chain's governance (`docs/protocol/governance.md` §5).

@@ -1,4 +1,4 @@
-//! Signature sets (§3) and their refusals (§11.3).
+//! Signature sets (§3) and their refusals (§3.3).
 
 use nym_curve::{CurveError, G1, G1Affine, Point};
 use nym_ecash::{

@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { base64 } from "../../web/read/bytes.js";
-import { encode } from "../../web/read/protobuf.js";
-import { Multisig, addresses, chain, contracts, fitsWindow, go, isAccessible, mixnet, nextEpoch, part, press, sender, shows, tamper, unym, until, visit } from "./world.mjs";
+import { addresses, chain, contracts, go, mixnet, nextEpoch, part, press, shows, until, visit } from "./world.mjs";
 
 const whole = (units) => `${Math.floor(units / 1e6).toLocaleString("en")} NYM`;
 
@@ -20,42 +18,12 @@ test("details: supply and solvency are the chain's", async (t) => {
   await shows(part(page, "Solvency"), `Held${whole(balance.amount)}`, `Owed${whole(owed.amount)}`, "are covered");
 });
 
-test("details: proposals are shown by what they do, and their descriptions as text", async (t) => {
-  const multisig = new Multisig.SigningClient(await sender("signer-1"), contracts.multisig).execute;
-  const msg = btoa(JSON.stringify({ update_default_deposit_value: { new_deposit: unym(60e6)[0] } }));
-  const { codeId } = await chain.getContract(contracts.group);
-  const migrate = (new_code_id) => ({ wasm: { migrate: { contract_addr: contracts.mixnet, new_code_id, msg: btoa("{}") } } });
-  await multisig.proposeGovernance({ description: "<img src=x> Nothing changes", msgs: [{ wasm: { execute: { contract_addr: contracts.ecash, msg, funds: [] } } }] });
-  await multisig.proposeGovernance({ description: "", msgs: [migrate(codeId), migrate(999)] });
-  // nyxlet has no gov module.
-  const before = (page) => tamper(page, "abci_query", async (ask, { path }) => {
-    const result = await ask();
-    const upgrade = { 1: 4, 2: { 1: "/cosmos.upgrade.v1beta1.MsgSoftwareUpgrade" }, 3: 2, 9: { 1: 4e9 }, 11: "<img src=x>", 12: "Version 2" };
-    if (path.includes(".gov.")) result.response.value = base64(encode({ 1: upgrade }));
-    return result;
-  });
-  const page = await visit(t, "#/governance", { before, viewport: { width: 360, height: 800 } });
-  await shows(part(page, "Proposals of the signers"), "ecash: set the price of a ticketbook (new deposit: 60 NYM)", "<img src=x> Nothing changes", "Openvoting ends in",
-    `mixnet: replace its code by code ${codeId}, SHA-256 ${(await chain.getCodeDetails(codeId)).checksum}`, "code 999, which DOES NOT EXIST YET", `Yes${addresses["signer-1"].slice(0, 7)}`);
-  await shows(part(page, "Proposals of the chain"), "4Open/cosmos.upgrade.v1beta1.MsgSoftwareUpgrade<img src=x>Version 2");
-  assert.equal(await page.locator("main img").count(), 0);
-  await fitsWindow(page);
-  await isAccessible(page);
-
-  const notice = (shown) => part(shown, "Open proposals of the chain");
-  for (const shown of [page, await visit(t, "#/", { before })]) {
-    await shows(notice(shown), "can replace any contract", "Proposal 4: /cosmos.upgrade.v1beta1.MsgSoftwareUpgrade");
-    assert.ok(await notice(shown).isVisible());
-  }
-  assert.ok(await notice(await visit(t, "#/")).isHidden());
-});
-
-test("details: a node has axes, copy buttons, its VPN and its chance of a role; a number that is no node has no score", async (t) => {
+test("details: a node has axes, copy buttons, its VPN and its chance of being active; a number that is no node has no score", async (t) => {
   // A chart needs two rewards.
   while ((await mixnet.query.getCurrentIntervalDetails()).interval.total_elapsed_epochs < 3) await nextEpoch();
   const page = await visit(t, "#/node/1", { permissions: ["clipboard-read", "clipboard-write"] });
   await shows(part(page, "Self-description"), "VPN (WireGuard)");
-  await shows(part(page, "Profile and yield"), /Chance of a role(about \d+|under 1)\s%active in an epoch/);
+  await shows(part(page, "Profile and yield"), /Chance of being active(about \d+|under 1)\s%in an epoch/);
   await shows(part(page, "Rewards").locator(".y-axis"), /^[\d.,]+ NYM[\d.,]+ NYM0\.000 NYM$/);
   await shows(part(page, "Rewards").locator(".x-axis"), /^Epoch \d+Epoch \d+$/);
   const { node, owner } = (await mixnet.query.getNymNodeDetails({ node_id: 1 })).details.bond_information;

@@ -130,7 +130,7 @@ test("history: a statement has all earnings, closes with the chain's state, and 
   }
   async function exportsTheSame(...range) {
     for (const [basis, when] of [["paid", "paid"], ["accrued", "earned"]]) {
-      const file = join(dirname(envFile), `${basis}-${range.length}.csv`);
+      const file = join(dirname(envFile), `${basis}${range.join("").replace("/", "-")}.csv`);
       await promisify(execFile)(join(import.meta.dirname, "../../../target/release/nym-cli"), ["-c", envFile, "mixnet", "statement", address, "--csv", file, "--rewards", basis, ...range]);
       const [saved] = await Promise.all([page.waitForEvent("download"), press(statement, `Export CSV, rewards when ${when}`)]);
       assert.match(readFileSync(file, "utf8"), /,reward,/);
@@ -143,9 +143,18 @@ test("history: a statement has all earnings, closes with the chain's state, and 
   await exportsTheSame("--until", yesterday);
   await choose(since, yesterday, `Opening, ${since}`, "and the rows add up");
   await exportsTheSame("--since", since, "--until", yesterday);
+  // The clock jumped by whole days, so one of these zones puts the first transactions on another date than UTC does.
+  for (const zone of ["Pacific/Kiritimati", "Pacific/Pago_Pago"]) {
+    await statement.getByLabel("Time zone").fill(zone.toLowerCase());
+    await choose(dayOf(now - 3 * DAY), yesterday, `Time (${zone})`, "and the rows add up", "Earnings count by UTC date");
+    await exportsTheSame("--since", dayOf(now - 3 * DAY), "--until", yesterday, "--time-zone", zone);
+  }
+  await statement.getByLabel("Time zone").fill("Mars/Olympus");
+  await choose(since, yesterday, "no such time zone");
+  await statement.getByLabel("Time zone").fill("UTC");
   await choose(yesterday, since, "The first day is after the last day.");
   await choose("2001-01-01", "2001-12-31", /status 404: \w+/);
-  await edit(page, "status", () => ({ first_height: 2 }));
+  await edit(page, "accounts/*/statement", ({ coverage }) => ({ coverage: { ...coverage, first_height: 2 } }));
   await choose("2001-01-01", "", "This history begins at");
   await choose(yesterday, "", "and the rows add up");
   assert.doesNotMatch(await statement.textContent(), /This history begins at/);
@@ -167,13 +176,15 @@ test("history: the node list shows what nodes have paid, and sorts by it", async
   const percent = (share) => `${Number((share * 100).toFixed(1))} %`;
   await shows(cell("Node"), `Node ${best.node_id}`);
   await shows(cell("Realised"), `${percent(best.yield[0])}${best.days[0]} day`);
-  await shows(cell("In role"), percent(best.role_share[0]));
+  await shows(cell("Active"), percent(best.active_share[0]));
   await shows(cell("Cost changes"), String(best.cost_changes[0]));
   const [saved] = await Promise.all([page.waitForEvent("download"), press(page, "Export CSV")]);
   const [heads, first] = readFileSync(await saved.path(), "utf8").split("\r\n");
-  assert.match(heads, /"realised_yield_7d".*"cost_rises_365d"$/);
-  assert.deepEqual(first.split(",").slice(-15, -12).map(Number), [best.yield[0], best.days[0], best.role_share[0]]);
+  assert.match(heads, /"realised_yield_7d".*"cost_rises_365d",.*"active_share_365d"$/);
+  assert.deepEqual(first.split(",").slice(-18, -15).map(Number), [best.yield[0], best.days[0], best.role_share[0]]);
   await showsEveryColumn(page, part(page, "Bonded nodes"));
+  await edit(page, "nodes/yields", ({ nodes }) => ({ nodes: nodes.map((node) => ({ ...node, role_share: [0.984, 1, 1], active_share: [0.587, 1, 1] })) }));
+  await shows(cell("Active"), "58.7 %39.7 % standby");
 });
 
 test("history: charts show a node's and the network's days, and a gap as a gap", async (t) => {
@@ -191,6 +202,7 @@ test("history: charts show a node's and the network's days, and a gap as a gap",
   await go(page, "#/");
   await shows(figure(page, "Bonded nodes"), `${date}: 7`, `${dayOf(now)} (part of the day): 7`);
   await shows(figure(page, "Ticketbooks sold"), `${date}: 0`);
+  assert.equal(await figure(page, "Ticketbooks sold").locator(`g:has-text("${date}: 0") rect:not(.column)`).count(), 0);
   assert.equal(await page.locator(".gap").count(), 0);
   await showsEveryColumn(page);
 

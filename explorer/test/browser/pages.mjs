@@ -25,13 +25,13 @@ test("every page shows its facts with their source and age, and is accessible: l
   const pages = {
     "": [chainId, "Bonded nodes7", "2 of 3", "Layer 3", transactionHash.slice(0, 7)],
     blocks: [/([0-9A-F]{7}…[0-9A-F]{5}){2}Page 1Next/],
-    [`block/${height}`]: [(await chain.getBlock(height)).id, "register"],
-    [`tx/${transactionHash}`]: [addresses["user-1"], `"name": "${name}"`, "(names)"],
+    [`block/${height}`]: [(await chain.getBlock(height)).id, /Register a name for [\d,.]+ NYM/],
+    [`tx/${transactionHash}`]: [addresses["user-1"], "Message 1: Register a name", "As JSON", "(names)"],
     [`account/${addresses["user-1"]}`]: [written((await chain.getBalance(addresses["user-1"], "unym")).amount), name],
     nodes: ["Node 7", "Layer 2", "Loop packets returned"],
     "node/1": [(await bondOf(1)).node.identity_key, "EpochPerformance", "nym-node ", "Since (UTC)"],
     hops: ["1\u00a0% of routes", "Layer 3", "127.0.0.0/16"],
-    contracts: ["mixnet “", "dkg “"],
+    contracts: ["mixnet “", "dkg “", "monitors “"],
     "contracts/1": [(await chain.getContract((await chain.getContracts(1))[0])).label],
     [`contract/${contracts.group}`]: ["crates.io:cw4-group", `members / ${addresses["signer-1"].slice(0, 7)}`],
     quorum: [/\dSigning/, "Retired", "DKG epoch 1", "Executed"],
@@ -50,7 +50,8 @@ test("every page shows its facts with their source and age, and is accessible: l
       await go(page, `#/${hash}`);
       assert.deepEqual(await page.locator(".problem:visible").allTextContents(), []);
       await shows(page.locator("main"), ...facts);
-      for (const source of await page.locator(".source").allTextContents()) assert.match(source, /^From .+ at 127\.0\.0\.1:\d+.* · read (just now|.+ ago)$/);
+      assert.ok(await part(page, "Pending governance").isHidden());
+      for (const source of await page.locator("main .source").allTextContents()) assert.match(source, /^From .+ at 127\.0\.0\.1:\d+.* · read (just now|.+ ago)$/);
       for (const [colorScheme, width] of [["light", 1280], ["dark", 360]]) {
         await page.emulateMedia({ colorScheme });
         await page.setViewportSize({ width, height: 800 });
@@ -61,10 +62,12 @@ test("every page shows its facts with their source and age, and is accessible: l
   }
 });
 
-test("search finds hashes, heights, addresses, nodes and names, by keyboard", async (t) => {
+test("search finds hashes, heights, addresses, nodes, countries, proposals and names, by keyboard", async (t) => {
   const { name, height, transactionHash } = await registerName();
   const page = await visit(t, "#/search/nothing-like-it");
   await shows(page.locator("main"), "No results on this RPC node");
+  const code = await until("a country", async () => (await (await fetch(new URL("v1/nym-nodes/profiles", endpoints.nym_api))).json()).nodes.find((node) => node.country)?.country);
+  const country = new Intl.DisplayNames("en", { type: "region" }).of(code);
   for (const [typed, hash] of [
     [height, `block/${height}`],
     [transactionHash.toLowerCase(), `tx/${transactionHash}`],
@@ -73,6 +76,8 @@ test("search finds hashes, heights, addresses, nodes and names, by keyboard", as
     [contracts.names, `contract/${contracts.names}`],
     [(await bondOf(4)).node.identity_key, "node/4"],
     [name, `names/${name}`],
+    ["Proposal 1", "governance/1"],
+    [country.toLowerCase(), `nodes/${encodeURIComponent(country)}`],
   ]) {
     await page.keyboard.press("/");
     await page.keyboard.insertText(String(typed));
@@ -80,6 +85,7 @@ test("search finds hashes, heights, addresses, nodes and names, by keyboard", as
     await page.waitForURL((url) => url.hash === `#/${hash}`);
     await page.locator('main:focus h1:not(:text("Search"))').waitFor();
   }
+  await shows(part(page, "Bonded nodes").locator("tbody"), country);
 });
 
 test("a score is explained; nodes sort by value and are filtered; a contract answers; the theme stays", async (t) => {

@@ -12,7 +12,7 @@ test("the files as they are ask for a node; a nym-api alone is enough, too", asy
   await page.getByLabel("RPC endpoint").fill(endpoints.rpc);
   await press(page, "Save");
   await shows(part(page, "Bonded nodes"), "Node 7");
-  await shows(part(await visit(t, "#/sources", { settings: { api: endpoints.nym_api } }), "In use"), chainId, "configured by", "mixnetvestingdkgecashgroupmultisignamesservices");
+  await shows(part(await visit(t, "#/sources", { settings: { api: endpoints.nym_api } }), "In use"), chainId, "configured by", "mixnetvestingdkgecashgroupmultisignamesservicesmonitors");
 });
 
 test("a signer serves it, and /scores leads there", async (t) => {

@@ -79,7 +79,9 @@ test("moves: a play key claims all, undelegates a part, redelegates and cancels,
 
   const { cost_params } = (await mixnet.query.getNymNodeDetails({ node_id: 6 })).details.rewarding_details;
   await new Mixnet.SigningClient(await sender("node-6"), contracts.mixnet).execute.updateCostParams({ new_costs: { ...cost_params, profit_margin_percent: "0.95" } });
-  const WARNING = /the margin rises to 95\s%/;
+  const { interval } = await mixnet.query.getCurrentIntervalDetails();
+  const riseDay = new Date(Date.parse(interval.current_epoch_start) + (interval.epochs_in_interval - interval.current_epoch_id) * 3_600_000).toISOString().slice(0, 10);
+  const WARNING = new RegExp(`on ${riseDay} \\(in [^)]+\\), the margin rises to 95\\s%`);
   async function review(target, amount, outcome) {
     await page.getByLabel("ID of the new node").fill(target);
     await page.getByLabel("Amount in NYM").fill(amount);
@@ -105,7 +107,7 @@ test("moves: a play key claims all, undelegates a part, redelegates and cancels,
   await nextEpoch();
   const made = (await mixnet.query.getDelegatorDelegations({ delegator: address })).delegations;
   assert.deepEqual(made.map(({ node_id, amount }) => [node_id, amount.amount / 1e6]), [[1, 649.5], [2, 1000], [4, 1000], [6, 250.5]]);
-  await shows(delegations.locator("tr", { hasText: /^Node 6/ }), WARNING, /Redelegate (before|to)/);
+  await shows(delegations.locator("tr", { hasText: /^Node 6/ }), WARNING, /Redelegate( before then)?: node \d.* would pay about [\d.]+\s% a year instead of/);
 
   // An older contract, on which the delegation to node 4 is a vesting one.
   await tamper(page, "abci_query", async (ask, { data }) => {
@@ -116,14 +118,16 @@ test("moves: a play key claims all, undelegates a part, redelegates and cancels,
     return result;
   });
   await go(page, redelegation);
-  await shows(page.locator("main"), "(node id: 1, to node id: 6, amount: 250.5 NYM)");
+  await shows(page.locator("main"), "Move 250.5 NYM from node 1 to node 6", "(node id: 1, to node id: 6, amount: 250.5 NYM)");
+  await page.getByText("As JSON").click();
+  await shows(page.locator("pre"), '"to_node_id": 6');
   await go(page, `#/account/${address}`);
   await shows(delegations, "Vesting");
   assert.deepEqual(await delegations.locator("td button").evaluateAll((all) => all.map((one) => one.ariaLabel)), ["Undelegate from node 1"]);
 
   await page.setViewportSize({ width: 1366, height: 768 });
   await go(page, "#/nodes");
-  await shows(part(page, "Bonded nodes"), /↑ 95\s%/);
+  await shows(part(page, "Bonded nodes"), new RegExp(`↑ 95\\s%${riseDay}`));
   assert.equal(await part(page, "Bonded nodes").locator(".scrolls").evaluate((frame) => frame.scrollWidth - frame.clientWidth), 0);
 });
 

@@ -5,7 +5,7 @@ import { setTimeout } from "node:timers/promises";
 
 import axe from "axe-core";
 
-import { DirectSecp256k1HdWallet, Mixnet, Sender, connect } from "../../../schema/typescript/dist/index.js";
+import { DirectSecp256k1HdWallet, Mixnet, Multisig, Sender, connect } from "../../../schema/typescript/dist/index.js";
 import { startLocalnet } from "../../../tests/interop/js/localnet.mjs";
 import { serve } from "../../serve.mjs";
 import { go, launch } from "../chromium.mjs";
@@ -46,6 +46,12 @@ export async function visit(t, hash, { settings = { rpc: endpoints.rpc }, site, 
 export const part = (page, title) => page.locator(`section[aria-label="${title}"]`);
 export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
 export const sender = async (role) => Sender.connect(endpoints.rpc, await DirectSecp256k1HdWallet.fromMnemonic(mnemonics[role], { prefix: "n" }));
+/** The multisig's messages from a signer's account. The signer sends from it too, so a message that loses that race is sent again. */
+export async function member(number) {
+  const { execute } = new Multisig.SigningClient(await sender(`signer-${number}`), contracts.multisig);
+  const send = (name) => (fields) => until(name, () => execute[name](fields).catch((error) => (/account sequence mismatch/.test(error.message) ? undefined : Promise.reject(error))));
+  return { proposeGovernance: send("proposeGovernance"), vote: send("vote") };
+}
 export const written = (units) => `${(Number(units) / 1e6).toLocaleString("en", { maximumFractionDigits: 6 })} NYM`;
 export const fitsWindow = async (page) => assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${page.url()} is too wide`);
 

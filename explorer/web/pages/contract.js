@@ -1,11 +1,11 @@
 // `#/contract/ADDRESS`: any contract, with a box for queries and its raw state.
 import { hex, utf8 } from "../read/bytes.js";
 import { Refusal } from "../read/http.js";
-import { contracts } from "../read/reading.js";
+import { contracts, nameOf } from "../read/reading.js";
 import { copyable } from "../view/copy.js";
 import { button, clip, form, h, input } from "../view/elements.js";
 import { coins } from "../view/format.js";
-import { ADDRESS, addressLink, expect, link, nameOf } from "../view/links.js";
+import { ADDRESS, addressLink, expect, link } from "../view/links.js";
 import { transactionPanel } from "../view/messages.js";
 import { pagedPanel, panel, reload } from "../view/panel.js";
 import { badge, facts, folded, json, readable } from "../view/parts.js";

@@ -4,7 +4,7 @@ import { contracts } from "../read/reading.js";
 import { clip, h } from "../view/elements.js";
 import { NUMBER, addressLink, expect, link, short } from "../view/links.js";
 import { pagedPanel } from "../view/panel.js";
-import { table } from "../view/table.js";
+import { cards } from "../view/table.js";
 
 const PER_PAGE = 20;
 const BESIDE_A_CODE = 3;
@@ -22,7 +22,7 @@ export default (code) => ({
 async function codes(ask, key) {
   const page = await ask.wasm("Codes", { 1: { 1: key, 3: PER_PAGE } });
   const rows = await Promise.all(page.all(1).slice(0, PER_PAGE).map(async (code) => ({ code, ...(await instances(ask, code.number(1), START, BESIDE_A_CODE)) })));
-  const content = table(rows, "No code has been stored.", [
+  const content = cards(rows, "No code has been stored.", [
     { head: "Code", cell: ({ code }) => link("contracts", code.number(1), code.number(1)) },
     {
       head: "Contracts and their labels",
@@ -30,6 +30,7 @@ async function codes(ask, key) {
         found.map(({ address, label }) => h("p", addressLink(address), h("span.quiet", ` “${clip(label, 60)}”`))),
         next && link("contracts", code.number(1), "more"),
       ],
+      lead: true,
     },
     { head: "Uploaded by", cell: ({ code }) => addressLink(code.text(2)) },
     { head: "Checksum", cell: ({ code }) => short(hex(code.bytes(3)).toLowerCase()) },
@@ -40,7 +41,7 @@ async function codes(ask, key) {
 /** @param {Reading} ask @param {string} code @param {Uint8Array} key */
 async function ofCode(ask, code, key) {
   const { found, next } = await instances(ask, code, key, PER_PAGE);
-  const content = table(found, "None.", [
+  const content = cards(found, "None.", [
     { head: "Contract", cell: ({ address }) => addressLink(address) },
     { head: "Label", cell: ({ label }) => h("p", label) },
     { head: "Creator", cell: ({ creator }) => addressLink(creator) },

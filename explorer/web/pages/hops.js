@@ -3,7 +3,7 @@ import { hops, standing, weightOf } from "../read/hops.js";
 import { clip, h } from "../view/elements.js";
 import { count, countryName } from "../view/format.js";
 import { hopName, smallPercent, wholeNym } from "../view/hops.js";
-import { nodeLink } from "../view/links.js";
+import { namedNode } from "../view/named.js";
 import { panel } from "../view/panel.js";
 import { badge, figures } from "../view/parts.js";
 import { cards } from "../view/table.js";
@@ -70,7 +70,7 @@ async function concentration(ask) {
   return [
     cards(weighted, "No hop is chosen by stake.", [
       { head: "Hop", cell: hopName, lead: true },
-      { head: "Operators", cell: (hop) => largest(hop, hop.operators, ({ name, node_id }) => (name == null && node_id != null ? nodeLink(node_id) : quoted(name))) },
+      { head: "Operators", cell: (hop) => largest(hop, hop.operators, ({ name, node_id }) => (name == null && node_id != null ? namedNode(node_id) : quoted(name))) },
       { head: "Subnets", cell: (hop) => largest(hop, hop.subnets, ({ name }) => (name == null ? "Unknown" : clip(name, 50))) },
       { head: "Countries", cell: (hop) => largest(hop, hop.countries, ({ name }) => countryName(name ?? "") || quoted(name)) },
     ]),

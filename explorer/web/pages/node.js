@@ -4,7 +4,7 @@ import { reason } from "../read/http.js";
 import { roles, stakeOf, sum, waiting } from "../read/mixnet.js";
 import { inTime, operatorText, profiles } from "../read/profiles.js";
 import { shared } from "../read/reading.js";
-import { REFERENCE_AMOUNT, costChange, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
+import { REFERENCE_AMOUNT, costChange, costRise, intervalEnd, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
 import { events, eventsIn } from "../read/transactions.js";
 import { chart } from "../view/chart.js";
 import { copyable } from "../view/copy.js";
@@ -15,7 +15,7 @@ import { nodeHistory } from "../view/history.js";
 import { expectedShares } from "../view/hops.js";
 import { addressLink, expect, txLink } from "../view/links.js";
 import { pagedPanel, panel } from "../view/panel.js";
-import { badge, facts, figures, roleBadge, saturation, waitingTable } from "../view/parts.js";
+import { badge, facts, figures, nextInterval, roleBadge, saturation, waitingTable } from "../view/parts.js";
 import { explainedScore } from "../view/score.js";
 import { cards } from "../view/table.js";
 import { blockTime } from "../view/time.js";
@@ -63,6 +63,7 @@ async function bond(ask, node_id) {
   const event_id = pending_changes.cost_params_change;
   const change = event_id == null ? undefined : (await mixnet.getPendingIntervalEvent({ event_id })).event?.kind;
   const coming = costChange(change)?.new_costs;
+  const end = coming && intervalEnd((await mixnet.getCurrentIntervalDetails()).interval);
   const share = Number(saturated.uncapped_saturation);
   return [
     figures(
@@ -72,7 +73,7 @@ async function bond(ask, node_id) {
       ["Margin", percent(stake.cost_params.profit_margin_percent), "operator's share of the profit"],
       ["Cost", coins([stake.cost_params.interval_operating_cost]), "per interval, paid first"],
     ),
-    coming && h("p.warn", `From the next interval on: a margin of ${percent(coming.profit_margin_percent)} and a cost of `, coins([coming.interval_operating_cost])),
+    coming && end && h("p.warn", nextInterval(end), `the margin becomes ${percent(coming.profit_margin_percent)} and the operating cost `, coins([coming.interval_operating_cost]), "."),
     facts([["Host", node.host], ["Identity", copyable(node.identity_key)], ["Owner", addressLink(owner, true)], ["Bonded (UTC)", blockTime(bonding_height)]]),
     !is_unbonding && h("div.row", button("Delegate", () => delegate(node_id, share), "button.primary"), favouriteButton(node_id)),
   ];
@@ -83,16 +84,16 @@ async function prospects(ask, node_id) {
   const { details } = await ask.query("mixnet").getNymNodeDetails({ node_id });
   if (!details) return undefined;
   const [terms, known] = await Promise.all([rewardTerms(ask), profiles(ask)]);
-  const { name, country = "", performance = 100 } = known.get(node_id) ?? {};
+  const { name, country = "", performance = 100, exitPorts = "", missingPorts = "" } = known.get(node_id) ?? {};
   const stake = { ...stakeNow(terms, details), ...costRise(terms, details) };
   const yearly = (/** @type {number} */ work) =>
     details.bond_information.is_unbonding ? undefined : yearlyYield(terms, stake, { work, performance: performance / 100 }, REFERENCE_AMOUNT);
-  return { name, country, expected: yearly(workOf(terms, terms.assigned.get(node_id))), ifActive: yearly(terms.activeWork) };
+  return { name, country, exitPorts, missingPorts, expected: yearly(workOf(terms, terms.assigned.get(node_id))), ifActive: yearly(terms.activeWork) };
 }
 
 /** @param {Reading} ask @param {number} id @param {HTMLElement} heading the place of the name in the page's title @param {ReturnType<typeof prospects>} outlook */
 async function profile(ask, id, heading, outlook) {
-  const drawn = inTime(lastChances(ask)).catch((error) => void ask.caveats.add(`No chance of a role. ${reason(error)}`));
+  const drawn = inTime(lastChances(ask)).catch((error) => void ask.caveats.add(`No estimate of the chance of being active. ${reason(error)}`));
   const [node, { website, contact, details }, chances] = await Promise.all([outlook, operatorText(ask, id), drawn]);
   if (!node) return h("p.quiet", "None: no node with this ID is bonded.");
   fill(heading, node.name && ` “${node.name}”`);
@@ -103,8 +104,9 @@ async function profile(ask, id, heading, outlook) {
       ["Country", countryName(node.country) || "–", "as its operator gives it"],
       ["Yield per year", expected, `on ${count(REFERENCE_AMOUNT / 1e6)} NYM, in this role`],
       ["If active", ifActive, "as a gateway or in a layer"],
-      ["Chance of a role", ...chance(chances, id)],
+      ["Chance of being active", ...chance(chances, id)],
     ),
+    node.exitPorts && facts([["Exit ports", [node.exitPorts, node.missingPorts && [" ", badge("Restricted exit", "warn"), ` no port ${node.missingPorts}`]]]]),
     (website || contact || details) && [
       facts([["Website", clip(website, 256)], ["Security contact", clip(contact, 256)], ["Details", clip(details, 1024)]]),
       h("p.quiet", "These are the operator's own words. Nobody has checked them."),
@@ -118,7 +120,7 @@ function chance(chances, id) {
   if (!own) return ["–", chances ? "it was bonded after the last draw" : "the nym-api has no recent draw"];
   if (!own.isCandidate) return [percent(0), "it was down or undescribed at the last draw"];
   const whole = (/** @type {number} */ share) => (share < 0.005 ? "under 1\u00a0%" : `about ${percent(share.toFixed(2))}`);
-  return [whole(own.active), `active in an epoch${own.standby >= 0.005 ? `; standby ${whole(own.standby)}` : ""}`];
+  return [whole(own.active), `in an epoch${own.standby >= 0.005 ? `; standby ${whole(own.standby)}` : ""}`];
 }
 
 /** As far back as the node's index goes. @param {Reading} ask @param {number} node_id @param {number} page */
@@ -160,7 +162,7 @@ async function description(ask, id) {
     ["Services", [said.network_requester && "SOCKS5 exit", said.ip_packet_router && "IP exit", said.wireguard && "VPN (WireGuard)"].filter(Boolean).join(", ")],
     ["Addresses", [host.ip_address.join(", "), !String(host.ip_address).includes(":") && h("span.quiet", " (no IPv6)")]],
     ["Ports", `${more.announce_ports.mix_port ?? 1789} for packets, ${clients.wss_port ?? clients.ws_port} for clients`],
-    ["Location", more.location],
+    ["Location", countryName(more.location ?? "") || more.location],
     ["Terms", more.accepted_operator_terms_and_conditions ? "accepted" : badge("not accepted", "bad")],
     // As `2026-01-02 3:04:05.6 +00:00:00`, which no browser reads.
     ["Last polled", said.last_polled.replace(/(\.\d+)? \+00:00:00$/, " UTC")],

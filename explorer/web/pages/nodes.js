@@ -9,15 +9,16 @@ import { signers } from "../read/reading.js";
 import { REFERENCE_AMOUNT, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
 import { button, clip, fill, h, input, set } from "../view/elements.js";
 import { favouriteButton, favourites } from "../view/favourites.js";
-import { count, countryName, nym, parseNym, percent } from "../view/format.js";
-import { addressLink, download, nodeLink, short } from "../view/links.js";
+import { count, countryName, day, nym, parseNym, percent } from "../view/format.js";
+import { download, nodeLink, short } from "../view/links.js";
+import { namedAccount } from "../view/named.js";
 import { panel } from "../view/panel.js";
 import { badge, hundredths, roleBadge, saturation, score, scoreHistory } from "../view/parts.js";
-import { sorted, table } from "../view/table.js";
+import { cards, sorted, table } from "../view/table.js";
 
 const LEGEND = "Yield is what a new delegation earns in a year, without compounding, if the node keeps this epoch's role and score. "
   + "Roles are drawn every epoch; “If active” assumes one as a gateway or in a layer. Score = delivery × configuration. "
-  + "An arrow marks a rise of margin or cost that is queued for the next interval; yields and the margin filter include it. "
+  + "An arrow marks a rise of margin or cost that is queued for the next interval, with its date; yields and the margin filter include it. "
   + "Stake above 100\u00a0% saturation earns no additional rewards. Names and countries are the operators' own words.";
 
 /** @typedef {Awaited<ReturnType<typeof nodes>>[number]} Bonded */
@@ -61,7 +62,7 @@ export default function (wanted) {
     choices.forEach((choice, at) => (choice.ariaPressed = String(WINDOWS[at] === period)));
     return fill(place,
       !typed(amount) && h("p.warn", "Enter an amount such as 1000 or 12.5 to see yields."),
-      h(realised ? "div.nodes.realised" : "div.nodes", table(rows, "No such node is bonded.", COLUMNS.filter((column) => realised || !PAST.includes(column)), state)),
+      h(realised ? "div.nodes.realised" : "div.nodes", cards(rows, "No such node is bonded.", COLUMNS.filter((column) => realised || !PAST.includes(column)), state)),
       h("p.quiet", `${count(rows.length)} of ${count(all.length)} nodes`),
       h("p.quiet", realised ? pastLegend(realised, period) : "Realised yields need a history server that offers them. You can set one under Sources."),
       h("p.quiet", LEGEND));
@@ -89,7 +90,7 @@ export default function (wanted) {
 function pastLegend({ until, costsSince }, period) {
   const isShort = costsSince === undefined || dayOf(costsSince, 1 - period) > until;
   return `Realised yield is what delegations earned on the whole days of the ${period} days up to ${until} (UTC), per year. Where fewer days count, their number is shown. `
-    + "“In role” is the share of epochs with any role, including standby. “Cost changes” counts changes of the margin or the operating cost"
+    + "“Active” is the share of epochs as a gateway or in a layer; standby, which earns less, is counted apart. “Cost changes” counts changes of the margin or the operating cost"
     + (!isShort ? "." : costsSince === undefined ? ", which this server has not recorded yet." : `, as recorded since ${dayOf(costsSince)}.`);
 }
 
@@ -113,13 +114,14 @@ async function nodes(ask) {
   return bonded.map((node) => {
     const { node_id: id, node: { host, identity_key: identity }, owner, is_unbonding: leaving } = node.bond_information;
     const [role, stake, costs, profile, scored] = [terms.assigned.get(id), stakeOf(node), node.rewarding_details.cost_params, known.get(id), measured?.scores?.[id]];
-    const { name = "", country = "", history = [] } = profile ?? {};
+    const { name = "", country = "", history = [], missingPorts = "" } = profile ?? {};
     const score = profile?.score ?? asScore(scored?.score);
     const performance = (profile?.performance ?? score ?? 100) / 100;
     const rise = costRise(terms, node);
     const yearly = (/** @type {number} */ work, /** @type {number} */ amount) => yearlyYield(terms, { ...stakeNow(terms, node), ...rise }, { work, performance }, amount);
     return {
-      id, host, identity, owner, role, stake, leaving, name, country, history, score, scored, rise,
+      id, host, identity, owner, role, stake, leaving, name, country, missingPorts, history, score, scored, rise,
+      riseAt: terms.intervalEnd,
       margin: Number(costs.profit_margin_percent),
       cost: units(costs.interval_operating_cost.amount),
       saturated: Number(stake) / terms.saturationPoint,
@@ -144,18 +146,24 @@ function meanScore({ history }) {
   return scores.length ? scores.reduce((a, b) => a + b) / scores.length : -1;
 }
 
-/** @param {Content} label */
-const rising = (label) => set(h("span.below.warn", "↑ ", label), { title: "Rises with the next interval" });
+/** @param {Content} label @param {number} [time] */
+const rising = (label, time) => set(h("span.below.warn", "↑ ", label, time && h("span.below.remark", day(time))), { title: "Rises with the next interval" });
+
+/** Older history servers do not tell standby apart, and then there is no figure. @param {Realised} past */
+function activeShare({ activeShare: active, roleShare = 0 }) {
+  if (active === undefined) return null;
+  return [percent(active), roleShare - active >= 0.0005 && h("span.below.remark.quiet", `${percent(roleShare - active)} standby`)];
+}
 
 /** They need a history server. @type {Column<Row>[]} */
 const PAST = [
   {
     head: "Realised",
-    cell: ({ past: { yearly, days = 0 }, period }) => (yearly === undefined ? null : [h("strong", percent(yearly)), days < period && h("span.below.quiet", days === 1 ? "1 day" : `${days} days`)]),
+    cell: ({ past: { yearly, days = 0 }, period }) => (yearly === undefined ? null : [h("strong", percent(yearly)), days < period && h("span.below.remark.quiet", days === 1 ? "1 day" : `${days} days`)]),
     by: ({ past }) => past.yearly ?? -1,
     figure: true,
   },
-  { head: "In role", cell: ({ past: { roleShare } }) => (roleShare === undefined ? null : percent(roleShare)), by: ({ past }) => past.roleShare ?? -1, figure: true },
+  { head: "Active", cell: ({ past }) => activeShare(past), by: ({ past }) => past.activeShare ?? -1, figure: true },
   {
     head: "Cost changes",
     cell: ({ past: { costChanges, costRises } }) => (costChanges === undefined ? null : [costChanges, costRises ? h("span.below.warn", `${costRises} up`) : null]),
@@ -164,16 +172,17 @@ const PAST = [
   },
 ];
 
-/** On a phone the name stands below the node, and style.css puts the cells on two lines. @type {Column<Row>[]} */
+/** On a phone each node is a card, headed by its ID and name. @type {Column<Row>[]} */
 const COLUMNS = [
-  { head: "Node", cell: ({ id, name }) => [nodeLink(id), name && h("span.name.narrow.quiet", name)], by: ({ id }) => id },
+  { head: "Node", cell: ({ id, name }) => [nodeLink(id), name && h("span.name.narrow.quiet", name)], by: ({ id }) => id, lead: true },
   { head: "Name", cell: ({ id, name }) => h("div.named", favouriteButton(id), set(h("span.name", name), { title: name })), by: ({ name }) => name.toLowerCase(), wide: true },
   { head: "Stake", cell: ({ stake }) => nym(stake, 0), by: ({ stake }) => Number(stake), figure: true },
-  { head: "Margin", cell: ({ margin, rise }) => [percent(margin), rise && rising(rise.margin === undefined ? "cost" : percent(rise.margin))], by: ({ margin, rise }) => rise?.margin ?? margin, figure: true },
+  { head: "Margin", cell: ({ margin, rise, riseAt }) => [percent(margin), rise && rising(rise.margin === undefined ? "cost" : percent(rise.margin), riseAt)], by: ({ margin, rise }) => rise?.margin ?? margin, figure: true },
   { head: "Yield", cell: ({ expected }) => (expected === undefined ? null : percent(expected)), by: ({ expected }) => expected ?? -1, figure: true },
   { head: "If active", cell: ({ ifActive }) => (ifActive === undefined ? null : percent(ifActive)), by: ({ ifActive }) => ifActive ?? -1, figure: true, wide: true },
   ...PAST,
-  { head: "Role", cell: ({ role, leaving }) => [roleBadge(role), leaving && h("span.below", badge("Unbonding", "bad"))], by: ({ role }) => role ?? "" },
+  { head: "Role", cell: ({ role, leaving, missingPorts }) => [roleBadge(role), leaving && h("span.below", badge("Unbonding", "bad")),
+    missingPorts && h("span.below", badge("Restricted exit", "warn"))], by: ({ role }) => role ?? "" },
   { head: "Score", cell: (row) => (row.score === undefined ? null : score(row.score)), by: ({ score }) => score ?? -1 },
   { head: "History", cell: (row) => (meanScore(row) < 0 ? null : scoreHistory(row.history)), by: meanScore, wide: true },
   { head: "Saturation", cell: ({ saturated }) => saturation(saturated), by: ({ saturated }) => saturated, wide: true },
@@ -191,12 +200,13 @@ function exported(rows, realised) {
   const pastHeads = WINDOWS.flatMap((days) => ["realised_yield", "realised_days", "role_share", "cost_changes", "cost_rises"].map((name) => `${name}_${days}d`));
   const past = (/** @type {number} */ id) => WINDOWS.map((days) => realised?.nodes.get(id)?.get(days) ?? {})
     .flatMap(({ yearly, days, roleShare, costChanges, costRises }) => [yearly, days, roleShare, costChanges, costRises]);
-  return csv([[...heads.split(" "), ...pastHeads], ...rows.map((row) => [
+  const active = (/** @type {number} */ id) => WINDOWS.map((days) => realised?.nodes.get(id)?.get(days)?.activeShare);
+  return csv([[...heads.split(" "), ...pastHeads, ...WINDOWS.map((days) => `active_share_${days}d`)], ...rows.map((row) => [
     row.id, row.name, row.country, row.role && ROLES.get(row.role), String(row.leaving), inNym(row.stake), share(row.saturated), row.margin, inNym(row.cost),
     row.score === undefined ? undefined : row.score / 100,
     row.history.flatMap(({ day, score }) => (score === undefined ? [] : `${day}:${hundredths(score)}`)).join(" "),
     share(row.expected), share(row.ifActive), row.paid === undefined ? undefined : inNym(row.paid), row.host, row.identity, row.owner,
-    row.rise?.margin, row.rise?.cost === undefined ? undefined : inNym(BigInt(row.rise.cost)), ...past(row.id),
+    row.rise?.margin, row.rise?.cost === undefined ? undefined : inNym(BigInt(row.rise.cost)), ...past(row.id), ...active(row.id),
   ])]);
 }
 
@@ -212,7 +222,7 @@ async function monitors(ask) {
   }));
   return table(rows, "None.", [
     { head: "Monitor", cell: ({ identity }) => short(identity) },
-    { head: "Account", cell: ({ address }) => addressLink(address) },
+    { head: "Account", cell: ({ address }) => namedAccount(address) },
     { head: "Reports", cell: ({ own }) => own.length },
     { head: "Last report", cell: ({ last }) => last && [`epoch ${last.epoch} `, last.void && badge("void", "warn")] },
     { head: "Loop packets returned", cell: ({ last }) => last?.confidence.loops.join(" of ") },

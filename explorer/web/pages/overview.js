@@ -4,25 +4,24 @@ import { absent, reason } from "../read/http.js";
 import { ROLES, funding, roles, stakeOf, sum, units } from "../read/mixnet.js";
 import { inTime } from "../read/profiles.js";
 import { blockWithTransactions } from "../read/transactions.js";
-import { h, set } from "../view/elements.js";
+import { h } from "../view/elements.js";
 import { ago, count, duration, nym } from "../view/format.js";
 import { fundingWarning } from "../view/funding.js";
 import { networkHistory } from "../view/history.js";
 import { blockLink, link } from "../view/links.js";
 import { transactionTable } from "../view/messages.js";
+import { namedNode } from "../view/named.js";
 import { panel } from "../view/panel.js";
 import { figures, roleBadge } from "../view/parts.js";
-import { openProposals } from "../view/votes.js";
 
 const TRANSACTIONS = 8;
 const BLOCKS_BACK = 100;
-const NODES_OF_A_ROLE = 11;
+const NODES_OF_A_ROLE = 5;
 
 /** @returns {Page} */
 export default () => ({
   title: "Overview",
   parts: [
-    openProposals(),
     panel("Chain", chain, { half: true, every: 2 }),
     panel("Epoch", epoch, { half: true, every: 2 }),
     panel("Node roles in this epoch", route, { every: 10 }),
@@ -66,9 +65,9 @@ async function route(ask) {
   const assigned = [...(await roles(ask))];
   return h("ol.route", [...ROLES.keys()].map((role) => {
     const nodes = assigned.filter(([, its]) => its === role).map(([node]) => node);
-    const links = nodes.slice(0, NODES_OF_A_ROLE).map((node) => set(link("node", node, node), { "aria-label": `Node ${node}` }));
+    const links = nodes.slice(0, NODES_OF_A_ROLE).map((node) => namedNode(node));
     const more = nodes.length > links.length && link("nodes", ROLES.get(role) ?? "", `${nodes.length - links.length} more`);
-    return h("li.stack", h("div", roleBadge(role)), h("div.row", links, more, !nodes.length && h("span.quiet", "none")));
+    return h("li.stack", h("div", roleBadge(role)), h("div", links.map((one) => h("p", one)), more, !nodes.length && h("span.quiet", "none")));
   }));
 }
 

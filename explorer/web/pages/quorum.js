@@ -6,9 +6,10 @@ import { events } from "../read/transactions.js";
 import { clip, h } from "../view/elements.js";
 import { ago, date, duration, words } from "../view/format.js";
 import { NUMBER, addressLink, blockLink, expect, link } from "../view/links.js";
+import { namedAccount } from "../view/named.js";
 import { pagedPanel, panel } from "../view/panel.js";
 import { badge } from "../view/parts.js";
-import { table } from "../view/table.js";
+import { cards } from "../view/table.js";
 
 const PROPOSALS = 10;
 
@@ -46,7 +47,7 @@ async function members(ask) {
     const url = endpoint(signer.announce_address);
     return { ...signer, status: url && (await ask.api("v1/ecash/signer-status", url).catch(() => undefined))?.body };
   }));
-  return table(rows, "None yet.", [
+  return cards(rows, "None yet.", [
     { head: "Signer", cell: ({ assigned_index }) => assigned_index },
     { head: "State", cell: ({ status }) => (!status ? badge("Unreachable", "bad") : status.hasSigningKeys && !status.signerDisabled ? badge("Signing", "good") : badge("Not signing", "warn")) },
     { head: "Account", cell: ({ address }) => addressLink(address) },
@@ -59,7 +60,7 @@ async function generations(ask) {
   const [all, { retry }] = await Promise.all([ask.list("dkg").getKeyGenerationsHistory(), ask.query("dkg").getKeyGenerations()]);
   return [
     retry && h("p.warn", link("quorum", retry.failed_epoch_id, `Ceremony ${retry.failed_epoch_id}`), " has failed. Next attempt: ", ago(time(retry.not_before))),
-    table(all.reverse(), "No key has been generated.", [
+    cards(all.reverse(), "No key has been generated.", [
       { head: "From", cell: ({ epoch_id }) => link("quorum", epoch_id, `Ceremony ${epoch_id}`) },
       { head: "Key", cell: ({ resharing }) => (resharing ? "reshared" : "new") },
       { head: "Threshold", cell: ({ threshold, verified_keys }) => `${threshold} of ${verified_keys}` },
@@ -94,7 +95,7 @@ async function ceremony(ask, wanted) {
     })),
     running?.epoch_id === epoch_id && running.deadline && h("p.info", "In progress. Deadline of this phase: ", ago(time(running.deadline))),
     failure && h("p.bad", "Failed in block ", blockLink(failure.tx.height), `: ${failure.event.reason}`),
-    h("div.row.quiet", dealers.map(({ node_index, dealer }) => h("span", `Signer ${node_index} is `, addressLink(dealer), "."))),
+    h("div.row.quiet", dealers.map(({ node_index, dealer }) => h("span", `Signer ${node_index} is `, namedAccount(dealer), "."))),
   ];
 }
 
@@ -120,10 +121,10 @@ async function votersOf(ask, proposal_id) {
 /** @param {Reading} ask @param {number} before */
 async function proposals(ask, before) {
   const { proposals } = await ask.query("multisig").reverseProposals({ limit: PROPOSALS, start_before: before || undefined });
-  const content = table(proposals, "No proposals.", [
-    { head: "Number", cell: ({ id }) => id },
-    { head: "Title", cell: ({ title }) => clip(title, 70) },
-    { head: "Proposed by", cell: ({ proposer }) => addressLink(proposer) },
+  const content = cards(proposals, "No proposals.", [
+    { head: "Number", cell: ({ id }) => link("governance", id, id) },
+    { head: "Title", cell: ({ title }) => clip(title, 70), lead: true },
+    { head: "Proposed by", cell: ({ proposer }) => namedAccount(proposer) },
     { head: "State", cell: ({ status }) => badge(words(status), status === "executed" ? "good" : status === "rejected" ? "bad" : "info") },
   ]);
   const oldest = proposals.at(-1)?.id ?? 1;

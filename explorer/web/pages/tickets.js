@@ -1,7 +1,7 @@
 // `#/tickets`: the chain knows what is sold and paid; only signers know what is spent.
 import { events } from "../read/transactions.js";
 import { coins, count, nym } from "../view/format.js";
-import { addressLink, blockLink, short, txLink } from "../view/links.js";
+import { addressLink, blockLink, link, short, txLink } from "../view/links.js";
 import { pagedPanel, panel } from "../view/panel.js";
 import { figures } from "../view/parts.js";
 import { table } from "../view/table.js";
@@ -72,7 +72,7 @@ async function payments(ask, page) {
 async function blacklist(ask) {
   return table(await ask.list("ecash").getBlacklistPaged(), "None.", [
     { head: "Key", cell: ({ public_key }) => short(public_key) },
-    { head: "Proposal", cell: ({ info }) => info.proposal_id },
+    { head: "Proposal", cell: ({ info }) => link("governance", info.proposal_id, info.proposal_id) },
     { head: "Blacklisted in block", cell: ({ info }) => (info.finalized_at_height ? blockLink(info.finalized_at_height) : "only proposed") },
   ]);
 }

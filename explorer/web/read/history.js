@@ -62,16 +62,13 @@ export async function realisedYields(ask) {
   const answer = await get(ask, "nodes/yields").catch(absent);
   if (!answer) return undefined;
   const figures = (/** @type {any} */ node, /** @type {number} */ at) => {
-    const [yearly, days, roleShare, costChanges, costRises] = ["yield", "days", "role_share", "cost_changes", "cost_rises"]
+    const [yearly, days, roleShare, activeShare, costChanges, costRises] = ["yield", "days", "role_share", "active_share", "cost_changes", "cost_rises"]
       .map((name) => node[name]?.[at]).map((value) => (Number.isFinite(value) && value >= 0 ? value : undefined));
-    return { yearly, days, roleShare, costChanges, costRises };
+    return { yearly, days, roleShare, activeShare, costChanges, costRises };
   };
   const nodes = new Map(answer.nodes.map((node) => [node.node_id, new Map(WINDOWS.map((days) => [days, figures(node, answer.windows.indexOf(days))]))]));
   return { until: String(answer.until).slice(0, 10), costsSince: answer.costs_since ?? undefined, nodes };
 }
-
-/** Whether a range reaches back to a time of which the history knows nothing. @param {Coverage} covered @param {string} since empty for all of it */
-export const beginsTooLate = ({ first_height, first_time }, since) => first_height > 1 && since <= dayOf(first_time);
 
 /** A part of a range is never returned, because its sums would be wrong. @param {Reading} ask @param {string} route @param {Record<string, string>} range */
 async function pages(ask, route, range) {

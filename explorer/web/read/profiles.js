@@ -4,6 +4,7 @@ import { absent, reason } from "./http.js";
 const PATIENCE_MS = 5000;
 const LONGEST_NAME = 64;
 const MOST_DAYS = 30;
+const MAX_MISSING_PORTS = 16;
 
 /** Scores are in hundredths; `performance` is what the node is paid by. @typedef {ReturnType<typeof profile>} Profile */
 
@@ -34,9 +35,12 @@ export const inTime = (answer) =>
 export const asScore = (value) => (typeof value === "number" && value >= 0 && value <= 100 ? value : undefined);
 
 /** @param {Record<string, unknown>} said @param {string[]} days */
-const profile = ({ name, country, score, performance, history }, days) => ({
+const profile = ({ name, country, score, performance, history, exit_ports, missing_ports }, days) => ({
   name: typeof name === "string" ? [...name.slice(0, 2 * LONGEST_NAME).replace(/\s+/g, " ")].slice(0, LONGEST_NAME).join("") : "",
   country: typeof country === "string" && /^[A-Z]{2}$/.test(country) ? country : "",
+  exitPorts: typeof exit_ports === "string" && /^[\d,-]{0,1536}$/.test(exit_ports) ? exit_ports.replaceAll(",", ", ") || "none" : "",
+  /** The usual ports that a restricted exit lacks. */
+  missingPorts: (Array.isArray(missing_ports) ? missing_ports : []).slice(0, MAX_MISSING_PORTS).filter(Number.isInteger).join(", "),
   score: asScore(score),
   performance: asScore(performance),
   history: (Array.isArray(history) ? history : []).slice(0, MOST_DAYS).map((value, at) => ({ day: String(days[at]).slice(0, 10), score: asScore(value) })),

@@ -14,6 +14,9 @@ export class Missing extends Refusal {}
 /** The addresses of the network's contracts, as far as they are known. */
 export const known = { ...settings.contracts };
 
+/** Which of the network's contracts it is. @param {string} address */
+export const nameOf = (address) => Object.keys(known).find((name) => known[name] === address);
+
 /** What one part of a page has asked. */
 export class Reading {
   /** By host, what was asked of it. @type {Map<string, Set<string>>} */

@@ -34,10 +34,18 @@ export async function rewardTerms(ask) {
     places: places.entry_gateways + places.exit_gateways + places.mixnodes + places.standby,
     epochSeconds: interval.epoch_length.secs,
     epochsInInterval: interval.epochs_in_interval,
+    intervalEnd: intervalEnd(interval),
     /** Of this interval, after the current one. */
     epochsLeft: interval.epochs_in_interval - interval.current_epoch_id - 1,
   };
 }
+
+/**
+ * When queued costs take effect, in milliseconds since 1970.
+ * @param {{ current_epoch_start: string, current_epoch_id: number, epochs_in_interval: number, epoch_length: { secs: number } }} interval
+ */
+export const intervalEnd = ({ current_epoch_start, current_epoch_id, epochs_in_interval, epoch_length }) =>
+  Date.parse(current_epoch_start) + (epochs_in_interval - current_epoch_id) * epoch_length.secs * 1000;
 
 /** The limits of operators' costs and, by node, the costs that are queued for the next interval. @param {Reading} ask */
 export async function costTerms(ask) {

@@ -20,6 +20,7 @@ export const CONTRACTS = {
   multisig: ["crates.io:cw3-flex-multisig", "multisig"],
   names: ["crate:nym-name-service", "name_service"],
   services: ["crate:nym-service-provider-directory", "service_provider_directory"],
+  monitors: ["nym-network-monitors-contract", "network_monitors"],
 };
 
 /**

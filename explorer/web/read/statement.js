@@ -2,7 +2,8 @@
 import { utc } from "./blocks.js";
 import { escapeFormulas, inNym } from "./csv.js";
 import { isEarning } from "./earnings.js";
-import { DAY_SECONDS, beginsTooLate, dayOf, gapsIn } from "./history.js";
+import { DAY_SECONDS, dayOf } from "./history.js";
+import { spanOfRows } from "./zones.js";
 
 export const HOLDINGS = /** @type {const} */ (["balance", "vesting", "staked", "rewards"]);
 
@@ -14,6 +15,10 @@ const INTERNAL = new Set([
   "fee", "failed", "delegated", "undelegated", "redelegated_from", "redelegated_to", "bonded", "unbonded", "pledge_increased", "pledge_decreased",
   "refunded", "converted", "payment_held", "payment_released", "claimed", "compounded", "vesting_withdrawn",
 ]);
+/** The other account has a record of these too. */
+const TRANSFERS = new Set(["sent", "received", "handed_over", "vesting_granted", "vesting_transferred"]);
+/** The most seconds by which a transfer's record is moved. */
+const MAX_SHIFT = 59;
 /** What `nym_input::escape` spells out. */
 const UNPRINTABLE = /[\p{Cc}\xad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u2064\u2066-\u206f\ufeff\ufff9-\ufffb\u{e0000}-\u{e007f}]/gu;
 
@@ -41,9 +46,10 @@ export function totals({ opening, closing, rows }) {
  * The times within a statement's days of which its server knows nothing, in seconds. `from` is null for all before the history's first block.
  * @param {Statement} statement @returns {{ from: number | null, to: number }[]}
  */
-function missing({ since, until, coverage }) {
-  const gaps = gapsIn(coverage, since, until).map((gap) => ({ from: gap.from_time, to: gap.to_time }));
-  return beginsTooLate(coverage, since) ? [{ from: null, to: coverage.first_time }, ...gaps] : gaps;
+export function missing(statement) {
+  const [{ from, to }, { first_height, first_time, gaps }] = [spanOfRows(statement), statement.coverage];
+  const within = gaps.filter((gap) => gap.to_time >= from && gap.from_time <= to).map((gap) => ({ from: gap.from_time, to: gap.to_time }));
+  return first_height > 1 && from <= first_time ? [{ from: null, to: first_time }, ...within] : within;
 }
 
 /**
@@ -56,15 +62,15 @@ export function taxCsv(statement, basis) {
     const when = from == null ? "before" : `from ${utc(from * 1000)} to`;
     return { time: to, amount: 0n, label: "", description: `INCOMPLETE: transactions and income ${when} ${utc(to * 1000)} UTC are missing`, id: `missing-${to}` };
   });
-  const counts = new Map();
+  const identify = identities();
   const records = withOneOpening(rows).flatMap((row) => {
     if (isEarning(row) && dayOf(row.time) >= dayOf(coverage.time)) return [];
     const time = isEarning(row) ? row.time - (row.time % DAY_SECONDS) + EARNINGS_TIME : row.time;
     const name = isEarning(row) ? `earnings-${dayOf(time)}-node-${row.node_id ?? 0}` : (row.transaction ?? `history-${time}`);
     const description = [row.description, row.counterparty, row.memo].filter((part) => part != null).join(" | ");
     return amounts(row, basis === "paid").filter(({ amount }) => amount).map((part) => {
-      const count = counts.set(name, (counts.get(name) ?? 0) + 1).get(name);
-      return { ...part, time, description, id: count > 1 ? `${name}-${count}` : name };
+      const isTransfer = row.transaction != null && TRANSFERS.has(row.kind) && !part.label;
+      return { ...part, description, ...identify(name, time, part.amount, isTransfer ? row.counterparty : null) };
     });
   });
   const currency = text(coverage.denom.replace(/^u/, "").toUpperCase());
@@ -73,6 +79,29 @@ export function taxCsv(statement, basis) {
     return [utc(time * 1000), cells, "", "", label, text(description), text(id)].join(",");
   });
   return `${[HEADER, ...lines].join("\n")}\n`;
+}
+
+/**
+ * Gives each record of a file its time and id. The importer merges a withdrawal with a later deposit of the same id, and skips a record that
+ * equals another. So both sides of a transfer get the same id, and equal ones are moved apart by seconds: withdrawals back, deposits forward.
+ */
+function identities() {
+  const [counts, taken] = [new Map(), new Set()];
+  /** @param {string} name @param {string} [series] */
+  function numbered(name, series = name) {
+    const count = counts.set(series, (counts.get(series) ?? 0) + 1).get(series);
+    return count > 1 ? `${name}-${count}` : name;
+  }
+  /** @param {string} name @param {number} time @param {bigint} amount @param {string | null} counterparty of a transfer */
+  return (name, time, amount, counterparty) => {
+    const key = (/** @type {{ time: number, id: string }} */ one) => `${one.time} ${amount} ${one.id}`;
+    const usual = { time, id: numbered(name) };
+    const id = counterparty == null ? undefined : numbered(name, `${name} ${counterparty} ${amount < 0n}`);
+    const shifted = id ? Array.from({ length: MAX_SHIFT + 1 }, (_, shift) => ({ time: amount < 0n ? time - shift : time + shift, id })) : [];
+    const chosen = shifted.find((one) => !taken.has(key(one))) ?? usual;
+    taken.add(key(chosen));
+    return chosen;
+  };
 }
 
 /** The opening rows come first, and become one. @param {Movement[]} rows */

@@ -21,12 +21,12 @@ export function barChart(caption, bars, written, { mark, top = roundUp(Math.max(
   });
   const drawn = bars.map(({ partial, parts }, x) => {
     let y = 100;
-    // A zero keeps a sliver, which shows that it was measured.
-    const stack = parts?.map(({ value, tone }, at) => {
-      const height = at || heightOf(bars[x]) ? scaled(value) : 2;
+    const stack = parts?.filter(({ value }) => value).map(({ value, tone }) => {
+      const height = scaled(value);
       return svg("rect", { class: tone, x: x + 0.06, y: (y -= height), width: 0.88, height });
     });
-    return svg("g", { class: !parts ? "gap" : partial ? "partial" : "" }, svg("title", {}, labels[x]), stack ?? svg("rect", { x, width: 1, height: 100 }));
+    // The whole column can be pointed at, also that of a zero, which has no bar.
+    return svg("g", { class: !parts ? "gap" : partial ? "partial" : "" }, svg("title", {}, labels[x]), svg("rect", { class: "column", x, width: 1, height: 100 }), stack);
   });
   const level = mark && svg("path", { d: `M0 ${100 - scaled(mark.value)}H${bars.length}` });
   const axes = h("div.axes",

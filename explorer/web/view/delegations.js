@@ -1,11 +1,13 @@
 // An account's pledge and delegations, each with what is wrong with it and what its owner can do.
-import { weakness } from "../read/holdings.js";
+import { betterNode, weakness } from "../read/holdings.js";
 import { stakeOf, sum, supportsMoves } from "../read/mixnet.js";
+import { shared } from "../read/reading.js";
 import { costRise } from "../read/rewards.js";
 import { cancelMove, claim, claimAll, claimAsOperator, isOwn, redelegate, undelegate } from "../wallet/dialogs.js";
 import { button, h, set } from "./elements.js";
 import { nym, percent } from "./format.js";
 import { link, nodeLink } from "./links.js";
+import { namedNode } from "./named.js";
 import { badge, hundredths, riseInWords, waitingTable } from "./parts.js";
 import { cards } from "./table.js";
 
@@ -19,6 +21,9 @@ import { cards } from "./table.js";
 /** The window of the realised yield in the table, in days. */
 const WINDOW = 30;
 
+/** Only an account with weak stake reads them. */
+const allNodes = shared(60_000, (ask) => ask.list("mixnet").getNymNodesDetailedPaged());
+
 /** @param {Reading} ask @param {string} address @param {Owned} owned @param {Market | undefined} market nothing without stake @param {TableState} order */
 export async function stakeTables(ask, address, owned, market, order) {
   const [canMove, rows] = await Promise.all([supportsMoves(ask), market ? positions(ask, owned, market) : []]);
@@ -29,7 +34,7 @@ export async function stakeTables(ask, address, owned, market, order) {
       head: "Node",
       cell: (row) => [
         h("div.named", nodeLink(row.node_id), row.isPledge && badge("Pledge", "info"), row.proxy && badge("Vesting", "quiet"), row.name && set(h("span.name.quiet", row.name), { title: row.name })),
-        row.weak && h(row.weak.idle ? "p.advice.bad" : "p.advice.warn", problem(row), " ", row.weak.idle && row.rise && [riseInWords(row.rise), " "], remedy(row, canMove)),
+        row.weak && h(`p.advice.${row.tone}`, problem(row), " ", row.weak.idle && row.rise && [riseInWords(row.rise, row.riseAt), " "], remedy(row, canMove)),
       ],
       by: (row) => row.node_id,
       lead: true,
@@ -41,11 +46,11 @@ export async function stakeTables(ask, address, owned, market, order) {
   if (isOwn(address)) columns.push({ head: "Actions", cell: (row) => actions(row, canMove), figure: true });
   /** @type {Column<Queued>} */
   const cancel = { head: "Actions", cell: ({ move_id }) => (move_id === undefined ? null : offer("Cancel", `move ${move_id}`, () => cancelMove(move_id))), figure: true };
-  const [idle, weak] = [true, false].map((idle) => sum(rows.filter((row) => row.weak?.idle === idle).map(({ free }) => free)));
+  const [idle, weak] = ["bad", "warn"].map((tone) => sum(rows.filter((row) => row.tone === tone).map(({ free }) => free)));
   return [
     (idle > 0n || weak > 0n) && h("p",
       idle > 0n && h("strong.bad", nym(idle), " earn nothing. "), weak > 0n && h("strong.warn", nym(weak), " earn less than they could, or soon will. "),
-      rows.some((row) => row.weak && !row.isPledge) && [link("nodes", "", "Compare nodes"), !isOwn(address) && ", and connect this account's wallet to move its stake", "."]),
+      rows.some((row) => row.better) && [link("nodes", "", "Compare nodes"), !isOwn(address) && ", and connect this account's wallet to move its stake", "."]),
     isOwn(address) && claimable.length > 0 && h("div.row", button("Claim all", () => claimAll(claimable))),
     cards(rows, "No active delegations. To delegate, open a node's page.", columns, order),
     waitingTable(owned.requests, isOwn(address) && canMove ? [cancel] : []),
@@ -68,39 +73,57 @@ async function positions(ask, { node: own, operatorReward, delegations, requests
   const judged = rows.map((row) => {
     const { node_id, node, bonded, isPledge, free } = row;
     const [{ name, performance } = {}, windows] = [known?.get(node_id), realised?.nodes.get(node_id)];
+    const { roleShare, activeShare } = windows?.get(7) ?? {};
     return {
-      ...row, name, performance,
+      ...row, name, performance, activeShare,
       // Stake that is on its way out needs no advice.
-      weak: free > 0n ? weakness(terms, { bonded, node, performance, roleShare: windows?.get(7)?.roleShare, isPledge }) : undefined,
+      weak: free > 0n ? weakness(terms, { bonded, node, performance, roleShare, activeShare, isPledge }) : undefined,
       yearly: isPledge ? undefined : windows?.get(WINDOW)?.yearly,
       rise: node && !isPledge ? costRise(terms, node) : undefined,
+      riseAt: terms.intervalEnd,
       saturation: node ? Number(stakeOf(node)) / terms.saturationPoint : 0,
     };
   });
-  const urgency = (/** @type {(typeof judged)[number]} */ { weak }) => (!weak ? 0 : weak.idle ? 2 : 1);
-  return judged.sort((a, b) => urgency(b) - urgency(a) || Number(b.amount) - Number(a.amount));
+  const canCompare = Boolean(known?.size);
+  const others = canCompare && judged.some((row) => row.weak && !row.isPledge) ? await allNodes(ask) : [];
+  const offers = others.map((node) => {
+    const { node_id } = node.bond_information;
+    return { node, performance: known?.get(node_id)?.performance, activeShare: realised?.nodes.get(node_id)?.get(7)?.activeShare, advised: 0 };
+  });
+  const advised = judged.map((row) => {
+    const { weak, isPledge, bonded } = row;
+    const better = weak && !isPledge ? betterNode(terms, { ...row, weak, amount: Number(row.free) }, offers) : undefined;
+    // Together, the advised moves must not overfill one node.
+    if (better) better.offer.advised = (better.offer.advised ?? 0) + Number(row.free);
+    return { ...row, better, canCompare, tone: weak?.idle ? "bad" : weak && (better || isPledge || !bonded) ? "warn" : "quiet" };
+  });
+  const urgency = (/** @type {{ tone: string }} */ { tone }) => ["quiet", "warn", "bad"].indexOf(tone);
+  return advised.sort((a, b) => urgency(b) - urgency(a) || Number(b.amount) - Number(a.amount));
 }
 
 /** @param {Position} row @returns {Content} */
-function problem({ weak, rise, performance, saturation }) {
+function problem({ weak, rise, riseAt, performance, activeShare = 0, saturation }) {
   switch (weak?.cause) {
     case "unbonded": return "The node has unbonded.";
     case "leaving": return "The node unbonds when this epoch ends.";
     case "down": return "The node's score is 0.";
     case "undrawn": return "The history shows no role for the node in the last 7 days.";
+    case "seldom": return `The node was active in ${percent(activeShare)} of the epochs of the last 7 days.`;
     case "costs": return "The operator's cost and margin take the whole reward.";
-    case "rise": return riseInWords(rise);
+    case "rise": return riseInWords(rise, riseAt);
     case "score": return `With a score of ${hundredths(performance)}, the node is paid less and drawn less often.`;
     default: return `The node is at ${percent(saturation)} of saturation, which lowers the reward per token.`;
   }
 }
 
-/** @param {Position} row @param {boolean} canMove */
-function remedy({ weak, bonded, isPledge, proxy }, canMove) {
+/** @param {Position} row @param {boolean} canMove @returns {Content} */
+function remedy({ weak, bonded, isPledge, proxy, better, canCompare }, canMove) {
   if (isPledge) return weak?.cause === "undrawn" ? "More stake or a better score raises its chance." : "Run nym-node doctor on it.";
   if (!bonded) return "Undelegate to get the stake and its rewards back.";
-  const move = canMove && !proxy ? "Redelegate" : "Undelegate, and delegate";
-  return weak?.cause === "rise" ? `${move} before then if another node pays more.` : `${move} to another node.`;
+  if (!canCompare) return "Without the nodes' scores, it is unknown whether another would pay more.";
+  if (!better) return "No other node would pay clearly more, so leave it.";
+  return [canMove && !proxy ? "Redelegate" : "Undelegate, and delegate", weak?.cause === "rise" && " before then", ": ",
+    namedNode(better.node_id, `node ${better.node_id}`), ` would pay about ${percent(better.there)} a year instead of ${percent(better.here)}.`];
 }
 
 /** @param {Position} row */

@@ -4,7 +4,7 @@ import { sum } from "../read/mixnet.js";
 import { barChart } from "./chart.js";
 import { h } from "./elements.js";
 import { nym, roughNym } from "./format.js";
-import { nodeLink } from "./links.js";
+import { namedNode } from "./named.js";
 import { folded } from "./parts.js";
 import { cards } from "./table.js";
 
@@ -25,7 +25,7 @@ export function earningsChart(statement) {
   return [
     h(months.length > 4 ? "div.tall" : "div.tall.short", barChart("Earnings by node and month", bars, roughNym)),
     folded("Earnings as a table, in NYM", () => cards(nodes, "", [
-      { head: "Node", cell: ({ id }) => nodeLink(id), lead: true }, { head: "Total", cell: ({ total }) => nym(total, 2, ""), figure: true }, ...columns,
+      { head: "Node", cell: ({ id }) => namedNode(id), lead: true }, { head: "Total", cell: ({ total }) => nym(total, 2, ""), figure: true }, ...columns,
     ], { shown: 10 })),
   ];
 }

@@ -56,7 +56,7 @@ export async function loadEstimate(node_id, amount) {
     result,
     [...ask.caveats].map((caveat) => h("p.warn", caveat)),
     !known.has(node_id) && h("p.warn", "The node's score is unknown. These amounts assume the best one, and the node may earn far less."),
-    rise && h("p.warn", riseInWords(rise)),
+    rise && h("p.warn", riseInWords(rise, terms.intervalEnd)),
     next.later && h("p.quiet", "The amounts include the operator's queued change of costs. The yield includes only a rise."),
     h("p.quiet", "This assumes that the node keeps its role ", roleBadge(role), ` and its score of ${hundredths(performance)}, `,
       "and that the reward budget and the other stakes stay. Roles are drawn anew every epoch."),

@@ -62,6 +62,9 @@ export function duration(ms) {
 /** @param {number} time milliseconds since 1970 */
 export const date = (time) => `${utc(time)} UTC`;
 
+/** In UTC. @param {number} time milliseconds since 1970 */
+export const day = (time) => utc(time).slice(0, 10);
+
 /** An age that keeps counting. @param {number} time @param {"chain" | "own"} clock whose time it is */
 export const ago = (time, clock = "chain") => set(h(`time.${clock}`, age(time, clock)), { datetime: new Date(time).toISOString(), title: date(time) });
 

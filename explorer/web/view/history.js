@@ -63,9 +63,11 @@ export function nodeHistory(id, estimate) {
   });
 }
 
-/** @param {Coverage} covered @param {string} since @param {string} until */
-export function gapWarnings(covered, since, until) {
-  const gaps = gapsIn(covered, since, until).map((gap) => `The history has a gap from ${date(gap.from_time * 1000)} to ${date(gap.to_time * 1000)}. What happened in it is unknown.`);
+/** @param {{ from: number | null, to: number }[]} times in seconds; `from` is null for all before the history's first block */
+export function gapWarnings(times) {
+  const gaps = times.map(({ from, to }) => (from == null
+    ? `This history begins at ${date(to * 1000)}. Earlier earnings and transfers are missing here and in the exports.`
+    : `The history has a gap from ${date(from * 1000)} to ${date(to * 1000)}. What happened in it is unknown.`));
   return [gaps.slice(0, MAX_GAPS).map((gap) => h("p.warn", gap)), gaps.length > MAX_GAPS && h("p.warn", `This range has ${count(gaps.length)} gaps in all.`)];
 }
 
@@ -83,7 +85,8 @@ function historyPanel(subject, lack, show) {
     controls.hidden = false;
     /** @type {Day<Row>[]} */
     const all = await days(ask, subject, covered, length);
-    return [gapWarnings(covered, firstDay(covered, length), dayOf(covered.time)), all.length ? await show(ask, all) : h("p.quiet", "The history has no figures for these days.")];
+    const gaps = gapsIn(covered, firstDay(covered, length), dayOf(covered.time)).map((gap) => ({ from: gap.from_time, to: gap.to_time }));
+    return [gapWarnings(gaps), all.length ? await show(ask, all) : h("p.quiet", "The history has no figures for these days.")];
   }, { controls, every: 60 });
   return section;
 }

@@ -1,5 +1,5 @@
-// Links, and what they may carry. All of them lead to pages of the explorer, or to a file that it has made.
-import { known } from "../read/reading.js";
+// Links, and what they may carry. All of them lead to pages of the explorer, to a file that it has made, or to a nym-api's feed.
+import { nameOf } from "../read/reading.js";
 import { copyButton } from "./copy.js";
 import { h, set } from "./elements.js";
 import { count } from "./format.js";
@@ -30,8 +30,8 @@ export const txLink = (hash) => link("tx", hash, short(hash));
 /** @param {number | string} id */
 export const nodeLink = (id) => link("node", id, `Node ${id}`);
 
-/** Which of the network's contracts it is. @param {string} address */
-export const nameOf = (address) => Object.keys(known).find((name) => known[name] === address);
+/** @param {URL} server a nym-api @param {Content} label */
+export const feedLink = (server, label) => set(h("a", label), { href: new URL("v1/governance/feed.atom", server).href });
 
 /** Contracts have the longer addresses. @param {string} address */
 export const pageOf = (address) => (address.length - address.lastIndexOf("1") > 50 ? "contract" : "account");

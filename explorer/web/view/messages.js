@@ -1,12 +1,15 @@
 // Transactions and their messages in words.
 import { base64 } from "../read/bytes.js";
 import { meaning } from "../read/proposals.js";
+import { nameOf } from "../read/reading.js";
+import { sentence } from "../read/sentences.js";
 import { search } from "../read/transactions.js";
 import { clip, h } from "./elements.js";
 import { coins, count, words } from "./format.js";
-import { addressLink, nameOf, txLink } from "./links.js";
+import { ADDRESS, addressLink, link, txLink } from "./links.js";
+import { namedAccount, namedNode } from "./named.js";
 import { pagedPanel } from "./panel.js";
-import { badge, facts, json, readable } from "./parts.js";
+import { badge, facts, folded, json, readable } from "./parts.js";
 import { cards, table } from "./table.js";
 import { blockTime } from "./time.js";
 
@@ -52,20 +55,40 @@ const FIELDS = {
 /** Every field; those that are not known here by their numbers. @param {Any} message */
 export function messageFacts({ type, value }) {
   const named = Object.entries(Object.hasOwn(FIELDS, type) ? FIELDS[type] : {});
+  const shown = (/** @type {Shown | null} */ show, /** @type {number} */ field) =>
+    (show === document && type === EXECUTE && sentenceOf(value) ? folded("As JSON", () => show(value, field)) : show?.(value, field));
   const others = value.fields.filter(([field]) => !named[field - 1]?.[1]).slice(0, 100);
   return facts([
     ["Type", h("code", type)],
     ["Request", type === EXECUTE && orDamaged(() => meaning(nameOf(value.text(2)), base64(value.bytes(3))))],
-    ...named.map(([name, show], at) => [name, orDamaged(() => show?.(value, at + 1))]),
+    ...named.map(([name, show], at) => [name, orDamaged(() => shown(show, at + 1))]),
     ...others.map(([field, content]) => [`Field ${field}`, h("code", typeof content === "bigint" ? String(content) : readable(content))]),
   ]);
 }
 
-/** What a message does. What a contract is told stands as code, so that it cannot pass for a payment. @param {Any} message @returns {Content} */
+/** What a message does. What a stranger's contract is told stands as code, so that it cannot pass for a payment. @param {Any} message @returns {Content} */
 export function action({ type, value }) {
-  if (type === EXECUTE) return h("code", clip(value.text(3).match(/"([^"]+)"/)?.[1] ?? "execute", 32));
+  if (type === EXECUTE) {
+    return orDamaged(() => sentenceOf(value)?.map((part) => (typeof part === "string" ? part : argument(part.field, part.value)))
+      ?? ["Call ", h("code", clip(value.text(3).match(/"([^"]+)"/)?.[1] ?? "execute", 32))]);
+  }
   if (type === SEND) return ["Send ", orDamaged(() => coins(value.coins(3)))];
   return words(type.slice(-100).replace(/.*\.(Msg)?/, "").replace(/\B[A-Z]/g, (capital) => ` ${capital.toLowerCase()}`));
+}
+
+/** @param {Message} call */
+const sentenceOf = (call) => sentence(nameOf(call.text(2)), base64(call.bytes(3)), call.coins(5));
+
+/** The sender chooses these, also in a call that fails. So text is quoted, and cannot continue the sentence. @param {string} field @param {any} value @returns {Content} */
+function argument(field, value) {
+  if (field === "funds") return value.length ? coins(value) : "nothing";
+  if (Number.isSafeInteger(value)) {
+    if (/(node|mix)_id$/.test(field)) return namedNode(value, `node ${value}`);
+    return field === "proposal_id" ? link("governance", value, `proposal ${value}`) : count(value);
+  }
+  if (typeof value.denom === "string" && typeof value.amount === "string" && /^\d+$/.test(value.amount)) return coins([value]);
+  if (typeof value === "string" && ADDRESS.test(value)) return addressLink(value);
+  return h("bdi", `“${clip(typeof value === "string" ? value : JSON.stringify(value), 48).replace(/[“”\s]/g, " ")}”`);
 }
 
 /** @param {Transaction} tx */
@@ -82,7 +105,7 @@ export function transactionTable(txs, empty = "No transactions found on this RPC
   /** @param {number} field @returns {(tx: Transaction) => Content} */
   const party = (field) => ({ messages: [first] }) =>
     first && Object.values(FIELDS[first.type] ?? {})[field - 1] === address && (field === 1 || [EXECUTE, SEND].includes(first.type))
-      ? addressLink(first.value.text(field))
+      ? namedAccount(first.value.text(field))
       : undefined;
   return cards(txs, empty, [
     { head: "Transaction", cell: ({ hash }) => txLink(hash) },

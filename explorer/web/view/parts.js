@@ -2,8 +2,9 @@
 import { hex, text } from "../read/bytes.js";
 import { ROLES } from "../read/mixnet.js";
 import { clip, h, set } from "./elements.js";
-import { coins, count, nym, percent, words } from "./format.js";
-import { ADDRESS, link, nodeLink, pageOf } from "./links.js";
+import { ago, coins, count, day, nym, percent, words } from "./format.js";
+import { ADDRESS, link, pageOf } from "./links.js";
+import { namedNode } from "./named.js";
 import { cards } from "./table.js";
 import { blockTime } from "./time.js";
 
@@ -75,8 +76,11 @@ export function json(source) {
 /** As text if they are text. @param {Uint8Array} bytes */
 export const readable = (bytes) => (/(?![\n\t])[\p{Cc}\ufffd]/u.test(text(bytes)) ? `0x${clip(hex(bytes.subarray(0, 1001)), 2000)}` : text(bytes));
 
-/** @param {{ margin?: number, cost?: number } | undefined} rise */
-export const riseInWords = (rise) => rise && ["With the next interval, ",
+/** @param {number} end of this interval */
+export const nextInterval = (end) => ["With the next interval, on ", day(end), " (", ago(end), "), "];
+
+/** @param {{ margin?: number, cost?: number } | undefined} rise @param {number} end of this interval */
+export const riseInWords = (rise, end) => rise && [nextInterval(end),
   rise.margin !== undefined && ["the margin rises to ", percent(rise.margin), rise.cost !== undefined && " and "],
   rise.cost !== undefined && ["the operating cost rises to ", nym(BigInt(rise.cost))], "."];
 
@@ -85,7 +89,7 @@ export const waitingTable = (requests, more) => requests.length > 0 && [
   h("h3", "Waiting for the end of the epoch"),
   cards(requests, "", [
     { head: "Request", cell: ({ kind, proxy }) => [badge(words(kind), "warn"), proxy && [" ", badge("Vesting", "quiet")]] },
-    { head: "Node", cell: ({ node_id, to_node_id }) => node_id && [nodeLink(node_id), to_node_id != null && [" to ", nodeLink(to_node_id)]] },
+    { head: "Node", cell: ({ node_id, to_node_id }) => node_id && [namedNode(node_id), to_node_id != null && [" to ", namedNode(to_node_id)]] },
     { head: "Amount", cell: ({ kind, amount }) => (amount ? coins([amount]) : ["redelegate", "undelegate", "unbond_nym_node"].includes(kind) ? "everything" : null), figure: true },
     { head: "Time (UTC)", cell: ({ height }) => blockTime(height), figure: true },
     ...more,

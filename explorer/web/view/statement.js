@@ -1,27 +1,33 @@
 // An account's earnings and statement for a range of days.
-import { utc } from "../read/blocks.js";
 import { isEarning } from "../read/earnings.js";
-import { beginsTooLate, coverage, dayOf, statement } from "../read/history.js";
+import { coverage, dayOf, statement } from "../read/history.js";
 import { Refusal } from "../read/http.js";
 import { Missing } from "../read/reading.js";
-import { HOLDINGS, taxCsv, total, totals } from "../read/statement.js";
+import { stored } from "../read/settings.js";
+import { HOLDINGS, missing, taxCsv, total, totals } from "../read/statement.js";
+import { cut, localTime, utcDays, zoneNamed } from "../read/zones.js";
 import { earningsChart } from "./earnings.js";
 import { button, fill, form, h, input, set } from "./elements.js";
 import { date, nym, signedNym, words } from "./format.js";
 import { gapWarnings } from "./history.js";
-import { addressLink, blockLink, download, link, txLink } from "./links.js";
+import { addressLink, blockLink, download, txLink } from "./links.js";
 import { memo } from "./messages.js";
+import { namedNode } from "./named.js";
 import { panel, reload } from "./panel.js";
 import { figures, folded } from "./parts.js";
 import { cards } from "./table.js";
 
 const FIRST_ROWS = 5;
+const TWO_MIDNIGHTS = "Earnings count by UTC date and payouts by local date, so unclaimed rewards are not those of one moment. They are negative if a payout "
+  + "includes earnings of the next UTC date. Choose UTC for the totals at one midnight.";
 const LACK = "The transactions below are incomplete: they lack daily earnings, rewards that were added to the stake, and anything older than the RPC node's index.";
 
 /** @param {string} address @param {() => void} fallback is called if there is no history to read */
 export function statementPanel(address, fallback) {
   const [since, until] = [1, 2].map(() => input({ type: "date", max: "9999-12-31" }));
-  const fields = h("div.row", h("label", "From ", since), h("label", "To ", until), h("button", "Show"));
+  const zoneName = input({ list: "zones", size: "18", maxlength: "64", value: stored.get("zone") || "UTC" });
+  const zones = set(h("datalist", ["UTC", ...Intl.supportedValuesOf("timeZone")].map((value) => set(h("option"), { value }))), { id: "zones" });
+  const fields = h("div.row", h("label", "From ", since), h("label", "To ", until), h("label", "Time zone ", zoneName), zones, h("button", "Show"));
   const controls = set(form(() => reload(set(section, { "aria-busy": "true" })), fields), { hidden: "" });
   // A range can take many requests, so it is read again only when the reader asks.
   const section = panel("Statement", async (ask) => {
@@ -32,9 +38,13 @@ export function statementPanel(address, fallback) {
     if (controls.hidden) since.value = yearStart(covered);
     controls.hidden = false;
     if (until.value && since.value > until.value) return h("p.warn", "The first day is after the last day. Change one of them.");
-    const range = { since: since.value, until: until.value };
-    if (beginsTooLate(covered, range.since)) ask.caveats.add(`This history begins at ${date(covered.first_time * 1000)}. Earlier earnings and transfers are missing here and in the exports.`);
-    return shown(address, await statement(ask, address, range).catch((error) => Promise.reject(error instanceof Refusal ? new Missing(error.message) : error)));
+    const zone = zoneNamed(zoneName.value);
+    if (!zone) return h("p.warn", "This browser knows no such time zone. Choose a name from the list, such as Europe/Berlin or UTC.");
+    // Periods fit together only if they have the same zone.
+    stored.set("zone", zoneName.value);
+    const period = { since: since.value, until: until.value, zone };
+    const whole = await statement(ask, address, utcDays(period)).catch((error) => Promise.reject(error instanceof Refusal ? new Missing(error.message) : error));
+    return shown(address, cut(whole, period));
   }, { controls, every: 0 });
   return section;
 }
@@ -47,7 +57,7 @@ function yearStart({ first_time, time }) {
 
 /** @param {string} address @param {Statement} whole */
 function shown(address, whole) {
-  const { since, until, opening, closing, rows, coverage: covered } = whole;
+  const { since, until, opening, closing, rows, coverage: covered, zone = "UTC" } = whole;
   const { earned, paid, tickets, fees, change, reconciles } = totals(whole);
   const sums = [{ name: `Opening, ${since}`, of: opening, write: nym }, { name: "Sum of the rows", of: change, write: signedNym }, { name: `Closing, ${until}`, of: closing, write: nym }];
   /** @type {Column<(typeof sums)[number]>[]} */
@@ -55,7 +65,7 @@ function shown(address, whole) {
     .map((name) => ({ head: name === "rewards" ? "Unclaimed rewards" : words(name), cell: ({ of, write }) => write(of[name]), figure: true }));
   const save = (/** @type {"paid" | "accrued"} */ basis) => () => download(`${address}-${since}-${until}-${basis}.csv`, "text/csv", taxCsv(whole, basis));
   return [
-    gapWarnings(covered, since, until),
+    gapWarnings(missing(whole)),
     h("div.parts", figures(
       ["Earned", nym(earned), "by staking in this range"],
       ["Rewards paid out", nym(paid), "or added to the stake"],
@@ -66,19 +76,22 @@ function shown(address, whole) {
     folded("Opening and closing totals", () => [
       cards(sums, "", [{ head: "Holdings", cell: ({ name }) => name, lead: true }, ...holdings, { head: "Total", cell: ({ of, write }) => write(total(of)), figure: true }]),
       reconciles && h("p.good", "The opening totals and the rows add up to the closing totals."),
+      zone !== "UTC" && sums.some(({ of }) => of.rewards !== "0") && h("p.quiet", TWO_MIDNIGHTS),
     ]),
     !reconciles && h("p.bad", "The rows do not add up to the closing totals. Press Show to read them again, or choose another history server under Sources."),
     reconciles && h("div.row", button("Export CSV, rewards when paid", save("paid")), button("Export CSV, rewards when earned", save("accrued")),
       h("span.quiet", "Earnings are exported once their UTC day has ended.")),
-    movements(rows),
+    movements(rows, zone),
     h("p.quiet", `The history runs from ${date(covered.first_time * 1000)} to ${date(covered.time * 1000)} (block `, blockLink(covered.height), "). Clear both dates to see all of it."),
   ];
 }
 
-/** The chart has the earnings, and a row for each node and day would bury the rest. @param {Movement[]} rows */
-function movements(rows) {
+/** The chart has the earnings, and a row for each node and day would bury the rest. @param {Movement[]} rows @param {string} zone */
+function movements(rows, zone) {
+  /** Outside UTC, earnings have only their date. @type {Column<Movement>} */
+  const time = { head: `Time (${zone})`, cell: (row) => (zone !== "UTC" && isEarning(row) ? dayOf(row.time) : localTime(row.time, zone)) };
   const [daily, place] = [input({ type: "checkbox" }), h("div")];
-  const draw = () => fill(place, cards(rows.filter((row) => daily.checked || !isEarning(row)).reverse(), "Nothing was moved in this range.", COLUMNS, { shown: FIRST_ROWS }));
+  const draw = () => fill(place, cards(rows.filter((row) => daily.checked || !isEarning(row)).reverse(), "Nothing was moved in this range.", [time, ...COLUMNS], { shown: FIRST_ROWS }));
   daily.addEventListener("input", draw);
   return [h("div.row", h("h3", "Movements"), rows.some(isEarning) && h("label", daily, " With daily earnings")), draw()];
 }
@@ -88,7 +101,6 @@ const gain = ({ change, fee }) => total(change) + BigInt(fee);
 
 /** A claim or a delegation only moves what the account owns already, so it has its own column and no sign. @type {Column<Movement>[]} */
 const COLUMNS = [
-  { head: "Time (UTC)", cell: ({ time }) => utc(time * 1000) },
   { head: "Description", cell: (row) => h("p", described(row), row.counterparty && [" · ", addressLink(row.counterparty)], memo(row.memo)), lead: true },
   { head: "In or out", cell: (row) => (gain(row) ? signedNym(gain(row)) : null), figure: true },
   {
@@ -104,5 +116,5 @@ const COLUMNS = [
 /** The server's words, in which the node becomes a link. @param {Movement} row @returns {Content} */
 function described({ description, node_id }) {
   const name = `node ${node_id}`;
-  return node_id != null && description.endsWith(name) ? [description.slice(0, -name.length), link("node", node_id, name)] : description;
+  return node_id != null && description.endsWith(name) ? [description.slice(0, -name.length), namedNode(node_id, name)] : description;
 }

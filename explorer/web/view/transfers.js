@@ -3,8 +3,9 @@ import { known } from "../read/reading.js";
 import { balanceChange, eventsIn, eventsOf } from "../read/transactions.js";
 import { h } from "./elements.js";
 import { coins, nym } from "./format.js";
-import { addressLink, link, txLink } from "./links.js";
+import { addressLink, txLink } from "./links.js";
 import { actions, memo, outcomeBadge } from "./messages.js";
+import { namedNode } from "./named.js";
 import { cards } from "./table.js";
 import { blockTime } from "./time.js";
 
@@ -35,7 +36,7 @@ const signed = ([denom, amount]) => (amount > 0n ? h("span.good", "+", coins([{ 
 const staking = (tx, account) => some(STAKING.flatMap(([name, words]) => eventsIn(tx, name, { _contract_address: known.mixnet ?? "" })
   .filter((event) => (event.account ?? event.delegator ?? event.owner) === account)
   .flatMap((event) => event.node ?? event.node_id ?? event.mix_id ?? event.delegation_target ?? [])
-  .map((node) => [words, " ", link("node", node, `node ${node}`)])));
+  .map((node) => [words, " ", namedNode(Number(node), `node ${node}`)])));
 
 /** Whom the account paid or was paid by, or else the contracts that were called. @param {Transaction} tx @param {string} account */
 function parties(tx, account) {

@@ -6,7 +6,7 @@ use cosmrs::proto::cosmos::slashing::v1beta1 as slashing;
 use cosmrs::proto::cosmwasm::wasm::v1::{self as wasm, AccessType};
 use cosmwasm_std::{Decimal, Uint128};
 use futures::future::join_all;
-use nyxd_client::internals::{is_nyxlet, query_module};
+use nyxd_client::internals::{is_nyxlet, query_module, request};
 use nyxd_client::{ClientError, Config, QueryClient, redacted};
 use tendermint_rpc::client::Client;
 use url::Url;
@@ -55,8 +55,8 @@ impl Checker<'_> {
         }
         // Without a height, CometBFT reads the parameters of the next block, which are missing while it executes the latest.
         let rpc = self.chain.rpc();
-        let height = rpc.status().await.map_err(|error| unreadable("status", error))?.sync_info.latest_block_height;
-        let consensus = rpc.consensus_params(height).await.map_err(|error| unreadable("consensus_params", error))?;
+        let height = request(&self.chain, "status", rpc.status()).await?.sync_info.latest_block_height;
+        let consensus = request(&self.chain, "consensus_params", rpc.consensus_params(height)).await?;
         let wasm: wasm::QueryParamsResponse = query_module(&self.chain, "/cosmwasm.wasm.v1.Query/Params", &()).await?;
         let slashing: slashing::QueryParamsResponse =
             query_module(&self.chain, "/cosmos.slashing.v1beta1.Query/Params", &()).await?;
@@ -87,10 +87,6 @@ fn judge(max_gas: i64, upload: AccessType, slashing: &slashing::Params) -> Check
 async fn head_of(url: &Url) -> Result<(String, u64), ClientError> {
     let endpoint = QueryClient::connect(Config { request_timeout: PATIENCE, ..Config::new(url.clone()) })?;
     Ok((endpoint.chain_id().await?.to_string(), endpoint.height().await?))
-}
-
-fn unreadable(what: &'static str, reason: impl ToString) -> ClientError {
-    ClientError::Refused { what, reason: reason.to_string() }
 }
 
 #[cfg(test)]

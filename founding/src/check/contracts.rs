@@ -12,6 +12,7 @@ use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::ecash::contract::types::ProposalKind;
 use nyxd_client::group::Group;
+use nyxd_client::internals::display_amount;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{PendingIntervalEventKind, Role};
 use nyxd_client::multisig::Multisig;
@@ -33,6 +34,10 @@ const MAX_LISTED_PAYOUTS: usize = 20;
 impl Checker<'_> {
     pub(super) fn contract<M>(&self, name: &str) -> Contract<M> {
         Contract::new(self.chain.clone(), self.addresses[name].clone())
+    }
+
+    fn amount(&self, base_units: u128) -> String {
+        display_amount(base_units, DENOM, &self.network.details.chain_details)
     }
 
     fn named(&self) -> impl Iterator<Item = (&'static crate::Contract, &AccountId)> {
@@ -189,7 +194,7 @@ impl Checker<'_> {
         let missing = solvency.shortfall();
         report.fail_if(
             missing > 0,
-            format!("the mixnet contract lacks {missing}{DENOM}: send them to {}", mixnet.address()),
+            format!("the mixnet contract lacks {}: send them to {}", self.amount(missing), mixnet.address()),
         );
         report.or(format!("{} NYM and all stakes are covered", solvency.reward_pool.amount.u128() / TOKEN))
     }
@@ -243,7 +248,8 @@ impl Checker<'_> {
         report.warn_if(unpaid > 0, format!("{unpaid} epochs have ended without enough approvals"));
         let (interval, now) = (mixnet.current_interval().await?.interval, self.chain.latest_block().await?.time);
         let late = now.saturating_sub(interval.epoch_end_unix().unsigned_abs());
-        report.fail_if(late > 600, format!("the epoch should have ended {late} s ago"));
+        let shown = humantime::format_duration(Duration::from_secs(late));
+        report.fail_if(late > 600, format!("the epoch should have ended {shown} ago"));
         report.or(format!("epoch {}, approved by the quorum", interval.current_epoch_absolute_id()))
     }
 
@@ -282,11 +288,13 @@ impl Checker<'_> {
             let balance = self.chain.balance(&self.chain.address(&member.addr)?, DENOM).await?;
             report.warn_if(
                 balance.amount.u128() < LEAST_SIGNER_BALANCE,
-                format!("{} has only {balance} for fees", member.addr),
+                format!("{} has only {} for fees", member.addr, self.amount(balance.amount.u128())),
             );
         }
-        let silent = join_all(shares.iter().map(|share| ping(&share.announce_address))).await;
-        let silent: Vec<_> = silent.into_iter().filter_map(Result::err).collect();
+        let silent = shares.iter().map(async |share| {
+            ping(&share.announce_address).await.err().map(|fault| format!("{} at {fault}", share.owner))
+        });
+        let silent: Vec<_> = join_all(silent).await.into_iter().flatten().collect();
         let (answering, needed) = ((shares.len() - silent.len()) as u64, keys.threshold);
         report.fail_if(answering < needed, format!("{answering} signers answer, and tickets need {needed}"));
         report.warnings.extend(silent);
@@ -309,7 +317,7 @@ pub async fn longest_epoch(mixnet: &Mixnet) -> Result<Duration, ClientError> {
 }
 
 async fn ping(address: &str) -> Result<(), String> {
-    let base: Url = address.parse().map_err(|_| format!("{} is not a URL", nym_input::quote(address)))?;
+    let base: Url = address.parse().map_err(|_| format!("{} has no valid URL", nym_input::quote(address)))?;
     let url = format!("{}/v1/api-status/health", base.as_str().trim_end_matches('/'));
     let answer =
         async { http_builder().timeout(Duration::from_secs(10)).build()?.get(url).send().await?.error_for_status() };

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use crate::error::LocalnetError;
 use crate::network::{LOOK, Localnet};
+use crate::node::Node;
 use crate::steps::Outcome;
 
 /// How long signers may take to notice an epoch and to ask the nodes.
@@ -59,7 +60,14 @@ async fn roles(network: &Localnet) -> Result<(BTreeMap<NodeId, NodeRole>, BTreeS
 }
 
 fn is_own(network: &Localnet, bond: &NymNodeBond) -> bool {
-    network.accounts.operators.iter().any(|operator| operator.address.as_ref() == bond.owner.as_str())
+    let operator = network.accounts.operators.iter().find(|operator| operator.address.as_ref() == bond.owner.as_str());
+    let Some(identity) = operator.map(|operator| operator.node_identity().verifying_key().to_bytes()) else {
+        return false;
+    };
+    // An unbonding node cannot announce the port that it has got at this start.
+    let is_moved =
+        |node: &Node| node.identity() == identity && bond.node.custom_http_port != Some(node.http_address().port());
+    bs58::encode(identity).into_string() == bond.node.identity_key && !network.nodes.iter().any(is_moved)
 }
 
 async fn differences(

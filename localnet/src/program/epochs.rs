@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use super::directory;
 use crate::error::LocalnetError;
+use crate::funds::{self, FEES};
 use crate::network::Localnet;
 use crate::steps::Outcome;
 use crate::words::nym;
@@ -42,9 +43,13 @@ pub async fn appoint_rewarders(network: &Localnet, signers: bool) -> Result<(), 
         directory::complete(network).await?;
     }
     let group = signers.then(|| Addr::unchecked(network.quorum.group.address().as_ref()));
-    let rewarders = Rewarders { group, stagger_secs: STAGGER, term_secs: TERM };
-    network.mixnet_of(network.accounts.admin("mixnet")).update_rewarders(rewarders).await?;
+    network.mixnet_of(network.accounts.admin("mixnet")).update_rewarders(own_rewarders(group)).await?;
     Ok(())
+}
+
+/// With the short waits of a localnet.
+pub fn own_rewarders(group: Option<Addr>) -> Rewarders {
+    Rewarders { group, stagger_secs: STAGGER, term_secs: TERM }
 }
 
 /// Lets the current epoch end, as a step of the walk.
@@ -98,15 +103,16 @@ pub fn rewards(transition: &Transition) -> BTreeMap<NodeId, Decimal> {
 }
 
 /// Ends the current epoch as the account `rewarder`, taking over a transition that has begun. Returns the epoch's number.
-pub async fn advance_without_signers(network: &Localnet) -> Result<EpochId, LocalnetError> {
-    let rewarders = network.mixnet.rewarders().await?;
-    appoint_rewarders(network, false).await?;
+pub async fn advance_as_rewarder(network: &Localnet) -> Result<EpochId, LocalnetError> {
+    let rewarder = &network.accounts.rewarder.address;
+    if network.chain.balance(rewarder).await? < FEES / 2 {
+        funds::give(network, rewarder, FEES).await?;
+    }
     let facts = network.mixnet.epoch_transition().await?;
     let allowed_from = facts.turns.first().map_or(facts.epoch_end, |turn| turn.from);
     network.chain.warp_to(allowed_from.cast_signed()).await?;
     let (mut driver, ..) = own_driver(network).await?;
     advanced(network, facts.epoch, Some(&mut driver)).await?;
-    network.mixnet_of(network.accounts.admin("mixnet")).update_rewarders(rewarders).await?;
     Ok(facts.epoch)
 }
 

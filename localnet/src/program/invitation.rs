@@ -51,6 +51,9 @@ impl Invitation {
             network.accounts.users[0].mnemonic,
             quoted(&vpn_folder(network)?),
         );
+        if network.is_governed {
+            script += &member_function(network);
+        }
         for (name, value) in nym_network::parse_variables(&network.description()?.to_env_text(), "the localnet")? {
             script += &format!("export {name}={}\n", quoted(value.as_ref()));
         }
@@ -61,6 +64,7 @@ impl Invitation {
         let has_signers = !network.signers.is_empty();
         let suggestions = [
             ("nym account balance", is_installed("nym-cli")),
+            ("member 1 quorum propose price 60nym", network.is_governed && is_installed("nym-cli")),
             ("localnet client", has_signers),
             ("vpnc connect --wait", has_signers && is_installed("nym-vpnc")),
         ];
@@ -90,6 +94,18 @@ impl Drop for Invitation {
             }
         }
     }
+}
+
+/// The shell function `member N ARGUMENTS`, which is `nym-cli` with a signer's governance key.
+fn member_function(network: &Localnet) -> String {
+    let count = network.signers.len();
+    let case = |number| format!("    {number}) words='{}' ;;\n", network.governance_key(number).mnemonic);
+    let cases: String = (1..=count).map(case).collect();
+    format!(
+        "member() (\n    case ${{1:-}} in\n{cases}    \
+         *) echo 'usage: member N COMMAND, with N from 1 to {count}' >&2; exit 2 ;;\n    esac\n    \
+         shift; MNEMONIC=$words exec nym-cli -c \"$LOCALNET_ENV_FILE\" \"$@\"\n)\n"
+    )
 }
 
 /// Whether a shell finds the program after sourcing the script.

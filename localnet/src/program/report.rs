@@ -145,7 +145,10 @@ pub fn write(
 ) -> Result<(), LocalnetError> {
     // Deprecated: the account that stood in for the vesting contract in earlier releases.
     let vesting = Account::derive(&network.accounts.master.mnemonic, "vesting")?;
-    let accounts = || network.accounts.all().chain([&vesting]).map(|account| (account.role.as_str(), account));
+    let keys = (1..=network.signers.len()).filter(|_| network.is_governed);
+    let keys: Vec<_> = keys.map(|number| network.governance_key(number)).collect();
+    let accounts =
+        || network.accounts.all().chain([&vesting]).chain(&keys).map(|account| (account.role.as_str(), account));
     let report = Report {
         chain_id: network.chain.id(),
         endpoints: Endpoints {

@@ -75,6 +75,7 @@ pub async fn leave(network: &Localnet) -> Result<(Leaving, Outcome), LocalnetErr
         .await?
         .delegation
         .ok_or_else(|| LocalnetError::Epoch(format!("{} has no delegation to node {node_id}", delegator.role)))?;
+    network.update_record(|record| record.last_node_returns = Some(true))?;
     network.mixnet_of(delegator).undelegate(node_id).await?;
     network.mixnet_of(operator).unbond_node().await?;
 

@@ -74,6 +74,14 @@ pub async fn for_ever(
     }
 }
 
+/// Returns only when a server in this process has lost a task.
+pub async fn servers(network: &Localnet) -> Result<(), LocalnetError> {
+    loop {
+        network.check_servers()?;
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
 async fn wait_for_epoch_end(network: &Localnet, end: i64, pace: Duration) -> Result<(), LocalnetError> {
     if network.setup.warp {
         tokio::time::sleep(pace).await;

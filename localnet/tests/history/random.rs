@@ -226,7 +226,7 @@ async fn end_epoch(deployed: &Deployed, fail: bool) {
 }
 
 /// Sends one message, which the contract may refuse.
-async fn act(deployed: &Deployed, rng: &mut StdRng) {
+pub async fn act(deployed: &Deployed, rng: &mut StdRng) {
     let [user, other] = [(); 2].map(|()| deployed.users.choose(rng).unwrap());
     let (mixnet, vesting) = (deployed.mixnet.address(), deployed.vesting.address());
     let nodes: Vec<u32> = deployed.mixnet.nodes().map_ok(|bond| bond.node_id).try_collect().await.unwrap();

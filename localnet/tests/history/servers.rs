@@ -6,7 +6,7 @@ use std::time::Duration;
 use localnet::{Process, beside, free_port};
 use nym_api::Config;
 use nym_api::config::HistorySettings;
-use nym_history::{Contracts, Coverage, Follower, Period, Statement, Store};
+use nym_history::{Contracts, Coverage, Follower, GapPolicy, Period, Statement, Store};
 use nyxd_client::{AccountId, QueryClient};
 use serde::de::DeserializeOwned;
 use sqlx::Connection as _;
@@ -28,6 +28,17 @@ const POSTGRES: &str = r#"
     exec $as postgres -D "$0" -F -h 127.0.0.1 -p "$1" -k ''
 "#;
 
+/// The same for PgBouncer.
+const PGBOUNCER: &str = r#"
+    PATH=$PATH:/usr/sbin
+    if [ "$(id -u)" != 0 ]; then as=
+    elif chown 65534 "$0"; then chmod o+x "${0%/*}"; as="setpriv --reuid 65534"
+    else as="unshare --map-user 65534"; fi
+    exec 3<&0
+    { cat <&3; kill -KILL $$; } &
+    exec $as pgbouncer "$0"
+"#;
+
 pub struct Server {
     folder: PathBuf,
     pub url: String,
@@ -47,6 +58,25 @@ pub async fn postgres(folder: &Path) -> (Process, String) {
     })
     .await;
     (process, url)
+}
+
+/// PgBouncer in transaction mode before that database, with one more line of settings. Its clients share two connections.
+pub async fn pgbouncer(folder: &Path, database: &str, setting: &str) -> (Process, String) {
+    let (port, database) = (free_port().unwrap(), Url::parse(database).unwrap().port().unwrap());
+    let settings = format!(
+        "[databases]\npostgres = host=127.0.0.1 port={database} user=nym\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\n\
+         unix_socket_dir =\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 2\nserver_round_robin = 1\n{setting}\n"
+    );
+    let file = folder.join("pgbouncer.ini");
+    std::fs::write(&file, settings).unwrap();
+    let arguments = ["-ec", PGBOUNCER, file.to_str().unwrap()];
+    let process = Process::start("sh".as_ref(), &arguments, &folder.join("pgbouncer.log")).unwrap();
+    eventually("PgBouncer", async || {
+        assert!(process.ended().is_none(), "is PgBouncer installed? {:?}", process.last_lines(5));
+        tokio::net::TcpStream::connect(("127.0.0.1", port)).await.is_ok()
+    })
+    .await;
+    (process, format!("postgres://nym@127.0.0.1:{port}/postgres"))
 }
 
 impl Server {
@@ -139,14 +169,13 @@ impl Server {
     }
 }
 
-/// Brings the history in `file` up to date from this endpoint.
+/// Brings the history in `file` up to date from this endpoint. It gives up pruned blocks at once.
 pub async fn backfill(deployed: &Deployed, rpc: &Url, file: &Path, start_height: u32) -> Store {
     let store = Store::new(None, file, Contracts::of(&deployed.network.details).unwrap()).unwrap();
-    let mut follower = Follower::new(
-        QueryClient::connect(nyxd_client::Config::new(rpc.clone())).unwrap(),
-        store.clone(),
-        start_height,
-    );
+    let (chain, mut policy) =
+        (QueryClient::connect(nyxd_client::Config::new(rpc.clone())).unwrap(), GapPolicy::default());
+    policy.attempts = 1;
+    let mut follower = Follower::new(chain, store.clone(), start_height).with_policy(policy);
     loop {
         follower.step().await.unwrap();
         if follower.health().behind == 0 {

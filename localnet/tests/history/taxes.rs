@@ -4,11 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use nym_history::{Holdings, MovementKind, Statement, date_of};
+use nym_history::{Holdings, MovementKind, Statement, date_of, parse_date};
+use nyxd_client::bank_send;
+use nyxlet::chain::Moment;
+use nyxlet::clock::Nanos;
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
 use serde_json::{Value, json};
 
-use super::contracts::Deployed;
+use super::contracts::{Deployed, NYM, unym};
 use super::servers::Server;
+use super::{Chain, our_contracts};
 
 const BASES: [&str; 2] = ["paid", "accrued"];
 
@@ -136,4 +141,72 @@ impl Exports {
 
 fn users(deployed: &Deployed) -> String {
     Vec::from_iter(deployed.users.iter().map(|user| user.address().to_string())).join(" ")
+}
+
+/// The date, the amount sent, the amount received and the hash of each record without a label.
+fn transfers(file: &Path) -> Vec<[String; 4]> {
+    let records = csv::Reader::from_path(file).unwrap().into_deserialize::<BTreeMap<String, String>>();
+    let records = records.map(Result::unwrap).filter(|record| record["Label"].is_empty());
+    records
+        .map(|record| ["Date", "Sent Amount", "Received Amount", "TxHash"].map(|name| record[name].clone()))
+        .collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn own_transfers_match_and_each_payment_has_one_quarter_and_its_days_price() {
+    let (chain, folder) = (Chain::start(), tempfile::tempdir().unwrap());
+    let deployed = Deployed::new(&chain.rpc(), PUBLIC_MNEMONIC, &our_contracts(), 4).await;
+    let server = Server::start(&deployed, folder.path().into(), "").await;
+    let (payer, own) = (&deployed.users[0], Vec::from_iter(deployed.users.iter().map(|user| user.address())));
+    let warp = async |days: i64, seconds: i64| {
+        let time = parse_date("2101-01-01").unwrap() + days * 86_400 + seconds;
+        chain.0.chain().warp(Moment::To(Nanos(time * 1_000_000_000))).await.unwrap();
+    };
+    warp(1, 3600).await;
+    let payments = [(1, 5), (2, 5), (3, 7), (1, 5), (3, 5)];
+    let payments = payments.map(|(to, amount)| bank_send(own[0], own[to], &[unym(amount * NYM)]));
+    payer.execute_messages(payments.into(), "").await.unwrap();
+    // In New York, 04:30 UTC is after midnight on 1 April, and before it on 1 January.
+    for (days, amount) in [(90, 111), (365, 222)] {
+        warp(days, 4 * 3600 + 1800).await;
+        deployed.admin.send(own[1], vec![unym(amount * NYM)], "").await.unwrap();
+    }
+    server.catch_up(deployed.chain()).await;
+
+    server.cli(&format!("{} --since 2101-01-02 --until 2101-01-02 --csv own.csv", users(&deployed))).await.unwrap();
+    let file = |account: usize| folder.path().join(format!("own-{}.csv", own[account]));
+    let mut withdrawals = transfers(&file(0));
+    assert_eq!(withdrawals.len(), 5);
+    for [date, _, amount, hash] in (1..4).flat_map(|account| transfers(&file(account))) {
+        // Koinly merges them if the hashes are equal, and the withdrawal is not later.
+        let found = withdrawals.iter().position(|[sent, same, _, id]| (same, id) == (&amount, &hash) && *sent <= date);
+        withdrawals.remove(found.unwrap_or_else(|| panic!("{date} {amount} {hash} is not in {withdrawals:?}")));
+    }
+    assert!(withdrawals.is_empty(), "{withdrawals:?}");
+    for (account, gain) in [(0, deployed.holdings(own[0]).await.balance - 1_000_000_000_000), (1, 10_000_000)] {
+        assert_eq!(import(&[file(account), file(account)]), (gain, 0));
+    }
+
+    let prices = "snapped_at,price,market_cap,total_volume\n2101-01-02 00:00:00 UTC,0,0,0\n\
+                  2101-04-01 00:00:00 UTC,0.5,9,9\n2101-12-31 00:00:00 UTC,9,9,9\n2102-01-01 00:00:00 UTC,0.25,9,9\n";
+    fs::write(folder.path().join("nym-eur-max.csv"), prices).unwrap();
+    for (since, until, amount, value, unpriced) in [
+        ("2101-01-01", "2101-03-31", "10.000000", "0.000000", json!(["2101-01-02"])),
+        ("2101-04-01", "2101-06-30", "111.000000", "55.500000", json!([])),
+        ("2101-10-01", "2101-12-31", "222.000000", "55.500000", json!([])),
+        ("2102-01-01", "2102-03-31", "0.000000", "0.000000", json!([])),
+    ] {
+        let period = format!("--since {since} --until {until} --time-zone America/New_York");
+        let arguments = format!("{} {period} --prices nym-eur-max.csv", own[1]);
+        let text = server.cli(&arguments).await.unwrap();
+        let expected = [
+            format!("\nOther transfers: {amount}\n"),
+            format!("\nValue of other transfers: {value} EUR\n"),
+            "Prices are in EUR, from the column \"price\"".to_owned(),
+        ];
+        assert!(expected.iter().all(|line| text.contains(line)), "{text}");
+        let report: Value = server.cli(&format!("{arguments} -o json")).await.unwrap().parse().unwrap();
+        let values = &report["values"];
+        assert_eq!((&values["other_transfers"], &values["days_without_price"]), (&json!(value), &unpriced));
+    }
 }

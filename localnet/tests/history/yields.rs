@@ -120,3 +120,27 @@ async fn the_list_shows_what_nodes_have_paid_and_sorts_by_it() {
     assert_eq!((changes(&yields, 0), changes(&yields, 1)), (vec![(0, 0); 3], vec![(1, 1), (1, 0), (0, 0)]));
     assert_eq!((yields.nodes[0].days, yields.nodes[0].role_share), ([7, 10, 10], [Some(1.0), Some(0.8), Some(0.8)]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn standby_does_not_count_as_active() {
+    let (chain, folder) = (Chain::start(), tempfile::tempdir().unwrap());
+    let deployed = Deployed::new(&chain.rpc(), super::PUBLIC_MNEMONIC, &super::our_contracts(), 6).await;
+    // The sixth node is always on standby.
+    for (node, user) in (1..=6_u8).zip(&deployed.users) {
+        assert!(deployed.bond(user, [node; 32], 1000 * NYM, false).await);
+    }
+    chain.pass_days(&deployed, 5).await;
+    let server = Server::start(&deployed, folder.path().into(), "").await;
+    server.catch_up(deployed.chain()).await;
+    let mut yields: Value = server.get(ROUTE).await;
+    let shares = |at: usize| ["role_share", "active_share"].map(|key| yields["nodes"][at][key][0].as_f64().unwrap());
+    assert_eq!([shares(4), shares(5)], [[0.75, 0.75], [0.75, 0.0]]);
+
+    let table = list(folder.path(), &server.url, "--sort in-role").await.unwrap();
+    let with_share = Vec::from_iter(table.lines().filter(|row| row.contains(" 75 %")));
+    assert!(with_share.len() == 5 && with_share.iter().all(|row| !row.contains("standby")), "{table}");
+
+    // As release 0.3.0 answers.
+    yields["nodes"][0].as_object_mut().unwrap().remove("active_share");
+    assert_eq!(serde_json::from_value::<Yields>(yields).unwrap().nodes[0].active_share, [None; 3]);
+}

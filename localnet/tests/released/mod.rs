@@ -175,6 +175,8 @@ async fn downtime_becomes_one_epoch_wherever_the_last_run_stopped() {
     assert_eq!(interval(&network).await.epoch_length(), HOUR);
 
     // Stopped while the smoke test was unbonding a node.
+    fs::write(network.path("localnet-deployment.json"), r#"{"contract_versions": {}, "last_node_returns": true}"#)
+        .unwrap();
     network.mixnet_of(&network.accounts.delegators[1]).undelegate(5).await.unwrap();
     network.mixnet_of(&network.accounts.operators[4]).unbond_node().await.unwrap();
     let network = restart(network).await;

@@ -169,18 +169,17 @@ async fn a_client_buys_pays_our_gateway_and_asks_no_other_node() {
     network.discard().await.unwrap();
 }
 
-/// The node learns both the kind of contracts and the agent from the chain.
+/// The node learns both the kind of contracts and the agent from the chain. The agent tests as soon as it is authorised.
 async fn a_mixnode_returns_an_agents_repeated_header(network: &Localnet, upstream: &Network) {
     let (agent, key) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), SecretKey::generate(&mut OsRng));
     let mixnet_address = agent.local_addr().unwrap();
-    let bs58_x25519_noise = bs58::encode(key.public_key().to_bytes()).into_string();
-    let listing = ExecuteMsg::AuthoriseNetworkMonitor { mixnet_address, bs58_x25519_noise, noise_version: 1 };
-    network.monitors_admin().execute(&listing, Vec::new(), "").await.unwrap();
 
     let Sources { nym_apis, chain } = Sources::of(&upstream.details).unwrap();
-    let look = std::time::Duration::from_secs(1);
+    // The interval of production.
+    let look = std::time::Duration::from_secs(30);
     let config = Config { nym_apis, chain, look, loops_per_minute: 0, ..Config::local(Mode::Mixnode) };
     let node = Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap();
+    node.knows_network().await;
     let host: SignedHostInformation = mixnet_rig::directory::ask(node.http_address(), "host-information").await;
     let (sphinx, noise) = (host.data.keys.primary_x25519_sphinx_key, host.data.keys.x25519_versioned_noise.unwrap());
     let route = [node.mixnet_address(), mixnet_address].map(|address| Hop {
@@ -193,25 +192,24 @@ async fn a_mixnode_returns_an_agents_repeated_header(network: &Localnet, upstrea
     let packet = ReplyBlock::new(&plan, &mut OsRng).unwrap().into_packet(&[1; 16], PacketSize::Ack).unwrap().packet;
     let frame = Frame { rotation: KeyRotation::Unknown, packet: &packet }.to_bytes(FrameVersion::default()).unwrap();
 
+    let bs58_x25519_noise = bs58::encode(key.public_key().to_bytes()).into_string();
+    let listing = ExecuteMsg::AuthoriseNetworkMonitor { mixnet_address, bs58_x25519_noise, noise_version: 1 };
+    network.monitors_admin().execute(&listing, Vec::new(), "").await.unwrap();
+
     let mut stream = TcpStream::connect(node.mixnet_address()).await.unwrap();
     let mut sealer = dial(&mut stream, &key, &LinkKey::announced(1, noise.x25519_pubkey)).await.unwrap();
-    let send = eventually("the header passes a second time", async || {
-        let mut sealed = Vec::new();
-        sealer.seal(&frame, &mut sealed).unwrap();
-        stream.write_all(&sealed).await.unwrap();
-        node.counters().sent() > 1
-    });
+    let mut sealed = Vec::new();
+    sealer.seal(&frame.repeat(2), &mut sealed).unwrap();
+    stream.write_all(&sealed).await.unwrap();
+    let send = eventually("the header passes twice", async || node.counters().sent() == 2);
     let receive = async {
-        while let Ok((mut link, _)) = agent.accept().await {
-            // Until it has read the contract, a node of a test network calls without encryption.
-            if nym_node_links::answer(&mut link, &key).await.is_ok() {
-                drop(tokio::io::copy(&mut link, &mut tokio::io::sink()).await);
-            }
-        }
+        let (mut link, _) = agent.accept().await.unwrap();
+        nym_node_links::answer(&mut link, &key).await.unwrap();
+        tokio::io::copy(&mut link, &mut tokio::io::sink()).await
     };
     tokio::select! {
         () = send => {}
-        () = receive => panic!("the agent's port has failed"),
+        end = receive => panic!("the node has closed its link to the agent: {end:?}"),
     }
 }
 

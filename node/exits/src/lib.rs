@@ -21,4 +21,5 @@ pub use policy::{Policy, Refusal};
 #[cfg(feature = "internals")]
 pub mod internals {
     pub use crate::kernel::{Device, ROUTER_DEVICE, ThroughKernel, VPN_DEVICE};
+    pub use crate::policy::summary::open_ports;
 }

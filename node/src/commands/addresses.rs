@@ -35,12 +35,13 @@ pub(super) fn fill_in(settings: &mut Settings) {
     }
 }
 
-/// Fills in and checks the addresses of a node that starts. Returns a detector if they are to follow the machine's.
+/// Fills in and checks the addresses of a node that starts. Returns a detector if they are to follow the machine's; the caller
+/// then [records](record) them.
 pub(super) fn complete(settings: &mut Settings) -> anyhow::Result<Option<Detector>> {
     let (detector, is_given) = (Detector::new(settings), !settings.host.public_ips.is_empty());
     let detected = detector.detect();
     if !is_given {
-        settings.host.public_ips = record(settings, detected);
+        settings.host.public_ips = choose(settings, detected);
     } else if let Some(lost) = lost(&settings.host.public_ips, &detected, |ip| UdpSocket::bind((ip, 0)).is_ok()) {
         tracing::warn!(
             "this node announces {lost}, but the machine has {detected:?}: unless that address is forwarded here, \
@@ -93,7 +94,7 @@ fn recorded(settings: &Settings) -> Vec<IpAddr> {
 }
 
 /// Returns the addresses to announce. The last ones stay while there are none, as on a machine that is still booting.
-fn record(settings: &Settings, detected: Vec<IpAddr>) -> Vec<IpAddr> {
+fn choose(settings: &Settings, detected: Vec<IpAddr>) -> Vec<IpAddr> {
     let last = recorded(settings);
     if detected == last {
         return detected;
@@ -105,11 +106,18 @@ fn record(settings: &Settings, detected: Vec<IpAddr>) -> Vec<IpAddr> {
     if !last.is_empty() {
         tracing::warn!("this node's addresses have changed from {last:?} to {detected:?}: {BOND_ADVICE}");
     }
-    let text = serde_json::to_vec(&detected).expect("addresses are plain data");
+    detected
+}
+
+/// Records the addresses that were detected, for the next start.
+pub(super) fn record(settings: &Settings) {
+    if settings.host.public_ips == recorded(settings) {
+        return;
+    }
+    let text = serde_json::to_vec(&settings.host.public_ips).expect("addresses are plain data");
     if let Err(error) = write_public(&settings.files.path(FILE), &text) {
         tracing::warn!(%error, "cannot record the detected addresses");
     }
-    detected
 }
 
 /// A given address that the machine lacks, although it has a public one of that family. Earlier releases saved detected addresses
@@ -169,7 +177,11 @@ mod tests {
     fn each_start_takes_the_machines_address_unless_one_is_given() {
         let data = tempfile::tempdir().unwrap();
         let mut settings = Settings { files: NodeFiles::new(data.path()), ..Settings::default() };
-        let starts = [ips(&[]), ips(&[7]), ips(&[8]), ips(&[])].map(|detected| record(&settings, detected));
+        let starts = [ips(&[]), ips(&[7]), ips(&[8]), ips(&[])].map(|detected| {
+            settings.host.public_ips = choose(&settings, detected);
+            record(&settings);
+            settings.host.public_ips.clone()
+        });
         assert_eq!(starts, [ips(&[]), ips(&[7]), ips(&[8]), ips(&[8])]);
 
         (settings.host.public_ips, settings.debug.testnet) = (ips(&[9]), true);

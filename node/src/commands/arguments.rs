@@ -10,6 +10,7 @@ use nym_keyfiles::Secret;
 use url::Url;
 
 use super::exits::{ExitArguments, Kind};
+use super::naming::Naming;
 use super::settings::{Host, Modes, Settings};
 use super::vpn::VpnArguments;
 
@@ -118,6 +119,8 @@ pub(super) struct Arguments {
     /// The exits that run in this gateway [default: both with --mode exit-gateway, else none]
     #[arg(long, env = "NYMNODE_EXITS", value_enum, value_delimiter = ',')]
     exits: Vec<Kind>,
+    #[command(flatten)]
+    pub(super) naming: Naming,
     #[command(flatten)]
     exit: ExitArguments,
     #[command(flatten)]

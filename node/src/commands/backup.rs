@@ -1,26 +1,26 @@
-//! `nym-node backup` and `nym-node restore`. A backup is laid out as a node's folder, and is complete once it has `config.toml`.
+//! `nym-node backup` and `nym-node restore`.
 
-use std::io;
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, ensure};
 use clap::Args;
-use nym_keyfiles::internals::{
-    NETWORK_FILE, Restoration, ServerFolder, copy_private, create_private_folder, entries, sync_folder,
-};
+use nym_keyfiles::internals::{NewBackup, Restoration, Rule, Rules, ServerFolder, copy_private};
 use nym_keyfiles::{FileError, FileLock, failed, folder_of};
 use nym_node::NodeFiles;
 use nym_program::Format;
-use nym_program::internals::{OwnerGuard, SERVER_PARTS};
+use nym_program::internals::{OwnerGuard, SERVER_PARTS, repair_ownership};
 use serde_json::json;
 
+use super::files::{CONFIG_PATH, table, usual_table};
 use super::identity::{IDENTITY_FILE, identity};
-use super::payment::{ADDRESS_FILE, MNEMONIC_FILE, check_account};
-use super::settings::extra_file;
-use super::start_checks::{self, CLIENTS_FILE, LOCK_FILE, is_packet_file};
-use super::{Instance, run, upstream};
+use super::payment::{ADDRESS_FILE, MNEMONIC_FILE};
+use super::start_checks::{self, CLIENTS_FILE, LOCK_FILE};
+use super::{Instance, run};
 
-const CONFIG: &str = "config/config.toml";
+/// Bytes of the client database that are in memory while it is checked.
+const CHECK_CACHE: usize = 16 << 20;
 
 #[derive(Debug, Args)]
 pub(super) struct Backup {
@@ -42,6 +42,9 @@ pub(super) struct Restore {
     /// Replace the stopped node in the folder; its files move to `replaced-NUMBER` there
     #[arg(long)]
     replace: bool,
+    /// Check the backup in a temporary copy, and change nothing; the node may be running
+    #[arg(long)]
+    dry_run: bool,
 }
 
 impl Backup {
@@ -50,28 +53,25 @@ impl Backup {
             (self.instance.data()?, self.instance.config_file()?, std::path::absolute(&self.backup)?);
         let settings = start_checks::load(folder_of(&data), &file)?;
         identity(&settings.files)?;
-        if let Err(error) = check_account(&settings) {
-            tracing::warn!("the backup lacks the node's account, so keep the earlier ones: {error:#}");
-        }
         let is_inside = to.starts_with(&data) || to.starts_with(folder_of(&data).join("config"));
-        if is_inside || !entries(&to)?.is_empty() {
-            return Err(refused("write", &to, "choose an empty folder outside the node's config and data").into());
-        }
+        let taken = || refused("write", &to, "choose an empty folder outside the node's config and data");
+        ensure!(!is_inside, taken());
         let lock = FileLock::try_new(&data.join(LOCK_FILE))?;
         ensure!(
             lock.is_some() || self.without_clients || !data.join(CLIENTS_FILE).exists(),
             "the client database of a running gateway cannot be copied: stop the node, or pass --without-clients"
         );
-        // With an incomplete journal, a Sphinx key would let packets be replayed.
-        let is_omitted = |name: &str| {
-            (lock.is_none() && is_packet_file(name)) || (self.without_clients && name.starts_with("clients."))
+        let is_omitted = |name: &OsStr, rules: Rules| {
+            (lock.is_none() && rules.contains(&Rule::Volatile))
+                || (self.without_clients && name.to_string_lossy().starts_with("clients."))
         };
-        if let Err(error) = copy_node(&settings.files, &file, &to, is_omitted) {
-            // It holds secrets.
-            for part in SERVER_PARTS {
-                let _absent = std::fs::remove_dir_all(to.join(part));
-            }
-            return Err(error.into());
+        let (backup, files) = (NewBackup::begin(&to)?.ok_or_else(taken)?, table(&settings.files, &file));
+        backup.copy(&files, is_omitted)?;
+        copy_private(&file, &backup.config_file())?;
+        backup.finish()?;
+        files.log_others();
+        if let Err(error) = start_checks::check_copy(&to, &to.join(CONFIG_PATH)) {
+            tracing::warn!("a restore may refuse this backup, so keep the earlier ones: {error:#}");
         }
         output.print(
             format!(
@@ -88,72 +88,102 @@ impl Backup {
 impl Restore {
     pub(super) fn run(self, output: Format) -> anyhow::Result<()> {
         let file = self.instance.config_file()?;
-        let folder = file.ancestors().nth(2).filter(|_| file.ends_with(CONFIG));
+        let folder = file.ancestors().nth(2).filter(|_| file.ends_with(CONFIG_PATH));
         let folder = folder.context("a backup is restored to a node's folder: pass it with --folder")?;
-        let (data, _owner) = (folder.join("data"), OwnerGuard::new(folder, &SERVER_PARTS));
-        let (saved, saved_file) = (NodeFiles::new(self.backup.join("data")), self.backup.join(CONFIG));
+        let _owner = OwnerGuard::new(folder, &SERVER_PARTS);
+        let (saved, saved_file) = (NodeFiles::new(self.backup.join("data")), self.backup.join(CONFIG_PATH));
         if !saved_file.try_exists().map_err(failed("read", &saved_file))? || !saved.path(IDENTITY_FILE).exists() {
-            let reason = "it is not a backup of a node, which has config/config.toml and data/ed25519_identity";
+            let reason =
+                "it lacks config/config.toml or data/ed25519_identity, so it is damaged, or not a backup of a node";
             return Err(refused("restore", &self.backup, reason).into());
         }
         nym_node::FOLDER_FORMAT.check(saved.folder())?;
         let key = identity(&saved)?.verifying_key();
-        if !self.replace && (file.exists() || !entries(&data)?.is_empty()) {
+
+        let restoration = Restoration::begin(folder, &SERVER_PARTS, self.dry_run)?;
+        let data = folder.join("data");
+        let files = usual_table(&data);
+        if !self.replace && !self.dry_run && (file.exists() || !files.contents("data", &data)?.is_empty()) {
             return Err(refused("restore to", folder, "it holds a node: stop that, and pass --replace").into());
         }
-        let _lock = data.exists().then(|| run::lock(&data)).transpose()?;
+        let _lock = (!self.dry_run && data.join(LOCK_FILE).exists()).then(|| run::lock(&data)).transpose()?;
         let is_same_node = identity(&NodeFiles::new(&data)).ok().is_none_or(|own| own.verifying_key() == key);
+        let has_hashes = self.stage(&restoration, is_same_node)?;
+        let earlier = match self.dry_run {
+            true => Vec::new(),
+            false => restoration.commit(&files, || repair_ownership(folder, &SERVER_PARTS))?,
+        };
 
-        let restoration = Restoration::begin(folder)?;
-        copy_node(&saved, &saved_file, &restoration.staging(), |_| false)?;
-        // The account may be younger than the backup.
-        let mut kept = vec![CLIENTS_FILE, NETWORK_FILE];
-        if [MNEMONIC_FILE, ADDRESS_FILE].iter().all(|name| !saved.path(name).exists()) {
-            kept.extend([MNEMONIC_FILE, ADDRESS_FILE]);
+        let (identity, folder) = (bs58::encode(key).into_string(), folder.to_string_lossy());
+        let earlier: Vec<_> = earlier.iter().map(|place| place.to_string_lossy()).collect();
+        let mut text = match self.dry_run {
+            true => format!(
+                "{identity} can be restored to {folder}, with --replace if that holds a node; nothing was changed"
+            ),
+            false => format!("restored {identity} to {folder}\nnever run two copies of a node"),
+        };
+        if !earlier.is_empty() {
+            text += &format!("\nthe earlier files are in {}: delete them once the node works", earlier.join(" and "));
         }
-        let is_kept = |name: &str| is_same_node && (kept.contains(&name) || is_packet_file(name));
-        let earlier = restoration.finish(&SERVER_PARTS, is_kept)?;
-        // The inventory also tells that the paths in an upstream node's configuration mean this copy.
-        ServerFolder::new(&data, Some(file.as_path())).record(&[(IDENTITY_FILE, data.join(IDENTITY_FILE).as_path())]);
-
-        let identity = bs58::encode(key).into_string();
-        let mut text = format!("restored {identity} to {}\nnever run two copies of a node", folder.display());
-        if let Some(earlier) = &earlier {
-            text += &format!("\nthe earlier files are in {}: delete them once the node works", earlier.display());
-        }
-        let earlier = earlier.as_deref().map(Path::to_string_lossy);
-        output.print(text, &json!({ "identity": identity, "folder": folder.to_string_lossy(), "replaced": earlier }));
+        let json = json!({
+            "identity": identity,
+            "folder": folder,
+            "replaced": earlier.first(),
+            "replaced_folders": earlier,
+            "has_hashes": has_hashes,
+            "dry_run": self.dry_run,
+        });
+        output.print(text, &json);
         Ok(())
+    }
+
+    /// Fills the staged copy and checks it. Returns whether the backup has a list of hashes.
+    fn stage(&self, restoration: &Restoration, is_same_node: bool) -> Result<bool, FileError> {
+        let stage = restoration.staged();
+        let (data, file) = (stage.join("data"), stage.join(CONFIG_PATH));
+        let files = usual_table(&data);
+        let has_hashes = restoration.copy_from(&self.backup, &files)?;
+        let refusal = |error: anyhow::Error| restoration.refusal(&self.backup, format!("{error:#}"));
+        if !has_hashes {
+            check_clients(&data.join(CLIENTS_FILE)).map_err(refusal)?;
+        }
+        // The inventory also tells that the paths in an upstream node's configuration mean this copy.
+        let record = || files.record(&ServerFolder::new(&data, Some(file.as_path())));
+        record();
+        // The two files of an account come from one side.
+        let account = [MNEMONIC_FILE, ADDRESS_FILE];
+        let has_account = account.iter().any(|name| data.join(name).exists());
+        restoration.keep(&files, |name| is_same_node && !(has_account && account.iter().any(|file| name == *file)))?;
+        while let Err(error) = start_checks::check_copy(&stage, &file) {
+            let Some(link) = kept_file_in(&format!("{error:#}"), &data) else { return Err(refusal(error)) };
+            let name = link.file_name().unwrap_or_default().display();
+            tracing::warn!(
+                "the backup lacks data/{name}, and the node's own is damaged: it goes with the earlier files"
+            );
+            fs::remove_file(&link).map_err(failed("remove", &link))?;
+        }
+        record();
+        Ok(has_hashes)
     }
 }
 
-/// Keys that an upstream node's configuration puts elsewhere get their usual names in the copy.
-fn copy_node(files: &NodeFiles, file: &Path, to: &Path, is_omitted: impl Fn(&str) -> bool) -> Result<(), FileError> {
-    let (data, config) = (to.join("data"), to.join(CONFIG));
-    create_private_folder(&data)?;
-    for name in entries(files.folder())? {
-        if name != LOCK_FILE && !is_omitted(&name.to_string_lossy()) {
-            copy_private(&files.folder().join(&name), &data.join(&name))?;
-        }
+/// The link in the staged `data`, to one of the node's own files, that an error names.
+fn kept_file_in(error: &str, data: &Path) -> Option<PathBuf> {
+    let entries = data.read_dir().ok()?.flatten().map(|entry| entry.path());
+    // One name can be the beginning of another, which sorts after it.
+    entries.filter(|path| path.is_symlink() && error.contains(&*path.to_string_lossy())).max()
+}
+
+/// Compares every page of a staged client database with its checksum.
+fn check_clients(file: &Path) -> anyhow::Result<()> {
+    if !file.exists() {
+        return Ok(());
     }
-    for name in upstream::usual_names().filter(|name| !is_omitted(name)) {
-        if files.path(name) != files.folder().join(name) {
-            copy_private(&files.path(name), &data.join(name))?;
-        }
-    }
-    sync_folder(&data)?;
-    create_private_folder(folder_of(&config))?;
-    // The folder of a file that --config-file names may hold anything.
-    if file.ends_with(CONFIG) {
-        for name in entries(folder_of(file))?.iter().filter(|name| *name != "config.toml") {
-            copy_private(&file.with_file_name(name), &config.with_file_name(name))?;
-        }
-    }
-    copy_private(&extra_file(file), &extra_file(&config))?;
-    let incomplete = config.with_extension("incomplete");
-    copy_private(file, &incomplete)?;
-    std::fs::rename(&incomplete, &config).map_err(failed("write", &config))?;
-    sync_folder(folder_of(&config))
+    // redb panics at some kinds of damage.
+    let checked =
+        std::panic::catch_unwind(|| redb::Builder::new().set_cache_size(CHECK_CACHE).open(file)?.check_integrity());
+    let checked = checked.map_err(|_| anyhow!("it cannot be read")).and_then(|checked| Ok(checked?));
+    checked.map(drop).with_context(|| format!("{} is damaged", file.display()))
 }
 
 fn refused(action: &'static str, path: &Path, reason: &'static str) -> FileError {

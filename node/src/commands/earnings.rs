@@ -1,5 +1,6 @@
 //! `nym-node earnings`: what has become of the gateway's tickets.
 
+use std::io::Write;
 use std::time::Duration;
 
 use cosmwasm_std::{Coin, Decimal};
@@ -13,10 +14,15 @@ use super::settings::Settings;
 
 /// For the chain to tell the balance; after that the last known one is shown.
 const BALANCE_TIMEOUT: Duration = Duration::from_secs(3);
+const NOT_REWARDS: &str = "note: this is the income from clients' tickets only; `nym-cli mixnet query node OWNER` shows the \
+     rewards for the node's roles";
 
 pub(super) async fn show(settings: &Settings, output: Format) -> anyhow::Result<()> {
     let earnings = read(settings).await?;
     output.print(table(&earnings), &serde_json::to_value(&earnings)?);
+    if output == Format::Text {
+        let _closed = writeln!(std::io::stderr(), "{NOT_REWARDS}");
+    }
     Ok(())
 }
 

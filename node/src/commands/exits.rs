@@ -272,7 +272,7 @@ impl Providers {
 
 /// A quarter of what the process may open, for each exit and for the VPN: the rest is for the node's links and clients.
 pub(super) fn share_of_files() -> Option<usize> {
-    nym_admission::most_files(&std::fs::read_to_string("/proc/self/limits").unwrap_or_default()).map(|files| files / 4)
+    nym_io::open_files::limit().map(|files| files / 4)
 }
 
 /// Whether this process can use one of the devices of `nym-node-forwarding`. Another node on the machine may have it.

@@ -13,7 +13,7 @@ use url::Url;
 
 use super::settings::{Mixnet, Settings};
 
-#[derive(Debug, Default, Args)]
+#[derive(Clone, Debug, Default, Args)]
 pub(super) struct NetworkArguments {
     /// Env file with the network's endpoints and contract addresses
     #[arg(short, long, global = true, env = "NYMNODE_CONFIG_ENV_FILE_ARG", value_name = "FILE")]

@@ -88,11 +88,27 @@ pub(super) fn tickets(
     if let Some(given) = given {
         keep(given.expose().trim(), settings)?;
     }
-    let enforce_zk_nyms = settings.gateway_tasks.enforce_zk_nyms;
+    let Some(network) = ticket_network(settings, network)? else { return Ok(None) };
+    let signer = connect(settings, network, credential)?;
+    let debug = settings.debug;
+    Ok(Some(Tickets {
+        quorum: QuorumContracts::of(network, signer)?,
+        enforce_zk_nyms: settings.gateway_tasks.enforce_zk_nyms,
+        chain_time: debug.chain_time,
+        known_keys: Vec::new(),
+        accept_payments_without_coin_index_proof: debug.accept_payments_without_coin_index_proof,
+    }))
+}
+
+/// The network whose tickets a node with these settings takes, if any. It writes nothing.
+pub(super) fn ticket_network<'n>(
+    settings: &Settings,
+    network: Option<&'n Network>,
+) -> anyhow::Result<Option<&'n Network>> {
     let has_quorum = |network: &&Network| network.details.contracts.ecash_contract_address.is_some();
     let network = match network.filter(has_quorum) {
         Some(network) if settings.modes.entry => network,
-        None if settings.modes.entry && enforce_zk_nyms => {
+        None if settings.modes.entry && settings.gateway_tasks.enforce_zk_nyms => {
             bail!(
                 "tickets need a network with an ecash contract: pass one with --config-env-file, or remove \
                  --enforce-zk-nyms"
@@ -100,18 +116,11 @@ pub(super) fn tickets(
         }
         _ => return Ok(None),
     };
-    let signer = connect(settings, network, credential)?;
     let debug = settings.debug;
     if !debug.testnet && (debug.chain_time || debug.accept_payments_without_coin_index_proof) {
         bail!("debug.chain_time and debug.accept_payments_without_coin_index_proof are for test networks: remove them");
     }
-    Ok(Some(Tickets {
-        quorum: QuorumContracts::of(network, signer)?,
-        enforce_zk_nyms,
-        chain_time: debug.chain_time,
-        known_keys: Vec::new(),
-        accept_payments_without_coin_index_proof: debug.accept_payments_without_coin_index_proof,
-    }))
+    Ok(Some(network))
 }
 
 /// The client of a node that takes no tickets, after [`tickets`] has stored the `given` words. Such a node also runs without one.

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::bail;
-pub(super) use file::extra_file;
+pub(super) use file::{edit, extra_file};
 use nym_admission::AddressRange;
 use nym_input::{check_host, country, quote};
 use nym_keyfiles::settings::{self, SettingsError};

@@ -1,28 +1,27 @@
 //! What a start checks before it uses the network, and what it records in the folder for the next one.
 
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
-use nym_keyfiles::internals::{ServerFolder, entries};
+use nym_keyfiles::internals::{FolderError, Rule, ServerFolder};
 use nym_keyfiles::settings::SettingsError;
 use nym_keyfiles::{KeyFileError, failed, folder_of};
 use nym_network::Network;
-use nym_node::{Earnings, NodeFiles, NodeKeys};
+use nym_node::{Earnings, NodeError, NodeFiles, NodeKeys};
 use nym_program::internals::{SERVER_PARTS, check_access, repair_ownership};
+use nyxd_client::ClientError;
 use tracing::subscriber::{NoSubscriber, with_default};
 
+use super::files::{CONFIG_FILE, EXTRA_FILE, LINK_FILE, table, usual_table};
 use super::identity::{IDENTITY_FILE, identity};
 use super::network::NetworkArguments;
-use super::payment::{Accounts, MNEMONIC_FILE, check_account};
+use super::payment::{Accounts, check_account};
 use super::settings::{Settings, description, extra_file};
 use super::{Missing, data_folder};
 
 pub(super) const LOCK_FILE: &str = "lock";
 pub(super) const CLIENTS_FILE: &str = "clients.redb";
-const CONFIG_FILE: &str = "config.toml";
-const EXTRA_FILE: &str = "config.extra.toml";
-const LINK_FILE: &str = "x25519_noise";
-const JOURNAL_PREFIX: &str = "seen_packets_";
 
 /// The context of a mistake that the arguments of `run` can correct.
 #[derive(Debug, thiserror::Error)]
@@ -35,8 +34,34 @@ struct SavedSettings;
 pub(super) fn check_start(folder: &Path, file: &Path, choice: &NetworkArguments) -> anyhow::Result<()> {
     with_default(NoSubscriber::default(), || {
         let settings = load(folder, file)?;
-        check_files(folder, &settings)?;
+        check_files(folder, file, &settings)?;
         check_settings(settings, choice).context(SavedSettings)
+    })
+}
+
+/// Checks all files of a backup or a staged copy. A start's arguments may change the modes and the other settings, so those are left.
+pub(super) fn check_copy(folder: &Path, file: &Path) -> anyhow::Result<()> {
+    with_default(NoSubscriber::default(), || {
+        let settings = load(folder, file)?;
+        check_files(folder, file, &settings)?;
+        check_gateway_files(&settings)
+    })
+}
+
+/// Whether an error of [`check_start`] is about a stored file that is lost or damaged, which a restore would bring back.
+pub(super) fn is_lost_or_damaged(error: &anyhow::Error) -> bool {
+    // The settings also name files that are not the node's.
+    let is_own_file = !error.is::<SavedSettings>();
+    error.chain().any(|cause| {
+        let system = cause.downcast_ref::<io::Error>();
+        matches!(system.and_then(FolderError::of), Some(FolderError::Lost(_)))
+            || (is_own_file && system.is_some_and(|error| error.kind() == ErrorKind::InvalidData))
+            || matches!(cause.downcast_ref(), Some(KeyFileError::Content { .. }))
+            || matches!(cause.downcast_ref(), Some(ClientError::Mnemonic { .. }))
+            || matches!(
+                cause.downcast_ref(),
+                Some(NodeError::Key(KeyFileError::Content { .. }) | NodeError::PacketKey { .. })
+            )
     })
 }
 
@@ -49,7 +74,7 @@ pub(super) fn before_start(data: &Path, file: &Path, is_init: bool, denies_init:
     }
     // `check_new_settings` decides whether the arguments may replace the file.
     if !denies_init && matches!(file.try_exists(), Ok(false)) && (has_keys(data) || server.has_had(IDENTITY_FILE)) {
-        return check_files(folder, &Settings { files: NodeFiles::new(data), ..Settings::default() });
+        return check_files(folder, file, &Settings { files: NodeFiles::new(data), ..Settings::default() });
     }
     let Err(error) = check_start(folder, file, &NetworkArguments::default()) else { return Ok(()) };
     match error.downcast_ref::<Missing>() {
@@ -112,13 +137,7 @@ pub(super) fn record(saved: &Settings, file: &Path, network: Option<&Network>) {
     if let Ok(names) = saved.chosen() {
         server.record_settings(&names);
     }
-    server.record(&[
-        (CONFIG_FILE, file),
-        (EXTRA_FILE, extra_file(file).as_path()),
-        (IDENTITY_FILE, files.path(IDENTITY_FILE).as_path()),
-        (LINK_FILE, files.path(LINK_FILE).as_path()),
-        (MNEMONIC_FILE, files.path(MNEMONIC_FILE).as_path()),
-    ]);
+    table(files, file).record(&server);
     if let Some(network) = network {
         // An operator's own variables may be secrets.
         let mut network = network.clone();
@@ -142,8 +161,8 @@ pub(super) fn load(folder: &Path, file: &Path) -> anyhow::Result<Settings> {
     let data = data_folder(file)?;
     let server = ServerFolder::new(&data, Some(file));
     // A node may have had an empty file from its first start on.
-    server
-        .check_not_lost(CONFIG_FILE, file, || !file.exists() && names(&data).iter().any(|name| is_packet_file(name)))?;
+    let has_run = || !usual_table(&data).paths(Rule::Volatile).is_empty();
+    server.check_not_lost(CONFIG_FILE, file, || !file.exists() && has_run())?;
     server.check_not_lost(EXTRA_FILE, &extra_file(file), || false)?;
     ensure!(!matches!(file.try_exists(), Ok(false)), Missing::Node(folder.to_owned()));
     let settings = Settings::load(file, &data)?;
@@ -153,17 +172,11 @@ pub(super) fn load(folder: &Path, file: &Path) -> anyhow::Result<Settings> {
     Ok(settings)
 }
 
-/// Whether it is the name of a Sphinx key or of its replay journal. Only a node that has run has those.
-pub(super) fn is_packet_file(name: &str) -> bool {
-    name.starts_with(JOURNAL_PREFIX)
-        || name.strip_prefix("x25519_sphinx_").is_some_and(|rotation| rotation.parse::<u32>().is_ok())
-}
-
-fn check_files(folder: &Path, settings: &Settings) -> anyhow::Result<()> {
-    let (files, data) = (&settings.files, settings.files.folder());
-    let mut written = vec![data.to_owned(), data.join(LOCK_FILE)];
-    written.extend(settings.modes.entry.then(|| data.join(CLIENTS_FILE)));
-    written.extend(names(data).iter().filter(|name| name.starts_with(JOURNAL_PREFIX)).map(|name| data.join(name)));
+fn check_files(folder: &Path, file: &Path, settings: &Settings) -> anyhow::Result<()> {
+    let files = &settings.files;
+    let mut written = vec![files.folder().to_owned()];
+    written.extend(table(files, file).paths(Rule::Written));
+    written.retain(|path| settings.modes.entry || !path.ends_with(CLIENTS_FILE));
     check_access(folder, &written).map_err(failed("use", folder))?;
 
     let identity_file = files.path(IDENTITY_FILE);
@@ -190,18 +203,18 @@ fn check_settings(mut settings: Settings, choice: &NetworkArguments) -> anyhow::
     }
     Accounts::of(&settings, None)?;
     if settings.modes.entry {
-        check_account(&settings)?;
-        Earnings::read(&settings.files.path(CLIENTS_FILE))?;
+        check_gateway_files(&settings)?;
     }
     settings.config().map(drop)
 }
 
-fn has_keys(data: &Path) -> bool {
-    names(data).iter().any(|name| ["ed25519_", "x25519_", "clients."].iter().any(|start| name.starts_with(start)))
+fn check_gateway_files(settings: &Settings) -> anyhow::Result<()> {
+    check_account(settings)?;
+    Ok(Earnings::read(&settings.files.path(CLIENTS_FILE)).map(drop)?)
 }
 
-fn names(data: &Path) -> Vec<String> {
-    entries(data).unwrap_or_default().into_iter().filter_map(|name| name.into_string().ok()).collect()
+fn has_keys(data: &Path) -> bool {
+    !usual_table(data).paths(Rule::Identifying).is_empty()
 }
 
 #[cfg(test)]
@@ -212,6 +225,7 @@ mod tests {
     use std::os::unix::fs::{MetadataExt, chown};
 
     use super::*;
+    use crate::commands::payment::MNEMONIC_FILE;
 
     #[test]
     fn only_a_client_database_that_the_node_has_had_is_lost() {
@@ -237,8 +251,10 @@ mod tests {
         for name in [IDENTITY_FILE, LINK_FILE, MNEMONIC_FILE, CLIENTS_FILE, "description.toml", "x25519_sphinx_0"] {
             let (path, content) = (data.join(name), fs::read(data.join(name)));
             fs::write(&path, "damaged ".repeat(1024)).unwrap();
-            let error = format!("{:#}", check_start(folder, &file, &NetworkArguments::default()).unwrap_err());
-            assert!(error.contains(name), "{name}: {error}");
+            let error = check_start(folder, &file, &NetworkArguments::default()).unwrap_err();
+            assert!(format!("{error:#}").contains(name), "{name}: {error:#}");
+            // The others have remedies of their own.
+            assert_eq!(is_lost_or_damaged(&error), ![CLIENTS_FILE, "description.toml"].contains(&name), "{name}");
             content.map_or_else(|_| fs::remove_file(&path), |content| fs::write(&path, content)).unwrap();
         }
 

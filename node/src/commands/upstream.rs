@@ -31,6 +31,7 @@ const FILES: [(&str, &str); 18] = [
     ("service_providers.storage_paths.authenticator.private_ed25519_identity_key_file", "ed25519_auth_identity"),
     ("service_providers.storage_paths.authenticator.private_x25519_diffie_hellman_key_file", "x25519_auth_dh"),
 ];
+const BRIDGE_KEY: &str = "gateway_tasks.storage_paths.bridge_client_params";
 /// Endings of keys that name a file which this node does not need and leaves alone.
 const UNNEEDED_FILES: [&str; 6] = [
     "clients_storage",
@@ -118,7 +119,7 @@ impl Review {
                 (false, true) => self.obstacles.push(format!("{key} cannot be honoured, so remove it: {reason}")),
                 (false, false) => self.warnings.push(format!("{key} has no effect: {reason}")),
             }
-        } else if key == "gateway_tasks.storage_paths.bridge_client_params" {
+        } else if key == BRIDGE_KEY {
             self.bridge_file = value.as_str().filter(|path| !path.is_empty()).map(PathBuf::from);
         } else if key == "directory.enabled" {
             self.skips_directory = value.as_bool() == Some(false);
@@ -164,6 +165,11 @@ impl Review {
 /// The usual names of the files that a configuration can put elsewhere.
 pub(super) fn usual_names() -> impl Iterator<Item = &'static str> {
     FILES.into_iter().map(|(_, name)| name)
+}
+
+/// The keys that name a file which this node uses.
+pub(super) fn path_keys() -> impl Iterator<Item = &'static str> {
+    FILES.into_iter().map(|(key, _)| key).chain([BRIDGE_KEY])
 }
 
 /// The value of a key that is written with its sections.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use nym_io::clock;
+use nym_io::supervisor::idle;
 use tokio::sync::mpsc;
 use tokio::time::sleep_until;
 
@@ -42,7 +43,7 @@ pub(crate) async fn release(
     data_plane: Arc<DataPlane>,
 ) {
     let waiting = |arrival: &Arrival| arrival.message.filter(|id| clients.is_waiting(*id));
-    let mut next = arrivals.recv().await;
+    let mut next = idle(arrivals.recv()).await;
     while let Some(first) = &next {
         sleep_until((first.at + GRACE + GROUP).into()).await;
         let (now, mut group) = (clock::now(), Vec::new());
@@ -61,7 +62,7 @@ pub(crate) async fn release(
             count,
         );
         if next.is_none() {
-            next = arrivals.recv().await;
+            next = idle(arrivals.recv()).await;
         }
     }
 }

@@ -194,7 +194,10 @@ impl Connection {
     async fn answer(&mut self, message: Message) -> Result<bool, Error> {
         let incoming = match &message {
             Message::Text(text) => Incoming::Text(text),
-            Message::Binary(frame) => Incoming::Binary(frame),
+            Message::Binary(frame) => {
+                self.session.recognise_agent().await;
+                Incoming::Binary(frame)
+            }
             Message::Pong(echo) => {
                 if let Ok(count) = echo[..].try_into() {
                     self.session.confirm(u64::from_be_bytes(count));

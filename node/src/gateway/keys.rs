@@ -11,7 +11,6 @@ use nyxd_client::dkg::Dkg;
 use nyxd_client::internals::Watcher;
 use nyxd_client::{QueryClient, parse_address};
 use tokio::sync::{Mutex, Notify, watch};
-use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::gateway::store::Store;
@@ -51,16 +50,17 @@ impl Keys {
         Self { dkg, store, accepted, read: Mutex::default(), requested: Notify::new(), followed }
     }
 
-    /// Follows them for the relay of a gateway that takes no tickets. `None` on a network without a quorum.
-    pub(crate) async fn spawn(network: &NymNetworkDetails, store: Store, tasks: &mut JoinSet<()>) -> Option<Arc<Self>> {
+    /// For the relay of a gateway that takes no tickets, with the arguments for [`Self::follow`]. `None` on a network without a quorum.
+    pub(crate) async fn for_relay(
+        network: &NymNetworkDetails,
+        store: Store,
+    ) -> Option<(Arc<Self>, (Watcher, Duration))> {
         let contract = network.contracts.coconut_dkg_contract_address.as_deref()?;
         let chain = QueryClient::from_network(&network.clone().into()).ok()?;
         let contract = parse_address(contract, chain.prefix()).ok()?;
         let watcher = crate::network::watcher(&chain, POLL_INTERVAL);
         let keys = Arc::new(Self::new(Dkg::new(chain, contract), store, Vec::new()).await);
-        let followed = keys.clone();
-        tasks.spawn(async move { followed.follow(&watcher, POLL_INTERVAL).await });
-        Some(keys)
+        Some((keys, (watcher, POLL_INTERVAL)))
     }
 
     pub(super) fn accepted(&self) -> Generations {
@@ -80,7 +80,7 @@ impl Keys {
         self.accepted.borrow().is_empty() && self.followed.borrow().1
     }
 
-    pub(super) async fn follow(&self, watcher: &Watcher, interval: Duration) {
+    pub(crate) async fn follow(&self, watcher: &Watcher, interval: Duration) {
         let mut changes = watcher.changes([self.dkg.address()]);
         loop {
             let began = clock::now();

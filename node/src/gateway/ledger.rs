@@ -38,6 +38,8 @@ pub(crate) struct Ledger {
     payments: BTreeMap<SerialNumber, Vec<u8>>,
     signers: signers::Signers,
     batch: Option<Batch>,
+    /// Batches whose proposals have passed and wait for the chain.
+    deferred: Vec<Batch>,
     totals: Totals,
     /// `None` without a database.
     unwritten: Option<changes::Unwritten>,
@@ -211,7 +213,7 @@ impl Ledger {
             taken: waiting + paid + lost,
             waiting,
             unconfirmed: self.unconfirmed,
-            requested: self.batch.as_ref().map_or(0, |batch| batch.serials.len() as u64),
+            requested: self.requested() as u64,
             paid,
             lost,
             lost_by_reason: Loss::NAMES.into_iter().map(str::to_owned).zip(losses).collect(),

@@ -16,6 +16,7 @@ use futures::stream::FuturesUnordered;
 use nym_api_requests::{Clock, ProviderClient, SpentTickets};
 use nym_ecash::verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory};
 use nym_ecash::{CoinIndexProof, CredentialSpendingData, PreparedKey, SerialNumber};
+use nym_io::supervisor::idle;
 use nym_node_requests::{GatewayMessage, TypedError};
 use nym_packets::Identity;
 use nyxd_client::AccountId;
@@ -24,7 +25,6 @@ use nyxd_client::internals::Watcher;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use tokio::sync::{Semaphore, watch};
-use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::clients::Clients;
@@ -215,14 +215,19 @@ impl Payments {
         }
     }
 
-    /// Starts the tasks, none of which ends.
-    pub(crate) fn spawn(self: &Arc<Self>, tasks: &mut JoinSet<()>) {
-        let payments = self.clone();
-        tasks.spawn(async move { payments.keys.follow(&payments.watcher, payments.pace.keys).await });
-        tasks.spawn(self.clone().follow_spent_tickets());
-        tasks.spawn(self.clone().send_lookups());
-        tasks.spawn(presenting::run(self.clone()));
-        tasks.spawn(payouts::run(self.clone()));
+    /// Presents the tickets to the signers.
+    pub(crate) async fn present_tickets(self: Arc<Self>) {
+        presenting::run(self).await;
+    }
+
+    /// Has the tickets paid out.
+    pub(crate) async fn collect_payouts(self: Arc<Self>) {
+        payouts::run(self).await;
+    }
+
+    /// The watcher of the chain, and the pause between two checks of the quorum's keys.
+    pub(crate) fn key_schedule(&self) -> (Watcher, Duration) {
+        (self.watcher.clone(), self.pace.keys)
     }
 
     /// Fails if no ticket could be verified now. A client that has not shown its ticket can still take it elsewhere.
@@ -324,9 +329,9 @@ impl Payments {
     }
 
     /// Follows what is spent at other gateways.
-    async fn follow_spent_tickets(self: Arc<Self>) {
+    pub(crate) async fn follow_spent_tickets(self: Arc<Self>) {
         let (mut keys, mut spent) = (self.keys.subscribe(), self.spent.clone());
-        while keys.wait_for(|generations| !generations.is_empty()).await.is_ok() {
+        while idle(keys.wait_for(|generations| !generations.is_empty())).await.is_ok() {
             if let (Some(current), Ok(today)) = (self.keys.accepted().first(), self.clock.today().await) {
                 *self.spent_deadline.lock() = Instant::now() + SPENT_TIMEOUT;
                 let refreshing = self.refreshing.lock().await;

@@ -1,7 +1,9 @@
 //! Relaying clients' connections to the network's servers (`docs/protocol/relay.md`).
 
 mod limits;
+mod places;
 mod servers;
+mod source_ports;
 mod tunnel;
 
 use std::net::{IpAddr, SocketAddr};
@@ -14,7 +16,7 @@ use nym_exits::policy::{ExitPolicy, Policy};
 use nym_io::net::TcpStream;
 use nym_network::NymNetworkDetails;
 use nyxd_client::fronting::lookup;
-use nyxd_client::internals::{RELAY_HEADER, RELAY_PATH, is_local_network};
+use nyxd_client::internals::{RELAY_HEADER, RELAY_PATH, is_local_network, listed_servers};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::{sleep, timeout};
 use tokio_tungstenite::tungstenite::handshake::machine::TryParse as _;
@@ -91,7 +93,11 @@ impl Relay {
     ) -> Self {
         // A localnet lists its gateways only after they have started.
         let is_on_loopback = bound.is_loopback() && own_addresses.iter().all(IpAddr::is_loopback);
-        let (listed, is_local) = (servers::listed(network), is_on_loopback || is_local_network(&network.gateways()));
+        let is_local = is_on_loopback || is_local_network(&network.gateways());
+        if !is_local {
+            source_ports::check_system_range();
+        }
+        let listed = listed_servers(network).cloned().collect();
         Self { listed, keys, is_local, own_addresses, limits: Limits::new(), counters }
     }
 
@@ -105,7 +111,10 @@ impl Relay {
             Ok((response, tunnel, server)) => {
                 let _open = self.counters.relayed.guard();
                 if respond(&mut client, response).await {
-                    tunnel.carry(client, server).await;
+                    tokio::select! {
+                        () = tunnel.carry(client, server) => {}
+                        () = tunnel.allowance.evicted() => self.counters.relay.0.drop("evicted"),
+                    }
                 }
             }
             Err(refusal) => {
@@ -126,7 +135,7 @@ impl Relay {
         if self.is_local && !request.headers().get(ORIGIN).is_none_or(is_of_this_machine) {
             return Err(Refusal::NotAllowed);
         }
-        let mut allowance = self.limits.admit(client_behind(peer, request.headers())).ok_or(Refusal::OverLimit)?;
+        let allowance = self.limits.admit(client_behind(peer, request.headers())).ok_or(Refusal::OverLimit)?;
         let mut transport = self.transport(&destination);
         if transport.is_none()
             && let Some(keys) = &self.keys
@@ -166,7 +175,7 @@ impl Relay {
 
 async fn attempt((address, earlier): (SocketAddr, u32)) -> std::io::Result<TcpStream> {
     sleep(ATTEMPT_DELAY * earlier).await;
-    TcpStream::connect(address).await
+    source_ports::connect(address).await
 }
 
 /// tungstenite's own handshake cannot wait for the server between the request and the response.

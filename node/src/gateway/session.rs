@@ -111,6 +111,21 @@ impl Session {
         }
     }
 
+    /// Precedes a packet. A new user first asks for bandwidth, so a client that has only registered may be an agent that the
+    /// node has yet to learn of.
+    pub(crate) async fn recognise_agent(&mut self) {
+        let Stage::Registered(member) = &self.stage else { return };
+        let (member, Gateway { clients, upstream, .. }) = (member.clone(), &*self.gateway);
+        upstream.wait_for_agents().await;
+        if upstream.is_agent(member.client.to_bytes())
+            && let Some(attachment) = clients.attach_agent(member.client, &member.key, crate::unix_time())
+        {
+            // This removes the record of its registration.
+            self.gateway.store(member.client).await;
+            self.stage = Stage::Active(member, attachment);
+        }
+    }
+
     /// Returns when there may be messages for the client; never before it is there.
     pub(crate) async fn called(&self) {
         match &self.stage {
@@ -493,6 +508,32 @@ mod tests {
         let message = deliver().unwrap();
         drop(register(&gateway, &agent));
         assert!(gateway.clients.is_waiting(message));
+    }
+
+    #[tokio::test]
+    async fn an_agent_that_registers_before_the_node_knows_it_gets_its_session() {
+        let (gateway, agent) = (gateway(), SigningKey::from_bytes(&[2; 32]));
+        let (identity, address) = (agent.verifying_key().to_bytes(), SocketAddr::from(([127, 0, 0, 1], 1)));
+        let noise_key = NoiseKey { supported_version: 1, x25519_pubkey: [7; 32] };
+        gateway.upstream.set_upstream(true);
+        let (mut session, _) = register(&gateway, &agent);
+        assert!(!session.is_active() && gateway.clients.record(identity).is_some());
+
+        // The first read is too early.
+        let reads = std::cell::Cell::new(0);
+        let read = || async {
+            if reads.replace(reads.get() + 1) > 0 {
+                gateway.upstream.replace_agents(&[Agent { address, noise_key, identity: Some(identity) }]);
+            }
+            true
+        };
+        let never = std::time::Duration::from_secs(3600);
+        tokio::select! {
+            biased;
+            () = gateway.upstream.agent_reads.serve(Default::default(), Default::default(), never, read) => {}
+            () = session.recognise_agent() => {}
+        }
+        assert!(session.is_active() && gateway.clients.record(identity).is_none());
     }
 
     #[test]

@@ -175,6 +175,16 @@ impl Store {
         self.write(Vec::new()).await;
     }
 
+    /// Catches up every `interval`, and returns when the writer's thread has ended. It has no timeout, so that it stalls with that thread.
+    pub(crate) async fn keep_current(self, interval: Duration) {
+        while !self.changes.as_ref().is_some_and(mpsc::Sender::is_closed) {
+            tokio::time::sleep(interval).await;
+            if let Some(changes) = &self.changes {
+                submit(changes.clone(), Vec::new(), Box::new(|| {})).await;
+            }
+        }
+    }
+
     /// Changes several items at once: the file has them as they were before `begin`, or as they are after it.
     /// Returns what that has returned, and whether it is stored; `None` if it was not called.
     pub(crate) async fn change<T: Send + 'static>(

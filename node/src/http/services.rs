@@ -76,6 +76,14 @@ pub(super) async fn exit_policy(told: State, output: Output) -> Response {
     })
 }
 
+/// The ports that the exit policy opens, signed.
+#[utoipa::path(get, path = "/exit-ports", tag = "services", params(OutputQuery),
+    responses((status = 200, body = Value), Missing))]
+pub(super) async fn exit_ports(told: State, output: Output) -> Response {
+    let reason = "this node is no exit, or has not fetched its exit policy yet";
+    told.description.exit_ports().map_or_else(|| missing(reason), |statement| output.write(&statement))
+}
+
 /// Address of the IP packet router.
 #[utoipa::path(get, path = "/ip-packet-router", tag = "services", params(OutputQuery),
     responses((status = 200, body = ServiceProvider), Missing))]

@@ -11,6 +11,7 @@ use nym_topology::Cache;
 use super::State;
 
 /// `latest` names the current version of the topology. A version is its body, compressed with gzip.
+/// `ports` has the exits' signed ports, also in gzip.
 #[utoipa::path(get, path = "/topology/{version}", tag = "node", operation_id = "topology", params(("version" = String, Path)),
     responses((status = 200, description = "JSON for `latest`, and otherwise gzip."),
         (status = 404, description = "This node is no gateway, or no longer serves that version.")))]

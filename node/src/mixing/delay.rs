@@ -7,14 +7,16 @@ use std::{io, thread};
 
 use nym_io::{clock, runtime};
 use parking_lot::{Condvar, Mutex, MutexGuard};
-use tokio::sync::Notify;
-use tokio::time::timeout_at;
+use tokio::sync::{Notify, mpsc};
+use tokio::time::{timeout, timeout_at};
 
 /// Between two times at which packets leave, when many are due: they leave together then, which costs less.
 const TICK: Duration = Duration::from_micros(100);
 /// The same while packets queue up to be unwrapped. Each tick costs a wake-up and a write for every link, and a node that is
 /// behind needs that time more than precision.
 const BACKLOG_TICK: Duration = Duration::from_millis(2);
+/// Between two checks that the thread still works.
+const PROBE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Packets that wait, and a thread that sends them on: the runtime's own timers are as coarse as a millisecond. It ends when
 /// this is dropped.
@@ -25,6 +27,8 @@ struct Shared<T> {
     changed: Condvar,
     /// The same for the task that replaces the thread in a simulation.
     changed_in_simulation: Notify,
+    /// The thread takes a probe whenever it wakes, and closes the channel when it ends.
+    probes: mpsc::Sender<()>,
 }
 
 struct Waiting<T> {
@@ -48,12 +52,14 @@ impl<T: Send + 'static> Delays<T> {
             has_backlog: false,
             has_ended: false,
         });
-        let shared = Arc::new(Shared { waiting, changed: Condvar::new(), changed_in_simulation: Notify::new() });
+        let (probes, probed) = mpsc::channel(1);
+        let shared =
+            Arc::new(Shared { waiting, changed: Condvar::new(), changed_in_simulation: Notify::new(), probes });
         let released = shared.clone();
         if runtime::is_simulated() {
-            tokio::spawn(async move { released.release_in_simulation(send).await });
+            tokio::spawn(async move { released.release_in_simulation(send, probed).await });
         } else {
-            thread::Builder::new().name("delays".to_owned()).spawn(move || released.release(send))?;
+            thread::Builder::new().name("delays".to_owned()).spawn(move || released.release(send, probed))?;
         }
         Ok(Self(shared))
     }
@@ -70,6 +76,16 @@ impl<T: Send + 'static> Delays<T> {
             self.0.notify();
         }
         refused
+    }
+
+    /// Returns when the thread has ended, and stalls if it does.
+    pub(crate) async fn watch_thread(&self) {
+        let probes = &self.0.probes;
+        while timeout(PROBE_INTERVAL, probes.closed()).await.is_err() && probes.send(()).await.is_ok() {
+            // With the lock, the thread either waits or has not yet looked for the probe.
+            let _waiting = self.0.waiting.lock();
+            self.0.notify();
+        }
     }
 
     /// Makes the next tick a long one.
@@ -101,8 +117,9 @@ impl<T> Shared<T> {
         self.changed_in_simulation.notify_one();
     }
 
-    async fn release_in_simulation(&self, send: impl Fn(Vec<T>)) {
+    async fn release_in_simulation(&self, send: impl Fn(Vec<T>), mut probed: mpsc::Receiver<()>) {
         while !self.waiting.lock().has_ended {
+            let _probe = probed.try_recv();
             let due: Vec<_> = std::iter::from_fn(|| self.waiting.lock().queue.pop_due(clock::now())).collect();
             send(due);
             let (next, changed) = (self.waiting.lock().queue.next_due(), self.changed_in_simulation.notified());
@@ -113,9 +130,10 @@ impl<T> Shared<T> {
         }
     }
 
-    fn release(&self, send: impl Fn(Vec<T>)) {
+    fn release(&self, send: impl Fn(Vec<T>), mut probed: mpsc::Receiver<()>) {
         let mut waiting = self.waiting.lock();
         while !waiting.has_ended {
+            let _probe = probed.try_recv();
             let now = Instant::now();
             let due: Vec<_> = std::iter::from_fn(|| waiting.queue.pop_due(now)).collect();
             waiting.is_sending = !due.is_empty();
@@ -209,5 +227,12 @@ mod tests {
         }
         drop(delays);
         assert!(sent.recv().is_err(), "the thread ends");
+    }
+
+    #[tokio::test]
+    async fn a_panic_of_the_thread_is_noticed() {
+        let delays = Delays::start(3, |_: Vec<()>| panic!("planted")).unwrap();
+        delays.push([(Instant::now(), ())]);
+        test_support::in_time(delays.watch_thread()).await;
     }
 }

@@ -104,6 +104,7 @@ impl Ingress {
         // network is read again once for a link, not for as long as a stranger keeps it.
         if place.is_some() && caller.is_some() {
             self.next_hops.miss();
+            self.next_hops.upstream.wait_for_agents().await;
         }
         let is_from_node = || {
             place.take_if(|_| is_known());

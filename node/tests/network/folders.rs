@@ -69,6 +69,8 @@ fn a_lost_file_is_not_replaced_and_a_restore_brings_back_the_same_node() {
     ok(&elsewhere, &[&INIT[..], &["--enforce-zk-nyms"]].concat());
 
     fs::remove_file(Path::new(backup).join("data/cosmos_mnemonic")).unwrap();
+    assert_refused(&elsewhere, &["restore", "--replace", backup], 9, "data/cosmos_mnemonic is missing");
+    fs::remove_file(Path::new(backup).join("SHA256SUMS")).unwrap();
     ok(&elsewhere, &["restore", "--replace", backup]);
     assert_eq!(ok(&elsewhere, &["node-details"]), details, "an account that the backup lacks stays");
 }
@@ -102,6 +104,15 @@ async fn a_running_gateway_is_backed_up_only_without_its_clients_and_is_not_rest
     let before = database();
     ok(folder, &["restore", "--replace", backup]);
     assert_eq!(database(), before);
+
+    let names = fs::read_dir(folder.join("data")).unwrap().map(|entry| entry.unwrap().file_name());
+    let key = names.filter(|name| name.to_str().unwrap().starts_with("x25519_sphinx_")).min().unwrap();
+    for damaged in [folder.join("data").join(key), folder.join("data/clients.redb")] {
+        fs::write(&damaged, "damaged").unwrap();
+        ok(folder, &["restore", "--replace", backup]);
+        assert!(!damaged.exists(), "{damaged:?}");
+    }
+    Process::start(folder, Mode::EntryGateway).await.kill().await;
 }
 
 #[test]

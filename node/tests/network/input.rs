@@ -130,3 +130,30 @@ fn logs_errors_and_results_are_escaped() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_name_and_a_contact_are_stored_on_request_and_announced() {
+    let folder = tempfile::tempdir().unwrap();
+    let (folder, file) = (folder.path(), folder.path().join("data/description.toml"));
+    for name in ["two\nlines", &"n".repeat(65)] {
+        assert!(init(folder, &["--name", name], 2).contains("one line of at most 64 characters"));
+    }
+    let name = "Zoë's \"node\"";
+    init(folder, &["--name", name, "--contact", "me@example.org"], 0);
+    let edited = fs::read_to_string(&file).unwrap() + "# mine\nwebsite = 'https://example.org'\n";
+    fs::write(&file, &edited).unwrap();
+    assert!(!init(folder, &["--name", name], 0).contains("were not saved"));
+    assert!(init(folder, &["--contact", "new@example.org"], 0).contains("were not saved"));
+    assert_eq!(fs::read_to_string(&file).unwrap(), edited);
+    init(folder, &["--contact", "new@example.org", "-w"], 0);
+    assert!(fs::read_to_string(&file).unwrap().contains("# mine\n"));
+
+    let node = Process::start(folder, Mode::Mixnode).await;
+    let said: Value = mixnet_rig::directory::ask(node.http_address, "description").await;
+    let said = ["moniker", "security_contact", "website"].map(|key| said[key].as_str().unwrap());
+    assert_eq!(said, [name, "new@example.org", "https://example.org"]);
+    node.kill().await;
+
+    let earnings = nym_node(folder, &["earnings"]);
+    assert!(String::from_utf8_lossy(&earnings.stderr).contains("tickets only; `nym-cli mixnet query node"));
+}

@@ -271,6 +271,7 @@ async fn every_published_route_answers_in_its_form() {
     for route in [
         "/gateway/client-interfaces/wireguard",
         "/network-requester",
+        "/exit-ports",
         "/ip-packet-router",
         "/lewes-protocol",
         "/network/upgrade-mode-status",

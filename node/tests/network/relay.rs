@@ -141,20 +141,40 @@ async fn a_gateway_that_is_down_or_too_old_is_passed_over() {
     let http = relay.bind(nyxd_client::http_builder).build().unwrap();
     assert_eq!(http.get(format!("http://{address}/")).send().await.unwrap().text().await.unwrap(), "answer");
     assert!(in_time(old).await.unwrap());
-    assert_eq!(relay.gateway(), Some(listed([1; 32], down)), "the entry keeps its place");
+    assert_eq!(relay.gateway(), Some(listed(gateway.node.identity(), gateway.address)));
 }
 
 #[tokio::test]
-async fn an_address_gets_half_of_the_tunnels_to_a_server() {
+async fn an_address_that_holds_all_tunnels_to_a_server_loses_its_oldest_to_another() {
     let ((server, first), (_other, second)) = (listen().await, listen().await);
     let gateway = Gateway::start(network(&[first, second])).await;
     let [greedy, modest] = ["203.0.113.1", "203.0.113.2"].map(|address| Some(("x-forwarded-for", address)));
     let mut held = Vec::new();
-    for _ in 0..MAX_TUNNELS_PER_SERVER / 2 {
-        held.push(gateway.open(first, greedy).await.unwrap());
+    for _ in 0..MAX_TUNNELS_PER_SERVER {
+        held.push((gateway.open(first, greedy).await.unwrap(), server.accept().await.unwrap().0));
     }
     assert_eq!(gateway.open(first, greedy).await.err(), Some(429));
-    assert!(gateway.open(second, greedy).await.is_ok() && gateway.open(first, modest).await.is_ok());
-    drop((held.remove(0), server.accept().await.unwrap()));
+    assert!(gateway.open(second, greedy).await.is_ok());
+
+    let _modest = gateway.open(first, modest).await.unwrap();
+    assert_eq!(in_time(held[0].1.read(&mut [0])).await.unwrap(), 0);
+    assert_eq!(gateway.open(first, greedy).await.err(), Some(429));
+    held.pop();
     eventually("a free place", async || gateway.open(first, greedy).await.is_ok()).await;
+}
+
+/// `deploy/check` tests that nginx counts these ports apart.
+#[tokio::test]
+async fn tunnels_come_from_ports_61000_and_above_also_when_many_of_those_are_taken() {
+    let (server, address) = listen().await;
+    let gateway = Gateway::start(network(&[address])).await;
+    let mut listeners = Vec::new();
+    for port in 61000..61500 {
+        listeners.push(TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await);
+    }
+    for _ in 0..100 {
+        let _client = gateway.open(address, None).await.unwrap();
+        let port = server.accept().await.unwrap().1.port();
+        assert!(port >= 61000, "{port}");
+    }
 }

@@ -11,7 +11,7 @@ use mixnet_rig::directory::{Directory, ask};
 use nym_network::{Network, NymContracts};
 use nym_node_requests::GatewayMessage;
 use serde_json::Value;
-use sqlx::{ConnectOptions, Connection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
@@ -123,7 +123,7 @@ impl Home {
         );
         let options = sqlx::sqlite::SqliteConnectOptions::new().filename(self.folder.join("data/clients.sqlite"));
         let mut database = options.create_if_missing(true).connect().await.unwrap();
-        sqlx::raw_sql(&statements).execute(&mut database).await.unwrap();
+        sqlx::raw_sql(AssertSqlSafe(statements)).execute(&mut database).await.unwrap();
         database.close().await.unwrap();
     }
 }

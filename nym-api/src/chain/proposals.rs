@@ -4,13 +4,14 @@ use cosmwasm_std::{CosmosMsg, Empty, Timestamp, WasmMsg};
 use cw_utils::{Expiration, ThresholdResponse};
 use cw3::Status;
 use futures::{StreamExt, TryStreamExt};
-use nyxd_client::ClientError;
 use nyxd_client::ecash::contract::constants::{
     BLACKLIST_PROPOSAL_TITLE, FORFEIT_PROPOSAL_TITLE, PAYOUT_PROPOSAL_TITLE, REDEMPTION_PROPOSAL_TITLE,
 };
 use nyxd_client::ecash::contract::msg::{AnyExecuteMsg, ExecuteMsg, PayeeMsg, PayoutMsg};
 use nyxd_client::ecash::contract::types::ProposalKind;
 use nyxd_client::multisig::Proposal as MultisigProposal;
+use nyxd_client::multisig::contract::msg::AnyExecuteMsg as MultisigMsg;
+use nyxd_client::{ClientError, Execution, Ledger, Terms};
 
 use super::QuorumChain;
 
@@ -18,6 +19,8 @@ use super::QuorumChain;
 const PROPOSALS: usize = 2000;
 /// Most proposals of anybody that are searched for those of the ecash contract.
 const SEARCHED: usize = 50 * PROPOSALS;
+/// Messages to the queue of payouts in a round. Each takes a block, during which the signer casts no vote.
+const MAX_ADVANCES: usize = 8;
 
 /// What an open proposal of the quorum is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,15 +119,32 @@ impl QuorumChain {
         Ok(self.read(proposal).await?.map(|proposal| (proposal, terms)))
     }
 
-    /// Executes a proposal that has passed. If the chain refuses, closes it, which succeeds only if it has lapsed.
-    pub(crate) async fn conclude(&self, id: u64) {
+    /// Executes a proposal that has passed. If the chain refuses, closes it, which succeeds only if it has lapsed. Returns
+    /// whether it has ended.
+    pub(crate) async fn conclude(&self, id: u64) -> bool {
         let multisig = &self.contracts.multisig;
-        let Err(error) = multisig.execute_proposal(id).await else { return };
+        let Err(error) = multisig.execute_proposal(id).await else { return true };
         if error.is_refusal() && multisig.close_proposal(id).await.is_ok() {
             tracing::info!(proposal = id, %error, "closed a passed proposal that can no longer be executed");
-        } else {
-            // Another signer may have been faster. A payout also waits for a pause, the daily limit or more deposits.
-            tracing::debug!(proposal = id, %error, "a passed proposal was not executed");
+            return true;
+        }
+        // Another signer may have been faster. A payout also waits for a pause, the daily limit or more deposits.
+        tracing::debug!(proposal = id, %error, "a passed proposal was not executed");
+        false
+    }
+
+    /// Has the multisig pay or drop the first payouts of its queue, whoever voted for them, until it refuses.
+    pub(crate) async fn advance_payouts(&self) {
+        let multisig = &self.contracts.multisig;
+        for _ in 0..MAX_ADVANCES {
+            let sent = async {
+                let message = Execution::new(multisig.address(), &MultisigMsg::AdvancePayouts {}, Vec::new())?;
+                multisig.ledger().execute(vec![message], "advancing payouts", Terms::default()).await
+            };
+            if let Err(error) = sent.await {
+                tracing::debug!(%error, "the queue of payouts does not advance");
+                return;
+            }
         }
     }
 

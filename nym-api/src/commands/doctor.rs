@@ -1,251 +1,297 @@
-//! `nym-api doctor`: whether the signer can start, runs, has its keys, and is what the chain says.
+//! `nym-api doctor`: whether the server can start, runs, and does the work of each of its roles.
 
+mod history;
 mod holdings;
+mod signer;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use anyhow::ensure;
 use ed25519_dalek::SigningKey;
-use futures::future::join_all;
 use nym_api::config::{Config, Options};
-use nym_api::dkg::Store;
-use nym_api::dkg::doctor::{self, CheckResult, Checkup, check_contract_versions, check_up};
-use nym_api::{QuorumKind, health, identity, node};
+use nym_api::dkg::doctor::{CheckResult, Checkup, check_balance, check_clock, check_contract_versions};
+use nym_api::{QuorumKind, epochs, health, identity, instance, node, solvency, validator_rewarder};
+use nym_api_requests::KeyGeneration;
 use nym_api_requests::scores::MonitorId;
-use nym_api_requests::{KeyGeneration, NymApiClient};
+use nym_governance::Governance;
+use nym_history::Coverage;
 use nym_io::health::observe::{self, Process};
-use nym_io::health::{Cause, Check, Fact, Report, Verdict};
+use nym_io::health::{Cause, Check, Report, Verdict};
 use nym_network::Network;
-use nym_program::{COMMIT, Exit, Format};
-use nyxd_client::dkg::Dkg;
-use nyxd_client::{AccountKey, QueryClient, QuorumContracts, redacted};
-use serde_json::json;
+use nym_program::internals::doctor::{self, Checks, Layout, Server};
+use nym_program::{Exit, Format};
+use nyxd_client::{AccountKey, QueryClient, redacted};
+use tokio::sync::OnceCell;
 use url::Url;
 
-use self::holdings::{check_records, check_share};
 use super::failure::Missing;
 use super::{Instance, network, score, start_checks};
 
 const ROUTE: &str = "v1/api-status/health/checks";
+/// For a request to a nym-api.
 const TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_METRICS: usize = 4 << 20;
+
+type Row = doctor::Row<Api>;
+
+/// The nym-api of a folder.
+struct Api {
+    folder: PathBuf,
+    config: Config,
+    options: Options,
+    network: Network,
+    identity: SigningKey,
+    kind: QuorumKind,
+    process: Process,
+    chain: QueryClient,
+    second_chain: Option<QueryClient>,
+    /// `None` without an account.
+    checkup: Option<Checkup>,
+    is_signer: bool,
+    keeps_history: bool,
+    keys_in_service: OnceCell<Option<KeyGeneration>>,
+}
 
 pub(super) async fn run(instance: &Instance, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
-    let (config, network, key) = start_verdict(instance, env_file).await?;
-    let config = node::settle(config, &network, Duration::ZERO).await;
-    let (queries, second) = (node::connect(&config, &network)?, node::connect_second(&config, &network)?);
-    let mnemonic = config.base.mnemonic.as_ref().ok_or(Missing::Account)?;
-    let account = AccountKey::from_mnemonic(mnemonic.expose(), 0, queries.prefix())?.address().clone();
+    let folder = instance.folder();
+    let has_passed = doctor::run(output, async move || Api::open(folder, env_file).await).await?;
+    Ok(if has_passed { ExitCode::SUCCESS } else { Exit::Other.into() })
+}
 
-    let database = &config.node_status_api.storage_paths.database_path;
-    let process = Process::find(&database.with_extension("lock"), config.base.bind_address, ROUTE).await;
-    let report = process.report.as_ref();
-    let write_has_failed = report.is_some_and(|report| report.has(Cause::Disk));
-    let disk = health::disk(database, write_has_failed.then_some(false)).judge();
-    let mut checks = vec![process.check.clone(), observe::files(&instance.folder()), disk];
-    checks.extend(process.check_database(&start_checks::own_database(&config)));
+impl Server for Api {
+    const LAYOUT: Layout = Layout::Width(12);
+    const CAUSES: &[Cause] = &health::CAUSES;
 
-    let in_use = check_rpc(report, &key, &queries.config().rpc_url, &network);
-    let mut trust = convert(node::check_trust(&config, &network, &queries, second.as_ref()).await);
-    if trust.result == Verdict::Good && in_use.result != Verdict::Good {
-        trust.result = Verdict::Unknown;
+    fn report(&self) -> Option<&Report> {
+        self.process.report.as_ref()
     }
-    checks.extend([in_use, trust]);
 
-    let mut checkup = Checkup {
-        dkg_contract: node::dkg_contract(&network)?,
-        account: account.clone(),
-        identity: key.verifying_key(),
-        announce_address: config.ecash_signer.announce_address.clone(),
-        minimum_balance: config.ecash_signer.debug.minimum_balance.into(),
-        chain_time: config.base.chain_time,
-    };
-    // Who only pays shall not be advised to join the quorum.
-    if config.ecash_signer.enabled || !config.validator_rewarder.enabled {
-        checks.extend(check_signer(&config, &queries, &process, &mut checkup).await?);
-        let contracts = QuorumContracts::of(&network, queries.clone())?;
-        checks.extend(QuorumKind::of(&config).check(&contracts).await.map(convert));
-        if QuorumKind::of(&config) == QuorumKind::Upstream {
-            checks.push(check_priority(&config)?);
+    fn table(&self) -> Vec<Row> {
+        let signs = self.is_signer;
+        let has_account = self.checkup.is_some();
+        let monitors = self.config.network_monitor.enabled;
+        let is_upstream = self.kind == QuorumKind::Upstream;
+        vec![
+            Row::known(self.process.check.clone()),
+            Row::new("files", &[], Self::check_files),
+            Row::new("disk", &[], Self::check_disk),
+            Row::known(self.rpc_in_use()),
+            Row::new("rpc", &[], async |api, checks| checks.add(check_rpc(&api.chain).await)),
+            Row::new("second rpc", &[], Self::check_second_rpc),
+            Row::new("node", &["rpc", "second rpc"], Self::check_trust)
+                .only_if(has_account)
+                .on_error(Verdict::Doubtful),
+            Row::new("clock", &["rpc"], Self::check_clock),
+            Row::new("contracts", &["rpc"], signer::check_contracts).only_if(signs),
+            Row::new("identity", &["contracts"], signer::check_identity).only_if(signs),
+            Row::new("membership", &["contracts"], signer::check_membership).only_if(signs),
+            Row::new("voting", &["contracts"], signer::check_voting).only_if(signs),
+            Row::new("balance", &["rpc"], Self::check_balance).only_if(signs),
+            Row::new("address", &["process", "contracts"], signer::check_address).only_if(signs),
+            Row::new("ceremony", &["contracts"], signer::check_ceremony).only_if(signs),
+            Row::new("share", &["contracts"], holdings::check_share).only_if(signs),
+            Row::new("records", &["process", "share"], holdings::check_records).only_if(signs && !is_upstream),
+            Row::new("signers", &["contracts"], signer::check_signers).only_if(signs),
+            Row::new("quorum", &["contracts"], signer::check_kind).only_if(signs && is_upstream),
+            Row::new("priority", &[], signer::check_priority).only_if(signs && is_upstream),
+            Row::new("monitor", &["process", "rpc"], Self::check_monitor).only_if(monitors).on_error(Verdict::Doubtful),
+            Row::new("tickets", &["rpc"], Self::check_purchases).only_if(monitors).on_error(Verdict::Doubtful),
+            Row::new("versions", &["rpc"], Self::check_versions),
+            Row::new("epochs", &["versions"], Self::check_epochs).only_if(has_account).on_error(Verdict::Doubtful),
+            Row::new("reward pool", &["versions"], Self::check_pool).only_if(has_account).on_error(Verdict::Doubtful),
+            Row::new("validators", &["rpc"], Self::check_validators).only_if(self.config.validator_rewarder.enabled),
+            Row::new("history", &["process", "rpc"], history::check).only_if(self.keeps_history),
+            Row::new("proposals", &["rpc"], Self::check_proposals).leading().on_error(Verdict::Unknown),
+        ]
+    }
+}
+
+impl Api {
+    /// Fails where a start would, with the same error.
+    async fn open(folder: PathBuf, env_file: Option<PathBuf>) -> anyhow::Result<Self> {
+        start_checks::check_start(&folder).await?;
+        let config = start_checks::load(&folder).await?;
+        let options = Options::load(&config)?;
+        let network = network(env_file, &config)?;
+        let identity = identity::load(&config.base.storage_paths)?;
+        let lock = config.node_status_api.storage_paths.database_path.with_extension("lock");
+        let process = Process::find(&lock, config.base.bind_address, ROUTE);
+        let (mut process, config) = tokio::join!(process, node::settle(config, &network, Duration::ZERO));
+        let chain = node::connect(&config, &network)?;
+
+        // The flag for a role may be in the server's unit, and not in its settings.
+        let status = format!("{}{}", observe::local_url(config.base.bind_address), history::ROUTE);
+        let keeps_history =
+            options.history.enabled || process.report.is_some() && observe::json::<Coverage>(&status).await.is_some();
+        let signs = config.ecash_signer.enabled || config.ecash_signer.storage_paths.ecash_key_path.exists();
+        ensure!(config.base.mnemonic.is_some() || !signs, Missing::Account);
+        let checkup = match &config.base.mnemonic {
+            Some(mnemonic) => Some(Checkup {
+                dkg_contract: node::dkg_contract(&network)?,
+                account: AccountKey::from_mnemonic(mnemonic.expose(), 0, chain.prefix())?.address().clone(),
+                identity: identity.verifying_key(),
+                announce_address: config.ecash_signer.announce_address.clone(),
+                minimum_balance: config.ecash_signer.debug.minimum_balance.into(),
+                chain_time: config.base.chain_time,
+            }),
+            None => None,
+        };
+        // A server that has another role and announces no address is not advised to join the quorum.
+        let has_other_role =
+            config.ecash_signer.announce_address.is_none() && (config.validator_rewarder.enabled || keeps_history);
+        let is_signer = signs || checkup.is_some() && !has_other_role;
+        // Every nym-api reports a signer's checks, and the others never observe some of them.
+        if let Some(report) = process.report.as_mut().filter(|_| !is_signer) {
+            report.checks.retain(|entry| entry.result != Verdict::Unknown);
+        }
+        Ok(Self {
+            is_signer,
+            kind: QuorumKind::of(&config),
+            second_chain: node::connect_second(&config, &network)?,
+            keys_in_service: OnceCell::new(),
+            keeps_history,
+            folder,
+            config,
+            options,
+            network,
+            identity,
+            process,
+            chain,
+            checkup,
+        })
+    }
+
+    fn checkup(&self) -> Result<&Checkup, Missing> {
+        self.checkup.as_ref().ok_or(Missing::Account)
+    }
+
+    /// A short answer of the running server.
+    async fn ask<T: serde::de::DeserializeOwned>(&self, route: &str) -> Option<T> {
+        observe::json(&format!("{}{route}", observe::local_url(self.config.base.bind_address))).await
+    }
+
+    /// A gauge of the running server.
+    async fn metric(&self, name: &str) -> Option<u64> {
+        let base = &self.config.base;
+        let url = format!("{}metrics", observe::local_url(base.metrics_address.unwrap_or(base.bind_address)));
+        let client = nym_io::http::builder().no_proxy().timeout(TIMEOUT).build().ok()?;
+        let response = nym_io::http::send(client.get(url)).await.ok()?;
+        let text = String::from_utf8(nym_io::http::read_body(response, MAX_METRICS).await.ok()?).ok()?;
+        text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
+    }
+
+    fn rpc_in_use(&self) -> Check {
+        let role = if self.is_signer { "signer" } else { "server" };
+        judge_rpc_in_use(role, self.report(), &self.identity, &self.chain.config().rpc_url, &self.network)
+    }
+
+    async fn check_files(&self, checks: &mut Checks) {
+        checks.add(doctor::check_files(&self.folder, &instance::table(Some(&self.folder), &self.config)));
+    }
+
+    async fn check_disk(&self, checks: &mut Checks) {
+        let write_has_failed = self.report().is_some_and(|report| report.has(Cause::Disk));
+        let database = &self.config.node_status_api.storage_paths.database_path;
+        checks.add(health::disk(database, write_has_failed.then_some(false)).judge());
+        checks.extend(self.process.check_database(&start_checks::own_database(&self.config)));
+    }
+
+    async fn check_second_rpc(&self, checks: &mut Checks) {
+        if let Some(second) = &self.second_chain {
+            checks.add(Check { name: "second rpc", ..check_rpc(second).await });
         }
     }
-    let mut roles = Vec::new();
-    if config.network_monitor.enabled {
-        roles.push(score::check(&config, &queries, &network, MonitorId(checkup.identity.to_bytes())).await);
-        roles.push(nym_api::check_purchases(&config, &queries, &network, &account).await);
-    }
-    let versions = check_contract_versions(&queries, &network).await;
-    // On upstream's contracts, these two would only repeat the advice to migrate.
-    if QuorumKind::of(&config) == QuorumKind::Own || config.rewarding.enabled || versions.result == CheckResult::Good {
-        roles.extend(nym_api::epochs::check(&queries, &network, &account, config.rewarding.enabled).await);
-        roles.extend(nym_api::solvency::check(&queries, &network).await);
-    }
-    if config.validator_rewarder.enabled {
-        roles.push(nym_api::validator_rewarder::check(&config, &queries, &account).await);
-    }
-    // `check_up` knows the DKG contract only.
-    checks.retain(|check| check.name != versions.name);
-    checks.extend(roles.into_iter().chain([versions]).map(convert));
-    add_reported(&mut checks, report);
 
-    let ok = checks.iter().all(|check| check.result != Verdict::Bad);
-    let lines: Vec<_> = checks.iter().map(|check| check.result.line(check.name, 12, &check.detail)).collect();
-    let json = json!({ "ok": ok, "checks": checks, "version": env!("CARGO_PKG_VERSION"), "commit": COMMIT });
-    output.print(lines.join("\n"), &json);
-    Ok(if ok { ExitCode::SUCCESS } else { Exit::Other.into() })
-}
-
-/// Fails where a start would, with the same error.
-async fn start_verdict(
-    instance: &Instance,
-    env_file: Option<PathBuf>,
-) -> anyhow::Result<(Config, Network, SigningKey)> {
-    start_checks::check_start(&instance.folder()).await?;
-    let config = instance.load().await?;
-    let network = network(env_file, &config)?;
-    let key = identity::load(&config.base.storage_paths)?;
-    Ok((config, network, key))
-}
-
-fn convert(doctor::Check { name, result, detail }: doctor::Check) -> Check {
-    let result = match result {
-        CheckResult::Good => Verdict::Good,
-        CheckResult::Doubtful => Verdict::Doubtful,
-        CheckResult::Bad => Verdict::Bad,
-    };
-    Check::new(name, result, detail)
-}
-
-/// Adds the failures that only the running process has seen.
-fn add_reported(checks: &mut Vec<Check>, report: Option<&Report>) {
-    for cause in health::CAUSES {
-        if report.is_some_and(|report| report.has(cause)) && checks.iter().all(|check| check.cause != Some(cause)) {
-            let check = Fact::Cause(cause, Some(true)).judge();
-            checks.retain(|other| other.name != check.name || other.result != Verdict::Good);
-            checks.push(check);
+    async fn check_trust(&self, checks: &mut Checks) {
+        let trust = node::check_trust(&self.config, &self.network, &self.chain, self.second_chain.as_ref()).await;
+        if trust.result == CheckResult::Good && self.rpc_in_use().result != Verdict::Good {
+            checks.unknown(trust.name, trust.detail);
+        } else {
+            checks.add(trust);
         }
     }
-}
 
-/// Whether the operator has named upstream's rewarder and credential proxy.
-fn check_priority(config: &Config) -> anyhow::Result<Check> {
-    let addresses = Options::load(config)?.priority.addresses;
-    if !addresses.is_empty() {
-        return Ok(Check::new("priority", Verdict::Good, format!("{addresses:?} have limits of their own")));
+    async fn check_clock(&self, checks: &mut Checks) {
+        checks.add(check_clock(&self.chain, self.config.base.chain_time).await);
     }
-    let detail = format!(
-        "strangers can make upstream's audit fail, and its credential proxy cannot use old deposits: list the addresses of \
-         its rewarder and proxy as priority.addresses in {}",
-        Options::file(config).display()
-    );
-    Ok(Check::new("priority", Verdict::Doubtful, detail))
+
+    async fn check_balance(&self, checks: &mut Checks) -> anyhow::Result<()> {
+        checks.add(check_balance(&self.chain, self.checkup()?).await);
+        Ok(())
+    }
+
+    async fn check_monitor(&self, checks: &mut Checks) -> anyhow::Result<()> {
+        let own = MonitorId(self.identity.verifying_key().to_bytes());
+        checks.good("monitor", score::check(&self.config, &self.chain, &self.network, own).await?);
+        Ok(())
+    }
+
+    async fn check_purchases(&self, checks: &mut Checks) -> anyhow::Result<()> {
+        checks.add(nym_api::check_purchases(&self.config, &self.chain, &self.network, &self.checkup()?.account).await);
+        Ok(())
+    }
+
+    async fn check_versions(&self, checks: &mut Checks) {
+        let versions = check_contract_versions(&self.chain, &self.network).await;
+        // On upstream's contracts, the other rows would only repeat the advice to migrate.
+        if self.kind == QuorumKind::Upstream && !self.config.rewarding.enabled && versions.result != CheckResult::Good {
+            checks.skip_dependents();
+        }
+        checks.add(versions);
+    }
+
+    async fn check_epochs(&self, checks: &mut Checks) -> anyhow::Result<()> {
+        let account = &self.checkup()?.account;
+        checks.extend(epochs::check(&self.chain, &self.network, account, self.config.rewarding.enabled).await);
+        Ok(())
+    }
+
+    async fn check_proposals(&self, checks: &mut Checks) -> anyhow::Result<()> {
+        checks.extend(Governance::new(self.chain.clone(), &self.network)?.checks().await);
+        Ok(())
+    }
+
+    async fn check_pool(&self, checks: &mut Checks) {
+        checks.extend(solvency::check(&self.chain, &self.network).await);
+    }
+
+    async fn check_validators(&self, checks: &mut Checks) -> anyhow::Result<()> {
+        checks.add(validator_rewarder::check(&self.config, &self.chain, &self.checkup()?.account).await);
+        Ok(())
+    }
 }
 
-/// Which RPC node the running signer uses. Its options and its environment can name another than the settings do.
-fn check_rpc(report: Option<&Report>, key: &SigningKey, configured: &Url, network: &Network) -> Check {
+async fn check_rpc(chain: &QueryClient) -> Check {
+    doctor::check_rpc(&redacted(&chain.config().rpc_url), chain.latest_block()).await
+}
+
+/// Which RPC node the running process uses. Its options and its environment can name another than the settings do.
+fn judge_rpc_in_use(
+    role: &str,
+    report: Option<&Report>,
+    key: &SigningKey,
+    configured: &Url,
+    network: &Network,
+) -> Check {
     let tag = report.and_then(|report| report.rpc.as_ref());
     let is_used = |url: &Url| tag == Some(&health::rpc_tag(key, url));
     let public = network.details.endpoints.iter().map(|endpoint| &endpoint.nyxd_url).find(|url| is_used(url));
     let name = redacted(configured);
     let (result, detail) = match public {
-        _ if is_used(configured) => (Verdict::Good, format!("the running signer uses {name}")),
+        _ if is_used(configured) => (Verdict::Good, format!("the running {role} uses {name}")),
         Some(public) => (
             Verdict::Bad,
-            format!("the running signer uses {}, but its settings name {name}: restart it with them", redacted(public)),
+            format!("the running {role} uses {}, but its settings name {name}: restart it with them", redacted(public)),
         ),
         None if tag.is_some() => (
             Verdict::Unknown,
-            format!("the running signer uses another RPC node than {name}: save its address as base.local_validator"),
+            format!("the running {role} uses another RPC node than {name}: save its address as base.local_validator"),
         ),
-        None => (Verdict::Unknown, format!("no running signer confirms that it uses {name}")),
+        None => (Verdict::Unknown, format!("no running {role} confirms that it uses {name}")),
     };
     Check::new("rpc in use", result, detail)
-}
-
-/// The identity, the membership, the address on the chain, the share, the records and the other signers.
-async fn check_signer(
-    config: &Config,
-    queries: &QueryClient,
-    process: &Process,
-    checkup: &mut Checkup,
-) -> anyhow::Result<Vec<Check>> {
-    let dkg = Dkg::new(queries.clone(), checkup.dkg_contract.clone());
-    let http = nym_api_requests::client::http_client(TIMEOUT)?;
-    let mut checks =
-        vec![convert(identity::check(queries, &checkup.dkg_contract, &checkup.account, &checkup.identity).await)];
-    let keys = KeyGeneration::in_service(&dkg).await;
-    let in_service = keys.as_ref().ok().and_then(Option::as_ref);
-    let own = in_service
-        .and_then(|keys| keys.signers.iter().find(|signer| signer.owner.as_str() == checkup.account.as_ref()));
-
-    // Others use the address on the chain. Before the first key generation there is only that of the settings.
-    let dealer = dkg.dealer(&checkup.account).await.ok().and_then(|dealer| dealer.details);
-    let registered = dealer.and_then(|dealer| dealer.announce_address.parse::<Url>().ok());
-    if let Some(published) = registered.or_else(|| own.map(|signer| signer.api.clone())) {
-        let configured = checkup.announce_address.replace(published.clone());
-        if let Some(configured) = configured.filter(|configured| *configured != published) {
-            let detail = format!(
-                "the chain has {published}, but ecash_signer.announce_address is {configured}: set it to the address at \
-                 which this signer answers, and restart"
-            );
-            checks.push(Check::new("settings", Verdict::Doubtful, detail));
-        }
-    }
-    for check in check_up(queries, &http, checkup).await.into_iter().map(convert) {
-        checks.push(match &checkup.announce_address {
-            Some(address) if check.name == "address" => check_process_at(address, check, process).await,
-            _ => check,
-        });
-    }
-
-    let share = |result, detail: &str| Check::new("share", result, detail);
-    match (&keys, own) {
-        (Err(error), _) => checks.push(share(Verdict::Unknown, &format!("cannot read the key in service: {error}"))),
-        (Ok(None), _) => checks.push(share(Verdict::Unknown, "no key is in service")),
-        (Ok(Some(_)), None) => {
-            checks.push(share(
-                Verdict::Doubtful,
-                "the key in service has none for this signer: see `nym-api dkg status`",
-            ));
-        }
-        (Ok(Some(keys)), Some(own)) => {
-            checks.extend(check_share(config, keys.epoch_id, own));
-            // Without it the signer sends no transaction to the DKG contract, not even a new address.
-            if let Err(error) = Store::at(&config.dkg_folder()).record(keys.epoch_id) {
-                checks.push(Check::new("dkg record", Verdict::Bad, error));
-            }
-            if QuorumKind::of(config) == QuorumKind::Own {
-                checks.push(check_records(config, process).await);
-            }
-            checks.push(check_spare_signers(&http, keys).await);
-        }
-    }
-    Ok(checks)
-}
-
-/// `signed` says whether the identity key answers at the address. A copy of the signer has that key too.
-async fn check_process_at(address: &Url, signed: Check, process: &Process) -> Check {
-    if signed.result == Verdict::Bad {
-        return signed;
-    }
-    let answer = observe::ask(&format!("{}/{ROUTE}", address.as_str().trim_end_matches('/'))).await;
-    let check = Fact::Address { address: address.to_string(), process: process.id(), answer }.judge();
-    if check.result == Verdict::Good && signed.result != Verdict::Good { signed } else { check }
-}
-
-/// Never a failure, because this operator cannot repair the others.
-async fn check_spare_signers(http: &reqwest::Client, keys: &KeyGeneration) -> Check {
-    let statuses = join_all(keys.signers.iter().map(async |signer| {
-        let status = NymApiClient::over(http.clone(), signer.api.clone()).signer_status().await;
-        status.is_ok_and(|status| status.body.has_signing_keys && !status.body.signer_disabled)
-    }));
-    let ready = statuses.await.into_iter().filter(|is_ready| *is_ready).count();
-    let (all, needed) = (keys.signers.len(), keys.threshold);
-    let found = format!("{ready} of {all} are ready, {needed} are needed");
-    if ready == all || ready > needed {
-        return Check::new("signers", Verdict::Good, found);
-    }
-    Check::new("signers", Verdict::Doubtful, format_args!("{found}: tell the operators of those that the log names"))
 }
 
 #[cfg(test)]
@@ -271,19 +317,8 @@ mod tests {
             (None, Verdict::Unknown, "no running signer"),
         ] {
             let report = used.map(|url| Report { rpc: Some(health::rpc_tag(&key, url)), ..Live::default().report() });
-            let check = check_rpc(report.as_ref(), &key, &own, &network);
+            let check = judge_rpc_in_use("signer", report.as_ref(), &key, &own, &network);
             assert!(check.result == result && check.detail.contains(words), "{check:?}");
-        }
-    }
-
-    #[test]
-    fn a_failure_of_the_running_signer_replaces_a_good_line() {
-        let live = Live::default();
-        live.observe(&Fact::Disk { free: None, reserve: 0, takes_writes: Some(false) });
-        let mut checks = vec![Check::new("disk", Verdict::Good, "9000 MB are free")];
-        for _ in 0..2 {
-            add_reported(&mut checks, Some(&live.report()));
-            assert!(matches!(checks[..], [Check { result: Verdict::Bad, cause: Some(Cause::Disk), .. }]), "{checks:?}");
         }
     }
 }

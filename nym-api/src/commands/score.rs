@@ -4,7 +4,6 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use clap::Args;
-use nym_api::dkg::doctor::{Check, CheckResult};
 use nym_api::{Config, node};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::scores::{MonitorId, Monitors};
@@ -37,29 +36,27 @@ impl Score {
 }
 
 /// For `doctor`: whether the running monitor publishes reports that count. Key generations do not depend on it.
-pub(super) async fn check(config: &Config, queries: &QueryClient, network: &Network, own: MonitorId) -> Check {
-    let examine = async {
-        let api =
-            NymApiClient::new(config.ecash_signer.announce_address.clone().context("no announce address is set")?)?;
-        let epoch = api.scores().await?.epoch;
-        let last = api.report_index(epoch).await?.into_iter().rfind(|entry| entry.monitor == own);
-        let last = last.filter(|last| epoch.saturating_sub(last.epoch) <= 2);
-        let last = last.context(
-            "no report in the last two epochs: a monitor needs a share of the active key, and reports after each epoch",
-        )?;
-        let report = api.report(last.hash, &monitors(queries, network).await?).await?;
-        anyhow::ensure!(!report.void, "its last report is void: allow outgoing connections to all ports");
-        if let Some(found) = api.findings().await?.iter().find(|found| found.monitor == own) {
-            anyhow::bail!("this monitor {}", found.misconduct);
-        }
-        let loops = report.confidence.loops;
-        anyhow::ensure!(loops.1 > 0, "no loop packets are sent: if gateways require tickets, see the check `tickets`");
-        Ok(format!("epoch {}: {} nodes, {loops} loops came back", report.epoch, report.nodes.len()))
-    };
-    match examine.await {
-        Ok(detail) => Check { name: "monitor", result: CheckResult::Good, detail },
-        Err(error) => Check { name: "monitor", result: CheckResult::Doubtful, detail: error.to_string() },
+pub(super) async fn check(
+    config: &Config,
+    queries: &QueryClient,
+    network: &Network,
+    own: MonitorId,
+) -> anyhow::Result<String> {
+    let api = NymApiClient::new(config.ecash_signer.announce_address.clone().context("no announce address is set")?)?;
+    let epoch = api.scores().await?.epoch;
+    let last = api.report_index(epoch).await?.into_iter().rfind(|entry| entry.monitor == own);
+    let last = last.filter(|last| epoch.saturating_sub(last.epoch) <= 2);
+    let last = last.context(
+        "no report in the last two epochs: a monitor needs a share of the active key, and reports after each epoch",
+    )?;
+    let report = api.report(last.hash, &monitors(queries, network).await?).await?;
+    anyhow::ensure!(!report.void, "its last report is void: allow outgoing connections to all ports");
+    if let Some(found) = api.findings().await?.iter().find(|found| found.monitor == own) {
+        anyhow::bail!("this monitor {}", found.misconduct);
     }
+    let loops = report.confidence.loops;
+    anyhow::ensure!(loops.1 > 0, "no loop packets are sent: if gateways require tickets, see the check `tickets`");
+    Ok(format!("epoch {}: {} nodes, {loops} loops came back", report.epoch, report.nodes.len()))
 }
 
 async fn monitors(queries: &QueryClient, network: &Network) -> anyhow::Result<Monitors> {

@@ -1,12 +1,15 @@
 //! What may be set by arguments and variables.
 
+use std::ffi::OsString;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::Args;
+use clap::builder::{OsStringValueParser, TypedValueParser as _};
 use cosmwasm_std::Decimal;
 use nym_api::Config;
-use nym_api::config::{ConfigError, HistorySettings, Secret, http_url};
+use nym_api::config::{ConfigError, Options, Secret, http_url};
 use nym_input::{AmountError, Notation, base_units, split_amount};
 use nym_network::ChainDetails;
 use url::Url;
@@ -41,9 +44,10 @@ pub(super) struct Settings {
     /// The same under the name that `init` had in earlier releases
     #[arg(long = "announce-address-nym", env = "NYMAPI_ANNOUNCE_ADDRESS_NYM_ARG", hide = true, value_name = "URL", value_parser = http_url)]
     announce_address_nym: Option<Url>,
-    /// Directory, best on another disk, that gets each key share as soon as it is made; saved for later starts
-    #[arg(long, env = "NYMAPI_SHARE_BACKUP", value_name = "DIR")]
-    pub(super) share_backup: Option<std::path::PathBuf>,
+    /// Directory, best on another disk, that gets each key share as soon as it is made; saved for later starts, and
+    /// an empty value turns the copies off
+    #[arg(long, env = "NYMAPI_SHARE_BACKUP", value_name = "DIR", value_parser = OsStringValueParser::new().map(absolute))]
+    pub(super) share_backup: Option<PathBuf>,
     /// HTTP listen address [default: 0.0.0.0:8000]
     #[arg(long, value_name = "ADDRESS")]
     bind_address: Option<SocketAddr>,
@@ -71,16 +75,19 @@ pub(super) struct Settings {
 }
 
 impl Settings {
-    /// The stored settings of the history, overridden by these.
-    pub(super) fn history(&self, config: &Config) -> Result<HistorySettings, ConfigError> {
-        let mut history = HistorySettings::load(config)?;
+    /// Overrides the stored options.
+    pub(super) fn apply_options(&self, options: &mut Options) -> Result<(), ConfigError> {
+        if let Some(folder) = &self.share_backup {
+            options.share_backup.folder = Some(folder.clone());
+        }
+        let history = &mut options.history;
         history.enabled = self.enable_history.unwrap_or(history.enabled);
         history.database_url =
-            self.history_database_url.clone().or(history.database_url).filter(|url| !url.expose().is_empty());
+            self.history_database_url.clone().or(history.database_url.take()).filter(|url| !url.expose().is_empty());
         if !history.enabled && history.database_url.is_some() {
             tracing::warn!("the history's database is not used without --enable-history");
         }
-        history.check().map(|()| history)
+        history.check()
     }
 
     pub(super) fn apply(self, config: &mut Config) {
@@ -114,6 +121,11 @@ impl Settings {
         signer.announce_address =
             self.announce_address.or(self.announce_address_nym).or(signer.announce_address.take());
     }
+}
+
+/// An empty path stays empty.
+fn absolute(path: OsString) -> PathBuf {
+    std::path::absolute(&path).unwrap_or_else(|_| path.into())
 }
 
 /// An amount such as `150nym` or `150000000unym`. A bare number counts base units.

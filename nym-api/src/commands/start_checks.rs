@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use nym_api::config::{Config, ConfigError, Options, Secret};
-use nym_api::keys::Generations;
+pub(super) use nym_api::instance::own_database;
 use nym_api::{identity, instance};
-use nym_keyfiles::internals::{ServerFolder, check_sqlite};
+use nym_keyfiles::internals::{Rule, ServerFolder, undo_interrupted_restore};
 use nym_keyfiles::{failed, folder_of};
 use nym_network::{Network, NetworkChoice, NetworkError, variable};
 use nym_program::internals::{SERVER_PARTS, check_access, make_room_for_start, repair_ownership};
@@ -16,7 +16,6 @@ use tracing::subscriber::NoSubscriber;
 use super::{MNEMONIC, Missing, check_words};
 
 const CONFIG_FILE: &str = "config.toml";
-const OPTIONS_FILE: &str = "options.toml";
 const IDENTITY_FILE: &str = "private_identity.pem";
 
 /// The context of a mistake that the arguments of `run` can correct.
@@ -24,7 +23,7 @@ const IDENTITY_FILE: &str = "private_identity.pem";
 #[error("the saved settings cannot start this nym-api")]
 struct SavedSettings;
 
-/// Does all checks of a start that need no network. It changes and logs nothing, and the service may be running.
+/// Does all checks of a start that need no network. It logs nothing, and the service may be running.
 pub(super) async fn check_start(folder: &Path) -> anyhow::Result<()> {
     let checks = async {
         let config = load(folder).await?;
@@ -37,6 +36,7 @@ pub(super) async fn check_start(folder: &Path) -> anyhow::Result<()> {
 /// For `run`, which then checks the settings again with its arguments.
 pub(super) async fn before_start(folder: &Path) -> anyhow::Result<()> {
     repair_ownership(folder, &SERVER_PARTS);
+    undo_restore(folder)?;
     make_room_for_start(&folder.join("data"));
     match check_start(folder).await {
         Err(error) if error.is::<SavedSettings>() => Ok(()),
@@ -44,17 +44,18 @@ pub(super) async fn before_start(folder: &Path) -> anyhow::Result<()> {
     }
 }
 
+/// Puts the earlier files back if a restore was interrupted.
+pub(super) fn undo_restore(folder: &Path) -> Result<(), ConfigError> {
+    undo_interrupted_restore(folder, &SERVER_PARTS).map_err(ConfigError::File)
+}
+
 /// Records what the folder has now, and its network.
 pub(super) fn record(folder: &Path, config: &Config, network: Option<&Network>) {
-    let (file, server) = (instance::config_file(folder), server_folder(folder, config));
+    let server = instance::server_folder(folder, config);
     if let Err(error) = instance::save_move(folder) {
         tracing::warn!(%error, "the folder has moved: correct the paths in its configuration");
     }
-    server.record(&[
-        (CONFIG_FILE, file.as_path()),
-        (OPTIONS_FILE, Options::file(config).as_path()),
-        (IDENTITY_FILE, config.base.storage_paths.private_identity_key_file.as_path()),
-    ]);
+    instance::table(Some(folder), config).record(&server);
     if let Some(network) = network {
         // An operator's own variables may be secrets.
         server.save_network(&Network { other_variables: Default::default(), ..network.clone() }.to_env_text());
@@ -71,8 +72,9 @@ pub(super) async fn load(folder: &Path) -> anyhow::Result<Config> {
     Ok(config)
 }
 
-/// The configuration as its file has it.
+/// The configuration as its file has it, once an interrupted restore is undone.
 pub(super) fn load_stored(folder: &Path) -> anyhow::Result<Config> {
+    undo_restore(folder)?;
     let (file, data) = (instance::config_file(folder), folder.join("data"));
     let server = ServerFolder::new(&data, Some(file.as_path()));
     server.check_not_lost(CONFIG_FILE, &file, || data.join("db.sqlite").exists()).map_err(ConfigError::File)?;
@@ -102,38 +104,29 @@ pub(super) fn network(env_file: Option<PathBuf>, config: &Config) -> anyhow::Res
     }
 }
 
-/// The database that the signer writes to. Once upstream's is imported, that is only read.
-pub(super) fn own_database(config: &Config) -> PathBuf {
-    let imported = Some(database(config).with_file_name("signer.sqlite")).filter(|file| file.exists());
-    imported.unwrap_or_else(|| database(config).to_owned())
-}
-
 fn check_files(folder: &Path, config: &Config) -> anyhow::Result<()> {
-    let (server, configured) = (server_folder(folder, config), database(config));
-    let own = own_database(config);
-    let mut written = vec![folder_of(configured).to_owned(), configured.with_extension("lock")];
-    written.extend(["", "-wal", "-shm"].map(|suffix| PathBuf::from(format!("{}{suffix}", own.display()))));
-    check_access(folder, &written).map_err(failed("use", folder)).map_err(ConfigError::File)?;
+    let mut written = vec![folder_of(database(config)).to_owned()];
+    written.extend(instance::table(Some(folder), config).paths(Rule::Written));
+    let absolute = std::path::absolute(folder)?;
+    check_access(&absolute, &written).map_err(failed("use", folder)).map_err(ConfigError::File)?;
 
     let (paths, share) = (&config.base.storage_paths, &config.ecash_signer.storage_paths.ecash_key_path);
-    let traces = [&paths.private_identity_key_file, &paths.public_identity_key_file, share, &own];
+    let traces = [&paths.private_identity_key_file, &paths.public_identity_key_file, share, &own_database(config)];
+    // Earlier releases have recorded the key under its usual name.
+    let names =
+        [IDENTITY_FILE.into(), paths.private_identity_key_file.file_name().unwrap_or_default().to_string_lossy()];
+    let server = instance::server_folder(folder, config);
     // A configuration that was prepared for a new signer gets an identity at its first start.
-    if server.has_had(IDENTITY_FILE) || traces.iter().any(|file| file.exists()) {
+    if names.iter().any(|name| server.has_had(name)) || traces.iter().any(|file| file.exists()) {
         identity::load(paths)?;
     }
-    server.check_not_lost(OPTIONS_FILE, &Options::file(config), || false).map_err(ConfigError::File)?;
-    Generations::open(share, &paths.persistent_cache_directory.join("key_generations.json"))?;
-    Ok(check_sqlite(&own)?)
+    instance::check_data(folder, config)
 }
 
 fn check_settings(config: &Config) -> anyhow::Result<()> {
     config.check()?;
     check_words(config)?;
     Ok(Options::load(config)?.history.check()?)
-}
-
-fn server_folder(folder: &Path, config: &Config) -> ServerFolder {
-    ServerFolder::new(folder_of(database(config)), Some(instance::config_file(folder).as_path()))
 }
 
 fn database(config: &Config) -> &Path {

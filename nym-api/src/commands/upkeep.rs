@@ -4,10 +4,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context;
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use ed25519_dalek::SigningKey;
 use nym_api::config::Config;
 use nym_api::dkg::Store;
+use nym_api::instance::Mode;
 use nym_api::{identity, instance, node};
 use nym_network::Network;
 use nym_program::Format;
@@ -27,10 +28,26 @@ pub(super) enum IdentityCommand {
     Replace(Instance),
 }
 
+#[derive(Debug, Args)]
+pub(super) struct Restore {
+    #[command(flatten)]
+    instance: Instance,
+    /// Directory created by `nym-api backup`
+    backup: PathBuf,
+    /// Replace the stopped signer in the folder; it keeps what backups omit and its newer keys, and its other files move to
+    /// `replaced-NUMBER` there
+    #[arg(long)]
+    replace: bool,
+    /// Check the backup in a temporary copy, and change nothing; the signer may be running
+    #[arg(long)]
+    dry_run: bool,
+}
+
 pub(super) async fn backup(instance: &Instance, folder: &Path, output: Format) -> anyhow::Result<ExitCode> {
     let config = start_checks::load_stored(&instance.folder())?;
     let folder = std::path::absolute(folder)?;
-    warn_of_missing_keys(&instance::copy(&config, &folder).await?);
+    instance::copy(&config, &folder).await?;
+    instance::table(Some(&instance.folder()), &config).log_others();
     let advice =
         "the backup contains this signer's secret keys: encrypt it, and destroy it after the next key generation";
     let folder = folder.to_string_lossy();
@@ -38,40 +55,41 @@ pub(super) async fn backup(instance: &Instance, folder: &Path, output: Format) -
     Ok(ExitCode::SUCCESS)
 }
 
-pub(super) async fn restore(
-    instance: &Instance,
-    backup: &Path,
-    replace: bool,
-    output: Format,
-) -> anyhow::Result<ExitCode> {
-    let folder = std::path::absolute(instance.folder())?;
-    let (config, earlier) = if replace {
-        instance::replace(backup, &folder).await?
-    } else {
-        (instance::restore(backup, &folder).await?, None)
-    };
-    warn_of_missing_keys(&config);
-    start_checks::record(&folder, &config, None);
-    let mut advice =
-        "stop the original instance: of two copies that cannot reach each other, both would act".to_owned();
-    let (id, folder, earlier) =
-        (&config.base.id, folder.to_string_lossy(), earlier.as_deref().map(Path::to_string_lossy));
-    if let Some(earlier) = &earlier {
-        advice += &format!("\nthe earlier files are in {earlier}: delete them once this signer signs again");
-    }
-    let json = json!({ "id": id, "folder": folder, "replaced": earlier });
-    output.print(format!("restored {id} to {folder}\n{advice}"), &json);
-    Ok(ExitCode::SUCCESS)
-}
-
-fn warn_of_missing_keys(copy: &Config) {
-    if !copy.base.storage_paths.private_identity_key_file.exists() {
-        tracing::warn!("the copy has no identity key: use an earlier backup, or `nym-api identity replace`");
-    }
-    if copy.ecash_signer.enabled && !copy.ecash_signer.storage_paths.ecash_key_path.exists() {
-        tracing::warn!(
-            "the copy has no key share: if this signer has completed a DKG, keep its share backup and the earlier backups"
-        );
+impl Restore {
+    pub(super) async fn run(self, output: Format) -> anyhow::Result<ExitCode> {
+        let mode = match (self.dry_run, self.replace) {
+            (true, _) => Mode::DryRun,
+            (false, true) => Mode::Replace,
+            (false, false) => Mode::New,
+        };
+        let folder = std::path::absolute(self.instance.folder())?;
+        let restored = Box::pin(instance::restore_as(&self.backup, &folder, mode)).await?;
+        let (id, folder) = (&restored.config.base.id, folder.to_string_lossy());
+        let earlier: Vec<_> = restored.earlier.iter().map(|place| place.to_string_lossy()).collect();
+        let mut text = if self.dry_run {
+            format!(
+                "the signer `{id}` can be restored to {folder}, with --replace if that holds one; nothing was changed"
+            )
+        } else {
+            let advice = "stop the original instance: of two copies that cannot reach each other, both would act";
+            format!("restored {id} to {folder}\n{advice}")
+        };
+        if !earlier.is_empty() {
+            text += &format!(
+                "\nthe earlier files are in {}: delete them once `doctor` says `ok` for `share`",
+                earlier.join(" and ")
+            );
+        }
+        let json = json!({
+            "id": id,
+            "folder": folder,
+            "replaced": earlier.first(),
+            "replaced_folders": earlier,
+            "has_hashes": restored.has_hashes,
+            "dry_run": self.dry_run,
+        });
+        output.print(text, &json);
+        Ok(ExitCode::SUCCESS)
     }
 }
 

@@ -29,7 +29,7 @@ impl HistorySettings {
     /// # Errors
     /// [`ConfigError`].
     pub fn load(config: &Config) -> Result<Self, ConfigError> {
-        let settings = Options::load(config)?.history;
+        let settings = Options::read(config)?.history;
         settings.check().map(|()| settings)
     }
 
@@ -46,10 +46,14 @@ impl HistorySettings {
     /// # Errors
     /// [`ConfigError::Invalid`], which does not repeat the URL: it may hold a password.
     pub fn check(&self) -> Result<(), ConfigError> {
-        let is_postgres =
-            |url: &Secret| Url::parse(url.expose()).is_ok_and(|url| matches!(url.scheme(), "postgres" | "postgresql"));
-        let advice = "the history's database_url must look like postgres://USER:PASSWORD@HOST/DATABASE; leave it empty for SQLite";
-        if self.database_url.as_ref().is_none_or(is_postgres) {
+        // A password with `/` or `#` can leave a valid URL, in which the user's name is the host.
+        let is_postgres = |url: Url| {
+            let has_late_host = url.path().contains('@') || url.fragment().is_some_and(|rest| rest.contains('@'));
+            matches!(url.scheme(), "postgres" | "postgresql") && !has_late_host
+        };
+        let advice = "the history's database_url must look like postgres://USER:PASSWORD@HOST/DATABASE, with special characters \
+                      percent-encoded (# as %23, / as %2F, ? as %3F, @ as %40); leave it empty for SQLite";
+        if self.database_url.as_ref().is_none_or(|url| Url::parse(url.expose()).is_ok_and(is_postgres)) {
             Ok(())
         } else {
             Err(ConfigError::Invalid(advice.into()))
@@ -59,5 +63,23 @@ impl HistorySettings {
     /// The settings' file in earlier releases, after which the SQLite file is named.
     pub(crate) fn file(config: &Config) -> PathBuf {
         options::own_file(config, HISTORY)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_with_special_characters_is_told_to_be_percent_encoded() {
+        let check = |password: &str| {
+            let database_url = Some(Secret::new(format!("postgres://nym:{password}@db.example/history")));
+            HistorySettings { database_url, ..HistorySettings::default() }.check().map_err(|error| error.to_string())
+        };
+        for password in ["zq#x", "zq/x", "zq?x", "12#zq", "12/zq", "/zq", "a@b/zq"] {
+            let found = check(password);
+            assert!(found.is_err_and(|error| error.contains("percent-encoded") && !error.contains("zq")), "{password}");
+        }
+        assert_eq!((check("zq%23%2Fx"), check("zq@x")), (Ok(()), Ok(())));
     }
 }

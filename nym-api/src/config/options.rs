@@ -5,7 +5,8 @@
 
 use std::path::PathBuf;
 
-use nym_keyfiles::{settings, write_private};
+use nym_io::relative_paths::RelativePaths;
+use nym_keyfiles::{folder_of, settings, write_private};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use toml::Table;
@@ -38,6 +39,19 @@ impl Options {
     /// # Errors
     /// [`ConfigError::File`], [`ConfigError::Syntax`].
     pub fn load(config: &Config) -> Result<Self, ConfigError> {
+        let mut options = Self::read(config)?;
+        options.resolve_paths(config).warn(&file_of(config, SHARE_BACKUP));
+        Ok(options)
+    }
+
+    /// Makes a relative path absolute, and turns off what has an empty one.
+    pub(super) fn resolve_paths(&mut self, config: &Config) -> RelativePaths {
+        self.share_backup.folder.take_if(|folder| folder.as_os_str().is_empty());
+        RelativePaths::resolve(folder_of(&Self::file(config)), &mut self.share_backup.folder)
+    }
+
+    /// With the paths as they are written.
+    pub(super) fn read(config: &Config) -> Result<Self, ConfigError> {
         let stored: Self = read_or(Self::file(config), Self::default())?;
         Ok(Self {
             history: read_or(own_file(config, HISTORY), stored.history)?,

@@ -4,12 +4,13 @@
 use std::path::{Path, PathBuf};
 
 use nym_input::Kind;
+use nym_io::relative_paths::RelativePaths;
 use nym_keyfiles::internals::Location;
-use nym_keyfiles::{failed, folder_of, settings, write_private};
+use nym_keyfiles::{failed, folder_of, settings, write_private, write_public};
 use toml::{Table, Value};
 use zeroize::Zeroizing;
 
-use super::{Config, ConfigError};
+use super::{Config, ConfigError, Options};
 
 /// The section that each of the [`storage_paths`] is in, with its earlier name.
 const SECTIONS: [&[&str]; 8] = [BASE, BASE, BASE, &["node_status_api"], SIGNER, SIGNER, SIGNER, SIGNER];
@@ -18,6 +19,11 @@ const SIGNER: &[&str] = &["ecash_signer", "coconut_signer"];
 
 /// The files that `init` puts into `data`.
 pub(crate) fn storage_paths(config: &mut Config) -> [&mut PathBuf; 8] {
+    let [storage @ .., _env_file, _ticketbooks] = all_paths(config);
+    storage
+}
+
+fn all_paths(config: &mut Config) -> [&mut PathBuf; 10] {
     let (base, signer) = (&mut config.base.storage_paths, &mut config.ecash_signer.storage_paths);
     [
         &mut base.persistent_cache_directory,
@@ -28,10 +34,12 @@ pub(crate) fn storage_paths(config: &mut Config) -> [&mut PathBuf; 8] {
         &mut signer.ecash_key_path,
         &mut signer.decryption_key_path,
         &mut signer.public_key_with_proof_path,
+        &mut config.base.network_env_file,
+        &mut config.network_monitor.ticketbooks,
     ]
 }
 
-/// Fills in the paths that `file` leaves out, and corrects those that name its folder's earlier place.
+/// Fills in the paths that `file` leaves out, makes relative ones absolute, and corrects those that name its folder's earlier place.
 pub(super) fn resolve(config: &mut Config, file: &Path, written: &Table) {
     let Some(folder) = folder_with(file) else { return };
     let mut usual = Config::in_folder("", &folder);
@@ -42,6 +50,7 @@ pub(super) fn resolve(config: &mut Config, file: &Path, written: &Table) {
             *path = std::mem::take(usual);
         }
     }
+    RelativePaths::resolve(&folder.join("data"), all_paths(config)).warn(file);
     follow_move(config, &folder);
     let database = &config.node_status_api.storage_paths.database_path;
     if Location::of(database, &folder.join("data")) == Location::Shared {
@@ -51,6 +60,16 @@ pub(super) fn resolve(config: &mut Config, file: &Path, written: &Table) {
             folder_of(database).display(),
             folder.join("data").display()
         );
+    }
+}
+
+/// Records where the relative paths in `file` and in the options of its `config` lead.
+pub(crate) fn record_relative(file: &Path, config: &Config) {
+    if let (Some(folder), Ok(mut written)) = (folder_with(file), settings::read::<Config>(file)) {
+        RelativePaths::resolve(&folder.join("data"), all_paths(&mut written)).record(write_public);
+    }
+    if let Ok(mut options) = Options::read(config) {
+        options.resolve_paths(config).record(write_public);
     }
 }
 
@@ -97,10 +116,8 @@ fn follow_move(config: &mut Config, folder: &Path) -> Vec<(PathBuf, PathBuf)> {
             moves.push((std::mem::replace(path, to.clone()), to));
         }
     };
-    for path in storage_paths(config) {
+    for path in all_paths(config) {
         follow(path);
     }
-    follow(&mut config.base.network_env_file);
-    follow(&mut config.network_monitor.ticketbooks);
     moves
 }

@@ -30,7 +30,7 @@ impl MonitorPurchases {
     /// # Errors
     /// [`ConfigError::File`], [`ConfigError::Syntax`].
     pub fn load(config: &Config) -> Result<Self, ConfigError> {
-        Ok(Options::load(config)?.monitor_tickets)
+        Ok(Options::read(config)?.monitor_tickets)
     }
 
     /// Writes them. A running signer keeps the settings that it started with.

@@ -12,7 +12,7 @@ use super::{Config, ConfigError, Options};
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct ShareBackup {
-    /// A folder for this signer alone, best on another disk. By default no copies are made.
+    /// A folder for this signer alone, best on another disk. Without one, or with an empty path, no copies are made.
     pub folder: Option<PathBuf>,
 }
 
@@ -23,7 +23,7 @@ impl ShareBackup {
     /// [`ConfigError`].
     pub fn store(config: &Config, folder: &std::path::Path) -> Result<(), ConfigError> {
         let wanted = Self { folder: std::path::absolute(folder).ok() };
-        if Options::load(config).is_ok_and(|stored| stored.share_backup == wanted) {
+        if Options::read(config).is_ok_and(|stored| stored.share_backup == wanted) {
             return Ok(());
         }
         options::store(config, SHARE_BACKUP, &wanted)

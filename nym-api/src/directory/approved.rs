@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
+use nym_io::supervisor;
 use nym_keyfiles::{FileError, failed, write_private};
 use nym_topology::internals::{DescriptionList, Review, serve_lists};
 use nym_topology::packet_key;
@@ -114,7 +115,7 @@ impl Directory {
                 self.metrics.conflicting_nodes.set(nodes.len().try_into().unwrap_or(i64::MAX));
                 (compared, conflicts) = (std::sync::Arc::downgrade(&snapshot), nodes);
             }
-            tokio::time::sleep(interval).await;
+            supervisor::sleep(interval).await;
         }
     }
 

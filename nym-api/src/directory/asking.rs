@@ -7,7 +7,10 @@ use std::time::Duration;
 use nym_api_requests::directory::{
     AuxiliaryDetails, BuildInformation, NetworkRequester, ServiceAddress, Websockets, Wireguard,
 };
-use nym_node_requests::{GatewayFeatures, HostInformation, LewesProtocol, NodeDescription, Roles, SignedDescription};
+use nym_node_requests::{
+    Announcement, GatewayFeatures, HostInformation, LewesProtocol, NodeDescription, Roles, Signed, SignedDescription,
+};
+use nym_topology::internals::PortStatement;
 use nym_topology::{Asker as Nodes, AskingError};
 use nyxd_client::mixnet::contract::types::NymNode;
 use parking_lot::Mutex;
@@ -23,6 +26,8 @@ const LONGEST_NAME: usize = 64;
 const MAX_PROFILE_TEXT: usize = 512;
 /// A node that is slow to tell its name is listed without one.
 const NAME_PATIENCE: Duration = Duration::from_secs(2);
+/// An exit that is slow to state its ports is listed without them.
+const PORTS_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a poll repeats what a node does not sign, if what it signs is unchanged. Only short epochs poll more often than this.
 const UNSIGNED_VALIDITY: Duration = Duration::from_secs(180);
 
@@ -47,6 +52,9 @@ pub(crate) struct Description {
     pub(crate) lewes_protocol: Option<LewesProtocol>,
     #[serde(default)]
     pub(crate) features: Option<GatewayFeatures>,
+    /// Signed by the bonded identity.
+    #[serde(default)]
+    pub(crate) exit_ports: Option<Signed<PortStatement>>,
     /// What its operator calls it.
     #[serde(default)]
     pub(crate) name: Option<String>,
@@ -131,10 +139,11 @@ impl Asker {
         }
         let (base, identity) = (found.base, &announcement.host.keys.ed25519_identity);
         let profile = async { Ok(self.profile(&base).await) };
-        let (unsigned, build, profile) = tokio::try_join!(
+        let (unsigned, build, profile, exit_ports) = tokio::try_join!(
             self.nodes.unsigned(&base, identity),
             self.nodes.get(&base, "build-information"),
-            profile
+            profile,
+            async { Ok(self.exit_ports(&base, &announcement).await) }
         )?;
         let network_requester = match unsigned.network_requester {
             Some(address) => Some(NetworkRequester { address, uses_exit_policy: self.uses_exit_policy(&base).await }),
@@ -145,6 +154,7 @@ impl Asker {
         let profile = profile.unwrap_or_default();
         let description = Description {
             features,
+            exit_ports,
             name: Some(profile.moniker.clone()).filter(|name| !name.is_empty()),
             profile,
             host: announcement.host,
@@ -178,6 +188,15 @@ impl Asker {
         let (declared, bridges) =
             tokio::join!(self.nodes.get(base, "gateway/declaration"), self.nodes.get(base, "bridges/client-params"));
         GatewayFeatures::new(identity, declared.ok(), bridges.ok().as_ref())
+    }
+
+    async fn exit_ports(&self, base: &Url, said: &Announcement) -> Option<Signed<PortStatement>> {
+        if said.exits.is_empty() && !said.vpn.as_ref().is_some_and(|vpn| vpn.is_exit) {
+            return None;
+        }
+        let signed = tokio::time::timeout(PORTS_TIMEOUT, self.nodes.get(base, "exit-ports")).await.ok()?.ok()?;
+        let now = nym_io::clock::unix_seconds();
+        PortStatement::is_valid(&signed, &said.host.keys.ed25519_identity, now).then_some(signed)
     }
 
     async fn uses_exit_policy(&self, base: &Url) -> bool {
@@ -223,6 +242,7 @@ pub(super) mod tests {
             wireguard: None,
             lewes_protocol: None,
             features: None,
+            exit_ports: None,
             name: None,
             profile: NodeDescription::default(),
         }

@@ -4,6 +4,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use nym_api_requests::ErrorCode;
+use nym_io::supervisor;
 use nym_topology::internals::{HopsReport, report_hops};
 use nyxd_client::mixnet::contract::directory::Hash;
 use parking_lot::RwLock;
@@ -57,7 +58,7 @@ impl Directory {
                     (inputs, *self.hops.0.write()) = (Some(now), Some(Arc::new(document)));
                 }
             }
-            tokio::time::sleep(interval).await;
+            supervisor::sleep(interval).await;
         }
     }
 }

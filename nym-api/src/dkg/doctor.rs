@@ -1,21 +1,25 @@
 //! What to check before a ceremony, so that nobody finds out in the middle of one: clock, balance, membership, versions,
 //! and whether others can reach this signer.
 
+mod ceremony;
 pub(crate) mod versions;
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use ceremony::check_ceremony;
 use cosmwasm_std::{Decimal, Uint128};
 use cw_utils::{Duration as VotingPeriod, ThresholdResponse};
 use ed25519_dalek::VerifyingKey;
 use futures::{StreamExt as _, TryStreamExt as _};
 use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::signed::SignedMessage;
-use nym_io::health::Verdict;
+use nym_io::health::{self, Verdict};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::group::Group;
+use nyxd_client::internals::display_amount;
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, Ledger, QueryClient};
 use serde::Serialize;
@@ -75,15 +79,27 @@ pub enum CheckResult {
     Bad,
 }
 
-impl fmt::Display for Check {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let verdict = match self.result {
+#[doc(hidden)]
+impl From<Check> for health::Check {
+    fn from(check: Check) -> Self {
+        let result = match check.result {
             CheckResult::Good => Verdict::Good,
             CheckResult::Doubtful => Verdict::Doubtful,
             CheckResult::Bad => Verdict::Bad,
         };
-        f.write_str(&verdict.line(self.name, 12, &self.detail))
+        Self::new(check.name, result, check.detail)
     }
+}
+
+impl fmt::Display for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&health::Check::from(self.clone()).result.line(self.name, 12, &self.detail))
+    }
+}
+
+/// Like `1h 5m`.
+pub(crate) fn duration(seconds: u64) -> humantime::FormattedDuration {
+    humantime::format_duration(Duration::from_secs(seconds))
 }
 
 fn good(name: &'static str, detail: impl Into<String>) -> Check {
@@ -127,7 +143,8 @@ pub async fn check_chain(ledger: Arc<dyn Ledger>, checkup: &Checkup) -> Vec<Chec
     checks
 }
 
-async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
+#[doc(hidden)]
+pub async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
     let name = "clock";
     let block = match ledger.latest_block().await {
         Ok(block) => block,
@@ -138,32 +155,36 @@ async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
     }
     let now = nym_io::clock::unix_seconds();
     let (behind, ahead) = (now.saturating_sub(block.time), block.time.saturating_sub(now));
+    let [age, lag] = [behind, ahead].map(duration);
     if ahead > CLOCK_TOLERANCE {
-        bad(name, format!("this machine is {ahead} s behind block {}: set up time synchronisation", block.height))
+        bad(name, format!("this machine is {lag} behind block {}: set up time synchronisation", block.height))
     } else if behind > STALLED {
         let advice = "the chain has halted, the RPC node is behind, or this machine's clock is ahead";
-        bad(name, format!("block {} is {behind} s old: {advice}", block.height))
+        bad(name, format!("block {} is {age} old: {advice}", block.height))
     } else if behind > CLOCK_TOLERANCE {
-        doubtful(name, format!("block {} is {behind} s old: check the node and this machine's clock", block.height))
+        doubtful(name, format!("block {} is {age} old: check the node and this machine's clock", block.height))
     } else {
         good(name, format!("within {behind} s of block {}", block.height))
     }
 }
 
-async fn check_balance(queries: &QueryClient, checkup: &Checkup) -> Check {
+#[doc(hidden)]
+pub async fn check_balance(queries: &QueryClient, checkup: &Checkup) -> Check {
     let name = "balance";
     let account = &checkup.account;
-    match queries.balance(account, queries.mix_denom()).await {
-        Ok(coin) if coin.amount.u128() >= checkup.minimum_balance => good(name, coin.to_string()),
-        Ok(coin) => {
-            let wanted = checkup.minimum_balance;
-            bad(name, format!("{account} holds {coin} and should hold {wanted}{}: fund it", coin.denom))
+    let shown = |amount: u128| display_amount(amount, queries.mix_denom(), &queries.config().chain);
+    match queries.balance(account, queries.mix_denom()).await.map(|coin| coin.amount.u128()) {
+        Ok(held) if held >= checkup.minimum_balance => good(name, shown(held)),
+        Ok(held) => {
+            let [held, wanted] = [held, checkup.minimum_balance].map(shown);
+            bad(name, format!("{account} holds {held} and should hold {wanted}: fund it"))
         }
         Err(error) => bad(name, error.to_string()),
     }
 }
 
-async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &AccountId, account: &AccountId) -> Check {
+#[doc(hidden)]
+pub async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &AccountId, account: &AccountId) -> Check {
     let name = "membership";
     match group.member(account).await {
         Ok(Some(weight)) if weight > 0 => good(name, format!("{account} votes with weight {weight}")),
@@ -183,7 +204,8 @@ async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &AccountId, 
 }
 
 /// `None` where the quorum does not govern.
-async fn check_governance_key(multisig: &Multisig<Arc<dyn Ledger>>, account: &AccountId) -> Option<Check> {
+#[doc(hidden)]
+pub async fn check_governance_key(multisig: &Multisig<Arc<dyn Ledger>>, account: &AccountId) -> Option<Check> {
     let name = "governance";
     multisig.rules().await.ok()??;
     Some(match multisig.governance_key(account).await.ok()? {
@@ -195,7 +217,8 @@ async fn check_governance_key(multisig: &Multisig<Arc<dyn Ledger>>, account: &Ac
     })
 }
 
-async fn check_voting(
+#[doc(hidden)]
+pub async fn check_voting(
     multisig: &Multisig<Arc<dyn Ledger>>,
     group: &Group<Arc<dyn Ledger>>,
     dkg: &Dkg<Arc<dyn Ledger>>,
@@ -224,10 +247,11 @@ async fn check_voting(
         times.verification_key_submission_time_secs.saturating_add(times.verification_key_validation_time_secs);
     match config.max_voting_period {
         VotingPeriod::Time(period) if period < needed => {
+            let [period, needed] = [period, needed].map(duration);
             return doubtful(
                 name,
                 format!(
-                    "proposals expire after {period} s, but voting may last until {needed} s after a share is \
+                    "proposals expire after {period}, but voting may last until {needed} after a share is \
                      published"
                 ),
             );
@@ -280,7 +304,8 @@ fn check_votes(threshold: &ThresholdResponse, mut weights: Vec<u64>) -> Check {
 }
 
 /// Asks this signer's own nym-api under the address that others will use.
-async fn check_address(http: &reqwest::Client, checkup: &Checkup) -> Check {
+#[doc(hidden)]
+pub async fn check_address(http: &reqwest::Client, checkup: &Checkup) -> Check {
     let name = "address";
     let Some(address) = &checkup.announce_address else {
         return bad(name, "no announce address is set: others cannot reach this signer");

@@ -1,4 +1,4 @@
-//! A member that lacks its share or its records begins a resharing (`docs/protocol/quorum-contracts.md` §15.2). The contract limits
+//! A member that lacks its share or its records begins a resharing (`docs/protocol/quorum-contracts.md` §4.11). The contract limits
 //! the rate, and keeps the keys in service if the new ones would have fewer spare shares.
 
 use std::sync::Arc;
@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use futures::TryStreamExt as _;
 use nym_io::backoff::Backoff;
-use nyxd_client::ClientError;
 use tokio::time::Instant;
 
 use crate::QuorumKind;
+use crate::error::ApiResult;
 use crate::memory::Memory;
 use crate::shutdown::Shutdown;
 
@@ -68,7 +68,7 @@ pub(crate) async fn run(memory: Arc<Memory>, every: Duration, shutdown: Shutdown
     }
 }
 
-async fn situation(memory: &Memory) -> Result<Situation, ClientError> {
+async fn situation(memory: &Memory) -> ApiResult<Situation> {
     let contracts = &memory.chain.contracts;
     let keys = contracts.dkg.key_generations().await?;
     let generation = memory.context.generations.in_service();
@@ -87,6 +87,6 @@ async fn situation(memory: &Memory) -> Result<Situation, ClientError> {
         is_member: contracts.dkg.ledger().sender().is_some_and(|account| members.contains(&account.to_string())),
         is_settled: keys.ceremony.is_none() && keys.retry.is_none(),
         holds_share: generation.own.is_some(),
-        has_lost_records: memory.awaits_new_keys(generation.epoch_id()),
+        has_lost_records: memory.awaits_new_keys(generation.epoch_id()).await?,
     })
 }

@@ -237,6 +237,13 @@ fn words(phase: Phase) -> &'static str {
 
 impl fmt::Display for Status {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write(f, None)
+    }
+}
+
+impl Status {
+    /// The text, in which the row of the account `own` is marked.
+    fn write(&self, f: &mut fmt::Formatter<'_>, own: Option<&str>) -> fmt::Result {
         // The contract calls the time between key generations "in progress".
         let is_running = self.phase != words(Phase::InProgress);
         let phase = if is_running { &self.phase } else { "no key generation is running" };
@@ -267,8 +274,8 @@ impl fmt::Display for Status {
         let width = self.signers.iter().map(|signer| signer.address.len()).max().unwrap_or(6).max(6);
         writeln!(
             f,
-            "{:>5}  {:<width$}  {:<10}  {:>8}  {:<9}  {:>5}  {:>5}",
-            "node", "signer", "registered", "dealings", "share", "votes", "voted"
+            "{:>5}  {:<width$}  {:<10}  {:>8}  {:<9}  {:>5}  {:>5}  host",
+            "index", "signer", "registered", "dealings", "share", "votes", "voted"
         )?;
         for signer in &self.signers {
             let node = signer.node.map_or_else(|| "-".into(), |node| node.to_string());
@@ -295,6 +302,11 @@ impl fmt::Display for Status {
                 "{node:>5}  {:<width$}  {registered:<10}  {dealings:>8}  {share:<9}  {votes:>5}  {voted:>5}",
                 signer.address
             )?;
+            let host = signer.announce_address.as_deref().and_then(nym_governance::host_name);
+            write!(f, "  {}", host.as_deref().unwrap_or("-"))?;
+            if own == Some(signer.address.as_str()) {
+                write!(f, "  (this signer)")?;
+            }
             if !signer.member {
                 write!(f, "  no longer a member")?;
             }
@@ -315,6 +327,19 @@ impl fmt::Display for Status {
 /// # Errors
 /// [`CeremonyError`] when the chain does not answer (with `every`: only the first time) or `out` takes nothing.
 pub async fn show(
+    reader: Reader,
+    records: Option<&Store>,
+    every: Option<Duration>,
+    as_json: bool,
+    out: &mut (impl Write + Send),
+) -> Result<(), CeremonyError> {
+    show_to(None, reader, records, every, as_json, out).await
+}
+
+/// As [`show`], and the text marks the row of the account `own`. For this project's programs alone.
+#[doc(hidden)]
+pub async fn show_to(
+    own: Option<&str>,
     mut reader: Reader,
     records: Option<&Store>,
     every: Option<Duration>,
@@ -333,7 +358,11 @@ pub async fn show(
                     ..status.clone()
                 };
                 if last.as_ref().map(&timeless) != Some(timeless(&status)) {
-                    let text = if as_json { serde_json::to_string(&status)? + "\n" } else { format!("{status}\n") };
+                    let text = if as_json {
+                        serde_json::to_string(&status)? + "\n"
+                    } else {
+                        format!("{}\n", fmt::from_fn(|f| status.write(f, own)))
+                    };
                     let text = if as_json { nym_input::escape_json(&text) } else { nym_input::escape_lines(&text) };
                     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
                     written.map_err(failed("write to", "the output".as_ref()))?;

@@ -6,7 +6,7 @@ use nym_epochs::{EpochError, History as _, Transition, mixnet_of};
 use nym_network::Network;
 use nyxd_client::{AccountId, QueryClient};
 
-use crate::dkg::doctor::versions;
+use crate::dkg::doctor::{duration, versions};
 use crate::dkg::{Check, CheckResult};
 
 /// Seconds after its end at which an epoch is late, as the alert has it.
@@ -59,8 +59,9 @@ async fn examine(
     chain.stakes(mixnet.address(), facts.height).await?;
     let late = facts.now.saturating_sub(facts.epoch_end);
     if late > LATE {
+        let late = duration(late);
         return doubt(format!(
-            "epoch {} should have ended {late} s ago and is {}: see the log",
+            "epoch {} should have ended {late} ago and is {}: see the log",
             facts.epoch, facts.state
         ));
     }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use nym_epochs::{EpochError, Finding, Transition, Verdict, audit};
 use nym_io::backoff::doubled;
+use nym_io::supervisor;
 use nyxd_client::internals::Changes;
 use nyxd_client::mixnet::contract::types::EpochId;
 
@@ -33,10 +34,10 @@ impl Progress {
 
 impl Rewarder {
     /// One audit at each look, the latest epoch first.
-    pub(super) async fn watch(&self, mut changes: Changes) {
+    pub(crate) async fn watch(self: std::sync::Arc<Self>, mut changes: Changes) {
         let mut watched = BTreeMap::<EpochId, Progress>::new();
         loop {
-            tokio::time::sleep(self.look).await;
+            supervisor::sleep(self.look).await;
             if !changes.take() && !watched.values().any(Progress::is_due) {
                 continue;
             }

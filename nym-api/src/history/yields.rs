@@ -6,6 +6,7 @@ use std::time::Duration;
 use nym_history::{HistoryError, Store};
 use nym_io::clock::SECONDS_PER_DAY;
 use nym_io::database::within;
+use nym_io::supervisor;
 use tokio::sync::Mutex;
 
 use crate::directory::Document;
@@ -28,23 +29,26 @@ pub(crate) struct YieldsCache(Arc<Mutex<Option<Computed>>>);
 struct Computed {
     /// The number of the last block's day.
     day: u64,
+    /// The history's first block and the number of its gaps, which change when missing blocks are read.
+    extent: (i64, usize),
     document: Arc<Document>,
 }
 
 impl YieldsCache {
     /// The response, and the time that is left of the last block's day.
     pub(crate) async fn get(&self, store: &Store) -> ApiResult<(Arc<Document>, Duration)> {
-        let time = store.coverage().await?.time.unsigned_abs();
+        let coverage = store.coverage().await?;
+        let (time, extent) = (coverage.time.unsigned_abs(), (coverage.first_height, coverage.gaps.len()));
         let (day, left) = (time / SECONDS_PER_DAY, Duration::from_secs(SECONDS_PER_DAY - time % SECONDS_PER_DAY));
         let mut latest = self.0.clone().lock_owned().await;
-        if let Some(computed) = latest.as_ref().filter(|computed| computed.day >= day) {
+        if let Some(computed) = latest.as_ref().filter(|computed| computed.day >= day && computed.extent == extent) {
             return Ok((computed.document.clone(), left));
         }
         // In a task of its own, so that a client who hangs up does not end it.
         let store = store.clone();
         let computation = tasks::run(Box::pin(async move {
             let document = Arc::new(compute(&store).await?);
-            *latest = Some(Computed { day, document: document.clone() });
+            *latest = Some(Computed { day, extent, document: document.clone() });
             Ok::<_, ApiError>(document)
         }));
         Ok((computation.await.map_err(|_| Busy)??, left))
@@ -55,7 +59,7 @@ impl YieldsCache {
         let mut pause = MIN_PAUSE;
         loop {
             let next = async {
-                tokio::time::sleep(pause).await;
+                supervisor::sleep(pause).await;
                 self.get(&store).await.map_or(MIN_PAUSE, |(_, left)| left.clamp(MIN_PAUSE, MAX_PAUSE))
             };
             let next_pause = tokio::select! {

@@ -46,19 +46,49 @@ impl Lane {
 /// The audit and the callers with priority share nothing with the other lanes: upstream's rewarder bans a signer for one refusal,
 /// and its credential proxy asks only once.
 pub(super) struct Lanes {
-    tickets: Lane,
-    signing: Lane,
-    reports: Lane,
-    lists: Lane,
-    questions: Lane,
+    direct: RouteLanes,
+    /// Anybody can send requests through every gateway, so these share nothing with the gateways' own.
+    relayed: RouteLanes,
     audit: Lane,
     priority: Lane,
     priority_peers: Vec<Peer>,
 }
 
+/// A lane for each kind of route.
+struct RouteLanes {
+    tickets: Lane,
+    signing: Lane,
+    reports: Lane,
+    lists: Lane,
+    questions: Lane,
+}
+
 impl Lanes {
     pub(super) fn new(workers: Workers, priority_peers: Vec<Peer>) -> Self {
-        let priority = Lane::new(REQUESTS, workers.separate(), true);
+        Self {
+            priority: Lane::new(REQUESTS, workers.separate(), true),
+            relayed: RouteLanes::new(workers.separate()),
+            direct: RouteLanes::new(workers),
+            audit: Lane::new(AUDIT, Workers::new(1), false),
+            priority_peers,
+        }
+    }
+
+    pub(super) fn of(&self, route: &str, peer: Peer, is_relayed: bool) -> &Lane {
+        if self.priority_peers.contains(&peer) {
+            &self.priority
+        } else if route.starts_with("/v1/ecash/issued-ticketbooks-") {
+            &self.audit
+        } else if is_relayed {
+            self.relayed.of(route)
+        } else {
+            self.direct.of(route)
+        }
+    }
+}
+
+impl RouteLanes {
+    fn new(workers: Workers) -> Self {
         let questions = Lane::new(REQUESTS, workers, false);
         let with_own = |requests| Lane { requests: Places::new(requests), ..questions.clone() };
         Self {
@@ -67,19 +97,12 @@ impl Lanes {
             reports: with_own(REPORTS),
             lists: Lane { answers: Answers::new(LONG_LISTS), ..questions.clone() },
             questions,
-            audit: Lane::new(AUDIT, Workers::new(1), false),
-            priority,
-            priority_peers,
         }
     }
 
-    pub(super) fn of(&self, route: &str, peer: Peer) -> &Lane {
+    fn of(&self, route: &str) -> &Lane {
         let about_tickets = ["-ecash-ticket", "-ecash-tickets", "/payee-statement"];
-        if self.priority_peers.contains(&peer) {
-            &self.priority
-        } else if route.starts_with("/v1/ecash/issued-ticketbooks-") {
-            &self.audit
-        } else if about_tickets.iter().any(|end| route.ends_with(end)) || route.contains("/payouts/") {
+        if about_tickets.iter().any(|end| route.ends_with(end)) || route.contains("/payouts/") {
             &self.tickets
         } else if route.ends_with("/blind-sign") {
             &self.signing
@@ -115,6 +138,7 @@ mod tests {
 
     const CHALLENGE: &str = "/v1/ecash/issued-ticketbooks-challenge-commitment";
     const BLIND_SIGN: &str = "/v1/ecash/blind-sign";
+    const REDEEM: &str = "/v1/ecash/batch-redeem-ecash-tickets";
     const STRANGER: [u8; 4] = [203, 0, 113, 1];
     const NAMED: [u8; 4] = [198, 51, 100, 7];
 
@@ -134,61 +158,80 @@ mod tests {
         held
     }
 
-    #[tokio::test]
-    async fn the_audit_passes_during_a_flood_of_other_routes_and_a_named_caller_during_any() {
-        let lanes = lanes();
-        let audit = lanes.audit.clone();
-        let mut held = Vec::new();
+    /// The same for all of these lanes and their worker.
+    async fn flood_all(lanes: &RouteLanes) -> Vec<Box<dyn Any>> {
+        let mut held: Vec<Box<dyn Any>> = vec![Box::new(lanes.questions.caller.workers.acquire().await.unwrap())];
         for lane in [&lanes.tickets, &lanes.signing, &lanes.reports, &lanes.lists, &lanes.questions] {
             held.extend(flood(lane).await);
         }
-        held.push(Box::new(lanes.questions.caller.workers.acquire().await.unwrap()));
+        held
+    }
 
+    /// Serves an echo behind these lanes. Returns a function that posts to a route with a header, and gives the status.
+    fn start(lanes: Lanes) -> impl AsyncFn(&str, [&str; 2]) -> u16 {
         let echo = post(async |Decoded(text): Decoded<String>| text);
         let limits = middleware::from_fn_with_state(Limits::new(lanes, Metrics::new()), bound);
-        let router = Router::new().route(CHALLENGE, echo.clone()).route(BLIND_SIGN, echo).layer(limits);
+        let router = Router::new().route(CHALLENGE, echo.clone()).route(BLIND_SIGN, echo.clone());
+        let router = router.route(REDEEM, echo).layer(limits);
         let listener = listen(([127, 0, 0, 1], 0).into()).unwrap();
         let address = listener.local_addr().unwrap();
         let proxies = nym_admission::internals::localhost().into();
         let access = Access { proxies, priority: Vec::new(), metrics: Metrics::new(), shutdown: Shutdown::new() };
-        let server = crate::tasks::spawn(serve(listener, router, access));
+        tokio::spawn(serve(listener, router, access));
 
         let client = nym_api_requests::client::http_client(std::time::Duration::from_secs(60)).unwrap();
-        let ask = async |route: &str, from: [u8; 4]| {
-            // A challenge needs room for a long body and for a long answer.
-            let text = "x".repeat(if route == CHALLENGE { 2 * MAX_BODY } else { 1 });
+        async move |route: &str, [name, value]: [&str; 2]| {
+            // The routes with lists need room for a long body and for a long answer.
+            let text = "x".repeat(if route == BLIND_SIGN { 1 } else { 2 * MAX_BODY });
             let request = client.post(format!("http://{address}{route}")).json(&text);
-            let from = std::net::IpAddr::from(from).to_string();
-            request.header("x-forwarded-for", from).send().await.unwrap().status().as_u16()
-        };
-        assert_eq!(ask(BLIND_SIGN, STRANGER).await, 503);
-        assert_eq!(ask(CHALLENGE, STRANGER).await, 200);
+            request.header(name, value).send().await.unwrap().status().as_u16()
+        }
+    }
+
+    #[tokio::test]
+    async fn the_audit_passes_during_a_flood_of_other_routes_and_a_named_caller_during_any() {
+        let lanes = lanes();
+        let audit = lanes.audit.clone();
+        let mut held = flood_all(&lanes.direct).await;
+        let ask = start(lanes);
+        let [stranger, named] = ["203.0.113.1", "198.51.100.7"].map(|address| ["x-forwarded-for", address]);
+        assert_eq!(ask(BLIND_SIGN, stranger).await, 503);
+        assert_eq!(ask(CHALLENGE, stranger).await, 200);
         held.extend(flood(&audit).await);
         held.push(Box::new(audit.caller.workers.acquire().await.unwrap()));
-        assert_eq!([ask(CHALLENGE, NAMED).await, ask(BLIND_SIGN, NAMED).await], [200; 2]);
-        server.abort();
+        assert_eq!([ask(CHALLENGE, named).await, ask(BLIND_SIGN, named).await], [200; 2]);
+    }
+
+    #[tokio::test]
+    async fn a_gateway_is_served_while_relayed_requests_use_up_all_that_they_can() {
+        let lanes = lanes();
+        let _held = flood_all(&lanes.relayed).await;
+        let ask = start(lanes);
+        assert_eq!(ask(REDEEM, ["nym-relayed", "1"]).await, 503);
+        assert_eq!(ask(REDEEM, ["x-forwarded-for", "203.0.113.1"]).await, 200);
     }
 
     #[test]
     fn one_address_can_buy_120_ticketbooks_at_once() {
         let (lanes, buyer) = (lanes(), Peer::at(STRANGER.into()));
-        let taken: Vec<_> = (0..120).filter_map(|_| lanes.of(BLIND_SIGN, buyer).requests.take(buyer, 1)).collect();
+        let taken: Vec<_> =
+            (0..120).filter_map(|_| lanes.of(BLIND_SIGN, buyer, false).requests.take(buyer, 1)).collect();
         assert_eq!(taken.len(), 120);
     }
 
     #[tokio::test]
     async fn strangers_who_read_slowly_take_no_room_from_what_signers_ask_one_another() {
         let (lanes, signer) = (lanes(), Peer::at([198, 51, 100, 1].into()));
-        let _held = flood(&lanes.questions).await;
+        let _held = flood(&lanes.direct.questions).await;
         let list = vec![7_u8; 600 << 10].into_response();
-        assert!(lanes.of("/v1/ecash/memory/deposits", signer).answers.bound(list, signer).await.is_ok());
+        assert!(lanes.of("/v1/ecash/memory/deposits", signer, false).answers.bound(list, signer).await.is_ok());
     }
 
     /// A gateway has 16 tickets under way at each signer, and a few other requests.
     const OWN_REQUESTS: usize = 32;
 
     #[test]
-    fn a_flood_through_a_gateway_leaves_room_for_its_own_requests() {
+    fn a_flood_that_is_not_marked_as_relayed_leaves_a_gateway_room_for_its_own_requests() {
         let own = [
             "verify-ecash-ticket",
             "batch-redeem-ecash-tickets",
@@ -198,7 +241,7 @@ mod tests {
         ];
         let (lanes, gateway) = (lanes(), Peer::at(STRANGER.into()));
         let take = |route: &str, count: usize| -> Vec<Taken> {
-            let lane = lanes.of(&format!("/v1/ecash/{route}"), gateway);
+            let lane = lanes.of(&format!("/v1/ecash/{route}"), gateway, false);
             (0..count).filter_map(|_| lane.requests.take(gateway, 1)).collect()
         };
         for flooded in own.into_iter().chain(["blind-sign"]) {
@@ -217,6 +260,8 @@ mod tests {
             for line in text.lines() {
                 let number = |word: &str| word.rsplit('=').next().unwrap().parse::<usize>().ok();
                 let room = match line.trim_end_matches(';').split_whitespace().collect::<Vec<_>>()[..] {
+                    // A refused WebSocket only makes a program poll.
+                    [_, zone, ..] if zone.ends_with("websockets") || zone.ends_with("upgrades") => continue,
                     ["limit_conn", _, connections] => number(connections),
                     ["limit_req", _, burst, delay] => number(burst).zip(number(delay)).map(|(all, free)| all - free),
                     _ => continue,

@@ -30,6 +30,8 @@ const READ_ON: u64 = 4 << 20;
 const BODY_PATIENCE: Duration = Duration::from_secs(10);
 /// Where a proxy says for whom it speaks.
 const FORWARDED_FOR: &str = "x-forwarded-for";
+/// A proxy sets it on requests from a gateway's relay. It is believed of anybody, since it only leads away from the gateways' lanes.
+const RELAYED: &str = "nym-relayed";
 
 /// Why a request is not even handled, and the status for that.
 type Refused = (StatusCode, ApiError);
@@ -106,7 +108,7 @@ pub(super) async fn bound(State(limits): State<Arc<Limits>>, request: Request, n
     let method = request.method().clone();
     let route = request.extensions().get::<MatchedPath>().map_or("other".to_owned(), |path| path.as_str().to_owned());
     let peer = peer(&request);
-    let lane = limits.lanes.of(&route, peer);
+    let lane = limits.lanes.of(&route, peer, request.headers().contains_key(RELAYED));
     let response = match receive(request, longest_body(&route), lane, peer).await {
         Err((status, error)) => refuse(status, error.with_consumed(Consumed::No)),
         Ok((request, _place)) => handle(lane, &route, peer, request, next).await,

@@ -7,6 +7,7 @@ use axum::extract::{Path, State};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::scores::Hundredths;
 use nym_node_requests::NodeDescription;
+use nym_topology::internals::Ports;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -36,6 +37,12 @@ struct NodeProfile {
     performance: Hundredths,
     /// Its last score of each day; null where it was not measured.
     history: Vec<Option<Hundredths>>,
+    /// The ports that an exit has stated, like `22,80-81`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    exit_ports: Option<String>,
+    /// The usual ports that are not among them. An exit is restricted if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing_ports: Option<Vec<u16>>,
 }
 
 /// Every bonded node's name, country, score and daily scores.
@@ -44,6 +51,7 @@ pub(super) async fn profiles(State(roles): State<Arc<Roles>>) -> ApiResult<Json<
     let (snapshot, scores, days) = (roles.directory.snapshot()?, roles.directory.scores(), roles.scores.all_days());
     let nodes = snapshot.registry().bonds().map(|bond| {
         let (node_id, said) = (bond.node_id, snapshot.description(bond.node_id));
+        let ports = said.and_then(|said| said.exit_ports.as_ref()).map(|signed| signed.data.ports());
         NodeProfile {
             node_id,
             name: said.and_then(|said| said.name.clone()),
@@ -51,6 +59,8 @@ pub(super) async fn profiles(State(roles): State<Arc<Roles>>) -> ApiResult<Json<
             score: scores.nodes().get(&node_id).map(|node| node.score),
             performance: scores.listing(node_id),
             history: days.values().map(|nodes| nodes.get(&node_id).map(|[score, _]| *score)).collect(),
+            exit_ports: ports.map(Ports::to_string),
+            missing_ports: ports.map(Ports::missing_usual),
         }
     });
     Ok(Json(NodeProfiles { days: days.keys().cloned().collect(), nodes: nodes.collect() }))

@@ -17,8 +17,6 @@ use crate::shutdown::Shutdown;
 
 /// Connections at a time, unless the process may not open so many files; more wait in the system's queue.
 const CONNECTIONS: usize = 2048;
-/// Files that are left for the database, keys, and questions to the chain and other signers.
-const OTHER_FILES: usize = 256;
 /// Connections that the system keeps for us until they are accepted.
 const BACKLOG: u32 = 1024;
 /// Bytes of an answer that the system keeps for a connection. It would take megabytes for each that does not read.
@@ -60,7 +58,7 @@ pub(crate) fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 
 /// Serves until the end, then lets requests under way finish.
 pub(crate) async fn serve(listener: TcpListener, router: Router, access: Access) {
-    let most = most_connections(&std::fs::read_to_string("/proc/self/limits").unwrap_or_default());
+    let most = nym_io::open_files::max_connections(CONNECTIONS);
     let places = Places::new(if access.priority.is_empty() { most } else { most - most / 8 });
     nym_io::accept::serve(listener, most, access.shutdown.triggered(), |stream, address, open| {
         let peer = peer_among(&access.proxies, address.ip());
@@ -81,30 +79,4 @@ pub(crate) async fn serve(listener: TcpListener, router: Router, access: Access)
         })
     })
     .await;
-}
-
-/// How many connections fit beside the other files that a process may open, by Linux's description of its limits.
-fn most_connections(limits: &str) -> usize {
-    nym_admission::most_files(limits)
-        .map_or(CONNECTIONS, |files| files.saturating_sub(OTHER_FILES).clamp(16, CONNECTIONS))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{CONNECTIONS, most_connections};
-
-    #[test]
-    fn connections_leave_files_for_the_rest() {
-        let limits = |soft: &str| {
-            format!(
-                "Limit                     Soft Limit           Hard Limit           Units     \n\
-                 Max open files            {soft}                 1048576              files     \n"
-            )
-        };
-        assert_eq!(most_connections(&limits("1024")), 768);
-        assert_eq!(most_connections(&limits("100")), 16);
-        assert_eq!(most_connections(&limits("1048576")), CONNECTIONS);
-        assert_eq!(most_connections(&limits("unlimited")), CONNECTIONS);
-        assert_eq!(most_connections(""), CONNECTIONS);
-    }
 }

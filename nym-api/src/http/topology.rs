@@ -13,6 +13,7 @@ use crate::service::Roles;
 use crate::tasks;
 
 /// `latest` names the current version of the topology. A version is its body, compressed with gzip.
+/// `ports` has the exits' signed ports, also in gzip.
 #[utoipa::path(get, path = "/v1/topology/{version}", tag = "nodes", operation_id = "topology", params(("version" = String, Path)),
     responses((status = 200, description = "JSON for `latest`, and otherwise gzip."),
         (status = 404, description = "That version is no longer served.", body = String), Refusal))]

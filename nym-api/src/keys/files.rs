@@ -34,6 +34,16 @@ pub(super) fn load_secrets(key_file: &Path) -> Result<BTreeMap<u64, SecretKeyAut
     Ok(secrets)
 }
 
+/// Stores at `to` the secrets at and beside `from` that are of later epochs than any there. Damaged ones are left out.
+pub(crate) fn copy_newer_secrets(from: &Path, to: &Path) -> Result<(), KeyError> {
+    let latest = load_secrets(to)?.into_keys().next_back();
+    let mut files = secret_files(from)?;
+    files.sort_by_key(|path| path == from);
+    let secrets: BTreeMap<_, _> = files.iter().filter_map(|path| read(path).ok()).collect();
+    let mut newer = secrets.iter().filter(|(epoch_id, _)| Some(**epoch_id) > latest);
+    newer.try_for_each(|(epoch_id, secret)| store_secret(to, *epoch_id, secret))
+}
+
 /// Wipes the secret of an epoch, wherever it is kept.
 pub(super) fn wipe_secret(key_file: &Path, epoch_id: u64) -> Result<(), KeyError> {
     for path in secret_files(key_file)? {

@@ -7,14 +7,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ed25519_dalek::VerifyingKey;
-use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use futures::{StreamExt, TryStreamExt};
 use nym_api_requests::SignedMessage;
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion};
 use nym_api_requests::quorum::{KeyGeneration, Signer};
 use nym_io::backoff::doubled;
+use nym_io::health::Cause;
 
 use super::inheritance::{Presented, Witnesses, judge};
+use super::peers::is_revoked;
 use super::{Attempt, FORGETTABLE, Memory, day_of, incomplete};
 use crate::error::ApiResult;
 use crate::peer_polls::PeerPolls;
@@ -25,6 +27,10 @@ use crate::storage::{GenerationMemory, Inheritance};
 const LONGEST_REST: Duration = Duration::from_secs(3600);
 /// The pause when somebody waits for it.
 const SHORTEST_REST: Duration = Duration::from_secs(1);
+/// Polls in a row in which a signer cannot verify tickets before it reports that. One fails whenever a quorum starts together.
+const FAILED_POLLS: u32 = 2;
+/// Polling periods for which a revoked key's signers are asked for a page. Giving up is final, so a restart must not cause it.
+const POLLS_BEFORE_GIVING_UP: u32 = 30;
 
 /// Whose memory is taken over.
 #[derive(Debug)]
@@ -46,19 +52,22 @@ impl Memory {
     pub(crate) async fn run(self: Arc<Self>, every: Duration, shutdown: Shutdown) {
         let (mut changes, mut polls) = (self.context.generations.changes(), PeerPolls::new(every));
         let (mut is_complete, mut logged) = (false, 0);
+        let mut failed_polls = 0;
         loop {
             let version = *changes.borrow_and_update();
             let records = self.storage.records().await.ok().filter(|_| is_complete);
             if polls.take(records.map(|records| (records, version))) {
                 let gathering = async {
                     self.context.fence.active().await;
-                    self.gather().await
+                    let gathered = self.gather().await;
+                    self.check_tickets(&mut failed_polls).await;
+                    gathered
                 };
                 let gathered = tokio::select! {
                     () = shutdown.triggered() => return,
                     gathered = gathering => gathered,
                 };
-                is_complete = matches!(gathered, Ok(0)) && self.state.unconfirmed.lock().is_none();
+                is_complete = matches!(gathered, Ok(0)) && self.state.trust().is_confirmed() && failed_polls == 0;
                 match gathered {
                     Ok(missing) if missing == logged => {}
                     Ok(missing) => {
@@ -75,6 +84,19 @@ impl Memory {
             if !shutdown.sleep_until_change(&mut changes, every).await {
                 return;
             }
+        }
+    }
+
+    /// Keeps [`Cause::RecordsMissing`] up to date.
+    async fn check_tickets(&self, failed_polls: &mut u32) {
+        // An error means that it is no signer, or has a fault that another cause names.
+        let obstacle = self.obstacle_to_tickets().await.ok().flatten();
+        *failed_polls = if obstacle.is_some() { failed_polls.saturating_add(1) } else { 0 };
+        if *failed_polls == FAILED_POLLS {
+            tracing::warn!(obstacle, "this signer refuses tickets");
+        }
+        if self.context.is_enabled {
+            self.context.health.set(Cause::RecordsMissing, *failed_polls >= FAILED_POLLS);
         }
     }
 
@@ -109,10 +131,15 @@ impl Memory {
         Ok(missing)
     }
 
-    async fn gather_of(&self, memory: &GenerationMemory) -> ApiResult<usize> {
+    /// The pages of earlier deposits that are not complete, latest first.
+    pub(super) async fn missing_pages(&self, memory: &GenerationMemory) -> ApiResult<Vec<u32>> {
         let pages = memory.first_deposit.div_ceil(DEPOSITS_PER_PAGE);
         let complete: HashSet<u32> = self.storage.complete_pages(memory.epoch_id).await?.into_iter().collect();
-        let missing: Vec<u32> = (0..pages).rev().filter(|page| !complete.contains(page)).collect();
+        Ok((0..pages).rev().filter(|page| !complete.contains(page)).collect())
+    }
+
+    async fn gather_of(&self, memory: &GenerationMemory) -> ApiResult<usize> {
+        let missing = self.missing_pages(memory).await?;
         if missing.is_empty() {
             return Ok(0);
         }
@@ -126,8 +153,7 @@ impl Memory {
         for page in &missing {
             self.take_over(memory, &source, *page, None).await?;
         }
-        let complete = self.storage.complete_pages(memory.epoch_id).await?;
-        Ok(missing.iter().filter(|page| !complete.contains(page)).count())
+        Ok(self.missing_pages(memory).await?.len())
     }
 
     /// The signers of the generation before; after a loss, those beside this one, once everything that this one may have
@@ -175,14 +201,16 @@ impl Memory {
             _ => {}
         }
         let at = Instant::now();
-        if let Some(list) = self.read_page(memory, source, page, presented).await? {
+        let first_at = attempt.map_or(at, |last| last.first_at);
+        let may_give_up = at.duration_since(first_at) >= least.saturating_mul(POLLS_BEFORE_GIVING_UP);
+        if let Some(list) = self.read_page(memory, source, page, presented, may_give_up).await? {
             let today = day_of(self.time_bounds().await?.latest())?;
             // Nobody tells when a request expires: none can be for a later date than one that is made today.
             let expiration = today.default_expiration().unwrap_or(today);
             self.storage.inherit(memory.epoch_id, page, expiration, list).await?;
         }
         let rest = attempt.map_or(least.min(LONGEST_REST), |last| doubled(last.rest, 1, LONGEST_REST));
-        *attempt = Some(Attempt { at, rest });
+        *attempt = Some(Attempt { first_at, at, rest });
         Ok(())
     }
 
@@ -193,6 +221,7 @@ impl Memory {
         source: &Source,
         page: u32,
         presented: Option<Presented>,
+        may_give_up: bool,
     ) -> ApiResult<Option<Inheritance>> {
         let question = DepositsQuestion {
             identity: self.context.identity_text(),
@@ -206,14 +235,26 @@ impl Memory {
         let count = memory.first_deposit.saturating_sub(first).min(DEPOSITS_PER_PAGE);
         let mut asked = FuturesUnordered::new();
         for signer in &source.generation.signers {
-            asked.push(self.list_of(signer, source, &question));
+            let list = self.list_of(signer, source, &question);
+            asked.push(async move { (signer, list.await) });
         }
         let (mut lists, mut outcome) = (Vec::new(), None);
-        while let Some(answer) = asked.next().await {
+        let mut silent = Vec::new();
+        let mut are_all_others_gone = false;
+        while let Some((signer, answer)) = asked.next().await {
             let is_final = asked.is_empty();
             match answer {
                 Ok(list) => lists.push(list),
-                Err(reason) => tracing::debug!(page, reason, "cannot fetch used deposits from a signer"),
+                Err(reason) => {
+                    tracing::debug!(page, reason, "cannot fetch used deposits from a signer");
+                    silent.push(signer);
+                }
+            }
+            if is_final {
+                let unsure = source.witnesses.unsure_among(self.gone(&silent, source.witnesses).await.len());
+                are_all_others_gone = unsure > 0 && unsure == silent.len();
+                // In an empty list every deposit is unknown.
+                lists.resize(lists.len() + unsure, Vec::new());
             }
             if lists.len() < source.witnesses.needed {
                 continue;
@@ -227,7 +268,28 @@ impl Memory {
                 break;
             }
         }
+        // Nobody will bring back the servers of a revoked key. Later generations inherit these deposits as used, too.
+        if let Some(Inheritance { used, undecided }) = &mut outcome
+            && may_give_up
+            && are_all_others_gone
+            && !undecided.is_empty()
+            && self.is_revoked(source).await?
+        {
+            tracing::warn!(
+                page,
+                deposits = undecided.len(),
+                "deposits whose records were lost with a revoked key count as used"
+            );
+            used.extend(undecided.drain(..).map(|deposit| (deposit, None)));
+        }
         Ok(outcome)
+    }
+
+    async fn is_revoked(&self, source: &Source) -> ApiResult<bool> {
+        let history: Vec<_> = self.chain.contracts.dkg.key_generations_history().try_collect().await?;
+        let retired_at =
+            history.iter().find(|listed| listed.epoch_id == source.epoch_id()).and_then(|listed| listed.retired_at);
+        Ok(retired_at.is_some_and(|at| is_revoked(&source.generation, at.seconds().cast_signed())))
     }
 
     /// What another signer of the keys in service holds now; `None` if it does not tell.

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::inheritance::always_meets;
-use super::peers::{Answer, Conflict, Peers};
+use super::peers::{Answer, Answers, Conflict, Peers};
 use super::{Memory, incomplete, keys_changing};
 use crate::error::{ApiError, ApiResult};
 use crate::workers::Busy;
@@ -108,12 +108,12 @@ impl Memory {
         credential: &CredentialSpendingData,
     ) -> ApiResult<Result<Option<Inquiry>, TicketRejection>> {
         let Some(serial) = credential.payment.serial_numbers().first().copied() else { return Ok(Ok(None)) };
-        // Whether the database is an old copy is known once others were heard, some seconds after a start. Until then it counts:
-        // a quorum that starts together goes on serving. Votes wait.
+        // An old copy would take a second payment for the first, and the check before its vote covers only the second one's day.
+        self.confirm(&*self.context.in_service()?).await?;
         let complete_from = self.complete_from().await?;
         // The earliest date of another payment with this ticket.
         let earliest = credential.spend_date.first_spending_day().unwrap_or(credential.spend_date);
-        let peers = self.peers_to_ask(credential, complete_from <= earliest).await?;
+        let peers = self.peers_to_ask(credential.epoch_id, credential.spend_date, complete_from <= earliest).await?;
         if peers.is_empty() {
             return Ok(Ok(None));
         }
@@ -127,7 +127,7 @@ impl Memory {
             ticket if ticket.payment.is_some() || answer.complete_from <= earliest => Conflict::Denied,
             _ => Conflict::Unsure,
         };
-        let judge = |answers: &[Answer], is_final: bool| {
+        let judge = |answers: &Answers| {
             for peers in &peers {
                 let found = peers.answers(answers).filter(|answer| conflict(answer) == Conflict::Found).count();
                 if found + peers.witnesses.needed > peers.generation.signers.len() {
@@ -139,13 +139,38 @@ impl Memory {
                     }));
                 }
             }
-            peers.iter().all(|peers| peers.rule_out(answers, is_final, conflict)).then_some(Ok(()))
+            peers.iter().all(|peers| peers.rule_out(answers, conflict)).then_some(Ok(()))
         };
         let own = Answer { identity: None, complete_from, tickets: vec![TicketEntry::default()] };
-        let answers = self.ask_peers(&peers, vec![serial], own, &|answers| judge(answers, false).is_some()).await;
-        let verdict = judge(&answers, true);
+        let answers = self.ask_peers(&peers, vec![serial], own, &|answers| judge(answers).is_some()).await;
+        let verdict = judge(&answers);
         inquiry.is_undecided = verdict.is_none();
         Ok(verdict.ok_or_else(undecided)?.map(|()| Some(inquiry)))
+    }
+
+    /// Why this signer would refuse an unspent ticket of today, if it would. It asks about a serial number that no ticket has, so that
+    /// no payer can make it look impaired.
+    pub(super) async fn obstacle_to_tickets(&self) -> ApiResult<Option<String>> {
+        let epoch_id = self.context.require_signer()?.epoch_id();
+        if !self.state.trust().is_confirmed() {
+            return Ok(Some("too few other signers have confirmed that its database is up to date".into()));
+        }
+        let today = self.context.today().await?;
+        let earliest = today.first_spending_day().unwrap_or(today);
+        let complete_from = self.complete_from().await?;
+        let peers = self.peers_to_ask(epoch_id, today, complete_from <= earliest).await?;
+        let conflict =
+            |answer: &Answer| if answer.complete_from <= earliest { Conflict::Denied } else { Conflict::Unsure };
+        let undecided = |answers: &Answers| peers.iter().find(|peers| !peers.rule_out(answers, conflict));
+        let own = Answer { identity: None, complete_from, tickets: vec![TicketEntry::default()] };
+        let answers = self.ask_peers(&peers, vec![[0; 48]], own, &|answers| undecided(answers).is_none()).await;
+        Ok(undecided(&answers).map(|peers| {
+            let silent: Vec<_> = self.silent(peers, &answers).iter().map(|signer| signer.api.as_str()).collect();
+            let epoch_id = peers.generation.epoch_id;
+            format!(
+                "too few signers of DKG epoch {epoch_id} answer from complete records; these are silent: {silent:?}"
+            )
+        }))
     }
 
     /// The epoch to verify a payment under. If its own has expired since the spend date, that is the latest accepted one with
@@ -181,12 +206,12 @@ impl Memory {
 
     /// Whom to ask about a ticket: the signers of all keys under which it verifies. Its payer says which ones it is of, and a
     /// resharing keeps the common key. Left out are generations of which this signer's own record is enough.
-    async fn peers_to_ask(&self, credential: &CredentialSpendingData, has_records: bool) -> ApiResult<Vec<Peers>> {
-        let stated = self.context.generations.generation(credential.epoch_id).ok_or_else(keys_changing)?;
+    async fn peers_to_ask(&self, epoch_id: u64, spent: EcashDay, has_records: bool) -> ApiResult<Vec<Peers>> {
+        let stated = self.context.generations.generation(epoch_id).ok_or_else(keys_changing)?;
         let (stated, accepted) = (&stated.public, self.context.generations.all());
         // Keys outlive their ticketbooks by a day, so tickets of today and yesterday need no query to the chain.
-        let is_late = self.context.now().await - i64::from(credential.spend_date.timestamp()) >= 2 * 86_400;
-        let expired = if is_late { self.expired_since(credential.spend_date).await? } else { Vec::new() };
+        let is_late = self.context.now().await - i64::from(spent.timestamp()) >= 2 * 86_400;
+        let expired = if is_late { self.expired_since(spent).await? } else { Vec::new() };
         let generations = accepted.iter().map(|generation| &generation.public).chain(&expired);
         let same_key = generations.filter(|generation| generation.master().key() == stated.master().key());
         let is_remembered = |peers: &Peers| {

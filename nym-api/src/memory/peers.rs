@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use ed25519_dalek::VerifyingKey;
-use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use futures::{StreamExt, TryStreamExt};
 use nym_api_requests::memory::{TicketEntry, TicketQuestion, TicketsQuestion};
 use nym_api_requests::payouts::RETENTION_DAYS;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, SignedMessage};
 use nym_ecash::{EcashDay, SerialNumber};
+use nyxd_client::dkg::contract::constants::OUTGOING_KEYS_SECS;
 use url::Url;
 
 use super::inheritance::{Tally, Witnesses};
@@ -39,6 +40,15 @@ pub(super) struct Answer {
     pub(super) tickets: Vec<TicketEntry>,
 }
 
+/// The answers so far.
+pub(super) struct Answers {
+    given: Vec<Answer>,
+    /// Whether every signer has answered or failed.
+    is_final: bool,
+    /// The accounts of those that failed, and are no longer members.
+    gone: BTreeSet<String>,
+}
+
 /// What an answer says about a conflicting payment or vote.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Conflict {
@@ -59,19 +69,20 @@ pub(super) struct History {
 
 impl Peers {
     /// The answers that come from this generation.
-    pub(super) fn answers<'a>(&'a self, all: &'a [Answer]) -> impl Iterator<Item = &'a Answer> {
-        all.iter().filter(|answer| match answer.identity {
+    pub(super) fn answers<'a>(&'a self, all: &'a Answers) -> impl Iterator<Item = &'a Answer> {
+        all.given.iter().filter(|answer| match answer.identity {
             None => self.is_member,
             identity => self.generation.signers.iter().any(|signer| signer.identity == identity),
         })
     }
 
     /// Whether the answers rule out that a threshold recorded a conflict.
-    pub(super) fn rule_out(&self, all: &[Answer], is_final: bool, read: impl Fn(&Answer) -> Conflict) -> bool {
+    pub(super) fn rule_out(&self, all: &Answers, read: impl Fn(&Answer) -> Conflict) -> bool {
         let count = |kind| self.answers(all).filter(|answer| read(answer) == kind).count();
-        let tally =
-            Tally { found: count(Conflict::Found), denied: count(Conflict::Denied), unsure: count(Conflict::Unsure) };
-        self.witnesses.rule_out(tally, is_final)
+        let gone = self.generation.signers.iter().filter(|signer| all.gone.contains(&signer.owner)).count();
+        let unsure = count(Conflict::Unsure) + self.witnesses.unsure_among(gone);
+        let tally = Tally { found: count(Conflict::Found), denied: count(Conflict::Denied), unsure };
+        self.witnesses.rule_out(tally, all.is_final)
     }
 }
 
@@ -113,8 +124,8 @@ impl Memory {
         peers: &[Peers],
         serials: Vec<SerialNumber>,
         own: Answer,
-        is_enough: &(dyn Fn(&[Answer]) -> bool + Sync),
-    ) -> Vec<Answer> {
+        is_enough: &(dyn Fn(&Answers) -> bool + Sync),
+    ) -> Answers {
         let question = TicketsQuestion::new(self.context.identity_text(), serials, self.context.now().await);
         let question = SignedMessage::sign(question, &self.context.identity);
         // Identities are not proven on the chain: a signer that registers another's is asked as well, not instead.
@@ -124,21 +135,57 @@ impl Memory {
                 addresses.insert((identity, signer.api.clone()));
             }
         }
-        let (mut asked, mut answers) = (FuturesUnordered::new(), vec![own]);
+        let mut answers = Answers { given: vec![own], is_final: false, gone: BTreeSet::new() };
+        let mut asked = FuturesUnordered::new();
         for (identity, address) in &addresses {
             asked.push(self.ask_peer(*identity, address, &question));
         }
-        while !is_enough(&answers) {
+        while !answers.is_final && !is_enough(&answers) {
             match asked.next().await {
-                Some(Ok(answer)) if answers.iter().all(|known| known.identity != answer.identity) => {
-                    answers.push(answer)
+                Some(Ok(answer)) if answers.given.iter().all(|known| known.identity != answer.identity) => {
+                    answers.given.push(answer);
                 }
                 Some(Ok(_)) => {}
                 Some(Err(reason)) => tracing::debug!(reason, "cannot fetch a signer's records of tickets"),
-                None => break,
+                None => answers.is_final = true,
             }
         }
+        for peers in peers.iter().filter(|_| answers.is_final) {
+            let silent = self.silent(peers, &answers);
+            answers.gone.extend(self.gone(&silent, peers.witnesses).await);
+        }
         answers
+    }
+
+    /// The other signers of a generation that have not answered.
+    pub(super) fn silent<'a>(&self, peers: &'a Peers, answers: &Answers) -> Vec<&'a Signer> {
+        let has_answered = |signer: &Signer| {
+            signer.identity.is_some() && answers.given.iter().any(|answer| answer.identity == signer.identity)
+        };
+        peers
+            .generation
+            .signers
+            .iter()
+            .filter(|signer| !self.context.is_this(signer) && !has_answered(signer))
+            .collect()
+    }
+
+    /// The accounts of those `silent` signers that the group has removed. The chain is asked only if they could be enough to matter.
+    pub(super) async fn gone(&self, silent: &[&Signer], witnesses: Witnesses) -> BTreeSet<String> {
+        if witnesses.unsure_among(silent.len()) == 0 {
+            return BTreeSet::new();
+        }
+        let mut gone: BTreeSet<String> = silent.iter().map(|signer| signer.owner.clone()).collect();
+        match self.chain.contracts.group.members().try_collect::<Vec<_>>().await {
+            Ok(members) => {
+                gone.retain(|owner| !members.iter().any(|member| member.addr == *owner && member.weight > 0))
+            }
+            Err(error) => {
+                tracing::debug!(%error, "cannot tell whether silent signers are still members");
+                gone.clear();
+            }
+        }
+        gone
     }
 
     async fn ask_peer(
@@ -174,4 +221,9 @@ impl Memory {
         }
         Ok(Answer { identity: Some(identity), complete_from, tickets })
     }
+}
+
+/// Whether the quorum has ended a generation before its time. `retired_at` is in Unix seconds.
+pub(super) fn is_revoked(generation: &KeyGeneration, retired_at: i64) -> bool {
+    generation.usable_until.is_some_and(|end| end < retired_at.saturating_add_unsigned(OUTGOING_KEYS_SECS))
 }

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use cosmwasm_std::Coin;
 use nym_io::clock::SECONDS_PER_DAY as DAY;
 use nym_keyfiles::{FileError, read, write_private};
+use nym_network::ChainDetails;
+use nyxd_client::internals::display_amount;
 use serde::{Deserialize, Serialize};
 
 use crate::config::{Config, MonitorPurchases};
@@ -13,12 +15,14 @@ use crate::config::{Config, MonitorPurchases};
 #[derive(Debug, thiserror::Error)]
 pub(super) enum BudgetError {
     #[error(
-        "a ticketbook costs {price}, and {spent} of the daily limit of {limit} are spent: wait for the next day, or \
-         raise monitor_tickets.daily_limit"
+        "a ticketbook costs {}, and {} of the daily limit of {} are spent: wait for the next day, or raise \
+         monitor_tickets.daily_limit",
+        shown(.price.amount.u128(), .price), shown(*.spent, .price), shown(*.limit, .price)
     )]
     Limit { price: Coin, spent: u128, limit: u128 },
     #[error(
-        "a ticketbook costs {price}, and the account holds {balance}, of which {reserve} are kept for fees: fund it"
+        "a ticketbook costs {}, and the account holds {}, of which {} are kept for fees: fund it",
+        shown(.price.amount.u128(), .price), shown(*.balance, .price), shown(*.reserve, .price)
     )]
     Reserve { price: Coin, balance: u128, reserve: u128 },
     #[error("{} is damaged: remove it to allow a full day's spending", .0.display())]
@@ -77,6 +81,11 @@ impl Spending {
     pub(super) fn plus(self, price: &Coin) -> Self {
         Self { spent: self.spent.saturating_add(price.amount.u128()), ..self }
     }
+}
+
+/// An amount in the denom of the price.
+fn shown(amount: u128, price: &Coin) -> String {
+    display_amount(amount, &price.denom, &ChainDetails::nyx())
 }
 
 #[cfg(test)]

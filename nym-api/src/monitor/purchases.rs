@@ -69,7 +69,8 @@ pub async fn check_purchases(config: &Config, chain: &QueryClient, network: &Net
         }
         let (price, balance) = quote(&QuorumContracts::of(network, chain.clone())?.ecash, account).await?;
         let spent = Budget::new(config, purchases).allow(&price, balance, now)?.spent;
-        let limit = purchases.daily_limit;
+        let [price, spent, limit] = [price.amount.u128(), spent, purchases.daily_limit.into()]
+            .map(|amount| nyxd_client::internals::display_amount(amount, &price.denom, &chain.config().chain));
         Ok::<_, PurchaseError>(format!("{left} left; buys ticketbooks at {price}; {spent} of {limit} spent today"))
     };
     let (result, detail) = match examine.await {
@@ -107,10 +108,7 @@ impl Purchases {
         let dropped = CancellationToken::new();
         let _guard = dropped.clone().drop_guard();
         let serve = move || Handle::current().block_on(dropped.run_until_cancelled(self.serve(pause)));
-        if let Err(error) = tasks::blocking(serve).await {
-            tracing::error!(%error, "the monitor buys no tickets until the next start");
-        }
-        std::future::pending().await
+        let _has_panicked = tasks::blocking(serve).await;
     }
 
     /// Rests for `pause` after a failure.

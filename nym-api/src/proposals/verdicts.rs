@@ -1,4 +1,4 @@
-//! What a provider asks before it proposes a payout (`docs/protocol/nym-api.md` §13.8).
+//! What a provider asks before it proposes a payout (`docs/protocol/nym-api.md` §7.10).
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -83,7 +83,7 @@ impl Proposals {
         let unconfirmed: Vec<_> = records
             .iter()
             .filter(|(serial, _)| terms.verdict(serial, &records) == TicketVerdict::NotYet(Delay::Unconfirmed))
-            .map(|(serial, ticket)| (*serial, ticket.spent))
+            .map(|(serial, ticket)| (*serial, ticket))
             .collect();
         let mut claimed = HashMap::new();
         for part in unconfirmed.chunks(MAX_QUERY) {

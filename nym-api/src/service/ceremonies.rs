@@ -3,32 +3,35 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use nym_network::Network;
 use nyxd_client::Ledger;
 use nyxd_client::internals::Changes;
-use tokio::task::JoinHandle;
 
-use super::{Handle, ServiceError};
-use crate::config::{Config, ConfigError};
+use super::ServiceError;
+use super::start::Parts;
+use crate::config::ConfigError;
 use crate::dkg::{Controller, Pace, Settings, driver};
 use crate::fence::CopyCheck;
 use crate::shutdown::Shutdown;
-use crate::{QuorumKind, node, tasks};
+use crate::{QuorumKind, node};
 
 /// Takes part until the end. Without the `chain_id` it begins once the chain tells it.
-pub(super) fn start(
-    config: &Config,
+pub(super) fn task(
+    parts: &Parts,
     network: &Network,
-    ledger: Arc<dyn Ledger>,
     changes: Changes,
     copy_check: Arc<CopyCheck>,
-    handle: &Handle,
     chain_id: Option<String>,
-) -> Result<JoinHandle<()>, ServiceError> {
+) -> Result<BoxFuture<'static, ()>, ServiceError> {
+    let config = &parts.config;
+    let ledger = parts.chain.ledger().clone();
     let rate = config.ecash_signer.debug.dkg_contract_polling_rate;
     let pace = Pace { running: rate.min(Duration::from_secs(1)), idle: rate };
-    let (settings, generations) = (settings(config, network, handle)?, handle.generations().clone());
-    let shutdown = handle.shutdown.clone();
+    let settings = settings(parts, network)?;
+    let generations = parts.context.generations.clone();
+    let shutdown = parts.shutdown.clone();
     let (chain, kind) = (ledger.clone(), QuorumKind::of(config));
     let begin = move |chain_id: String| {
         let (settings, started) = (Settings { chain_id, ..settings }, Instant::now());
@@ -36,9 +39,9 @@ pub(super) fn start(
             .map(|controller| controller.in_quorum(kind).fenced_by(copy_check))
     };
     if let Some(chain_id) = chain_id {
-        return Ok(tasks::spawn(driver::run_on(begin(chain_id)?, changes, pace, shutdown)));
+        return Ok(driver::run_on(begin(chain_id)?, changes, pace, shutdown).boxed());
     }
-    Ok(tasks::spawn(async move {
+    Ok(Box::pin(async move {
         let Some(chain_id) = first_answer(chain.as_ref(), rate, &shutdown).await else { return };
         match begin(chain_id) {
             Ok(controller) => driver::run_on(controller, changes, pace, shutdown).await,
@@ -61,7 +64,7 @@ async fn first_answer(ledger: &dyn Ledger, rate: Duration, shutdown: &Shutdown) 
 }
 
 /// All but the chain's id.
-fn settings(config: &Config, network: &Network, handle: &Handle) -> Result<Settings, ServiceError> {
+fn settings(Parts { config, context, .. }: &Parts, network: &Network) -> Result<Settings, ServiceError> {
     let missing = |what: &str| ConfigError::Invalid(format!("{what} is missing"));
     let announce_address = config
         .ecash_signer
@@ -73,7 +76,7 @@ fn settings(config: &Config, network: &Network, handle: &Handle) -> Result<Setti
     Ok(Settings {
         dkg_contract: node::dkg_contract(network)?,
         chain_id: String::new(),
-        identity_key: handle.identity(),
+        identity_key: context.identity_text(),
         announce_address,
         format_1: debug.dkg_format_1,
         folder: config.dkg_folder(),

@@ -3,32 +3,29 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_ecash::CoinIndexProof;
 use nym_ecash::verifier::{PaymentVerifier, Rules};
 use nym_epochs::Archive;
-use nyxd_client::internals::Watcher;
-use tokio::task::JoinHandle;
 
-use crate::chain::QuorumChain;
-use crate::config::{Config, EcashDebug};
+use super::start::Parts;
+use crate::QuorumKind;
+use crate::config::EcashDebug;
 use crate::context::Context;
 use crate::directory::Directory;
 use crate::error::ApiResult;
+use crate::governance::Feed;
 use crate::history::YieldsCache;
 use crate::issuance::{Commitments, Issuance};
 use crate::keys::{Generation, KeyFollower};
-use crate::maintenance::Cleaner;
 use crate::memory::{self, Memory};
-use crate::metrics::Metrics;
 use crate::proposals::Proposals;
 use crate::scores::{Scoreboard, StressTests};
-use crate::shutdown::Shutdown;
 use crate::signatures::{self, Signatures};
 use crate::spending::{Batches, Limits, Payees, Spending, SpentTickets};
-use crate::storage::{Result, Storage};
+use crate::storage::Result;
 use crate::workers::Workers;
-use crate::{QuorumKind, tasks};
 
 /// The roles of a service. Clones share them.
 #[derive(Clone, Debug)]
@@ -51,6 +48,7 @@ pub(crate) struct Roles {
     pub(crate) workers: Workers,
     pub(crate) history: Option<nym_history::Store>,
     pub(crate) yields: YieldsCache,
+    pub(crate) governance_feed: Feed,
 }
 
 impl Roles {
@@ -67,35 +65,19 @@ impl Roles {
         self.context.generation(epoch_id)
     }
 
-    /// Restores what is on disk.
+    /// Restores what is on disk. Also returns the task that verifies tickets in batches.
     ///
     /// # Errors
     /// Of the database.
-    pub(crate) async fn open(
-        context: &Arc<Context>,
-        chain: &QuorumChain,
-        storage: &Storage,
-        metrics: &Metrics,
-        config: &Config,
+    pub(super) async fn open(
+        parts: &Parts,
         directory: Directory,
         history: Option<nym_history::Store>,
-    ) -> Result<Self> {
-        let settings = &config.ecash_signer.debug;
-        let (coin_index_proof, kind) = (coin_index_proof(settings), QuorumKind::of(config));
-        let workers = Workers::new(settings.workers);
-        let keys = KeyFollower::new(context.clone(), chain.clone(), storage.clone(), metrics.clone());
-        let keys = Arc::new(keys);
-        let memory = Arc::new(Memory {
-            context: context.clone(),
-            keys: keys.clone(),
-            chain: chain.clone(),
-            storage: storage.clone(),
-            workers: workers.clone(),
-            metrics: metrics.clone(),
-            settings: settings.clone(),
-            kind,
-            state: memory::State::restore(storage, context).await?,
-        });
+    ) -> Result<(Self, BoxFuture<'static, ()>)> {
+        let Parts { config, context, chain, storage, metrics, .. } = parts;
+        let workers = Workers::new(config.ecash_signer.debug.workers);
+        let coin_index_proof = coin_index_proof(&config.ecash_signer.debug);
+        let memory = open_memory(parts, &workers).await?;
         let signatures = Arc::new(Signatures {
             context: context.clone(),
             storage: storage.clone(),
@@ -112,36 +94,13 @@ impl Roles {
             metrics: metrics.clone(),
             commitments: Commitments::restore(storage).await?,
             settled: tokio::sync::Mutex::default(),
-            settings: settings.clone(),
+            settings: config.ecash_signer.debug.clone(),
         });
-        let payees = Arc::new(Payees { context: context.clone(), chain: chain.clone(), storage: storage.clone() });
-        let spent_tickets = SpentTickets::restore(
-            context.clone(),
-            storage.clone(),
-            workers.clone(),
-            metrics.clone(),
-            settings.spent_tickets_polling_rate,
-        );
-        let spent_tickets = Arc::new(spent_tickets.await?);
-        let limits = Limits {
-            window: settings.verification_window,
-            batch: settings.verification_batch,
-            policy: coin_index_proof,
-        };
-        let spending = Arc::new(Spending {
-            context: context.clone(),
-            memory: memory.clone(),
-            payees: payees.clone(),
-            spent_tickets: spent_tickets.clone(),
-            storage: storage.clone(),
-            batches: Batches::spawn(workers.clone(), context.generations.clone(), limits, metrics.clone()),
-            verifier: PaymentVerifier::new(Rules { coin_index_proof, ..Rules::signer() }).accepting_late(PAYABLE_DAYS),
-            metrics: metrics.clone(),
-        });
+        let (spending, batching) = open_spending(parts, &memory, coin_index_proof).await?;
         let proposals = Arc::new(Proposals {
             context: context.clone(),
             memory: memory.clone(),
-            payees: payees.clone(),
+            payees: spending.payees.clone(),
             chain: chain.clone(),
             storage: storage.clone(),
             workers: workers.clone(),
@@ -149,59 +108,75 @@ impl Roles {
             coin_index_proof,
         });
         let directory = Arc::new(directory);
-        let scores = Arc::new(Scoreboard::open(context.clone(), directory.clone(), metrics, config));
-        Ok(Self {
+        let roles = Self {
             context: context.clone(),
-            keys,
+            keys: memory.keys.clone(),
             memory,
             signatures,
             issuance,
-            payees,
-            spent_tickets,
+            payees: spending.payees.clone(),
+            spent_tickets: spending.spent_tickets.clone(),
             spending,
             epochs: Archive::at(config.epochs_folder()),
             proposals,
+            scores: Arc::new(Scoreboard::open(context.clone(), directory.clone(), metrics, config)),
             directory,
-            scores,
             stress: Arc::new(StressTests::open(&config.scores_folder())),
             validator_rewards: config.validator_rewards_file().into(),
             workers,
             history,
             yields: YieldsCache::default(),
-        })
-    }
-
-    /// Starts what they do by themselves: following the chain, the other signers and the calendar.
-    pub(crate) fn spawn(
-        &self,
-        watcher: &Watcher,
-        storage: &Storage,
-        settings: &EcashDebug,
-        shutdown: &Shutdown,
-    ) -> Vec<JoinHandle<()>> {
-        let (chain_rate, signers_rate) = (settings.quorum_polling_rate, settings.spent_tickets_polling_rate);
-        let cleaner = Cleaner {
-            context: self.context.clone(),
-            memory: self.memory.clone(),
-            issuance: self.issuance.clone(),
-            spent_tickets: self.spent_tickets.clone(),
-            storage: storage.clone(),
-            settings: settings.clone(),
+            governance_feed: Feed::default(),
         };
-        let mut tasks = vec![
-            tasks::spawn(self.keys.clone().run(chain_rate, shutdown.clone())),
-            tasks::spawn(self.signatures.clone().run(chain_rate, shutdown.clone())),
-            tasks::spawn(self.memory.clone().run(signers_rate, shutdown.clone())),
-            tasks::spawn(self.memory.clone().keep_comparing(signers_rate, shutdown.clone())),
-            tasks::spawn(self.spent_tickets.clone().run(shutdown.clone())),
-            tasks::spawn(self.directory.clone().run(watcher.clone(), chain_rate, shutdown.clone())),
-            tasks::spawn(cleaner.run(shutdown.clone())),
-        ];
-        if self.context.is_enabled {
-            tasks.push(tasks::spawn(self.proposals.clone().run(chain_rate, shutdown.clone())));
-        }
-        tasks
+        Ok((roles, batching))
     }
+}
+
+async fn open_memory(parts: &Parts, workers: &Workers) -> Result<Arc<Memory>> {
+    let Parts { config, context, chain, storage, metrics, .. } = parts;
+    Ok(Arc::new(Memory {
+        context: context.clone(),
+        keys: Arc::new(KeyFollower::new(context.clone(), chain.clone(), storage.clone(), metrics.clone())),
+        chain: chain.clone(),
+        storage: storage.clone(),
+        workers: workers.clone(),
+        metrics: metrics.clone(),
+        settings: config.ecash_signer.debug.clone(),
+        kind: QuorumKind::of(config),
+        state: memory::State::restore(storage, context).await?,
+    }))
+}
+
+async fn open_spending(
+    parts: &Parts,
+    memory: &Arc<Memory>,
+    coin_index_proof: CoinIndexProof,
+) -> Result<(Arc<Spending>, BoxFuture<'static, ()>)> {
+    let Parts { config, context, chain, storage, metrics, .. } = parts;
+    let settings = &config.ecash_signer.debug;
+    let spent_tickets = SpentTickets::restore(
+        context.clone(),
+        storage.clone(),
+        memory.workers.clone(),
+        metrics.clone(),
+        settings.spent_tickets_polling_rate,
+    );
+    let spent_tickets = Arc::new(spent_tickets.await?);
+    let limits =
+        Limits { window: settings.verification_window, batch: settings.verification_batch, policy: coin_index_proof };
+    let (batches, batching) =
+        Batches::new(memory.workers.clone(), context.generations.clone(), limits, metrics.clone());
+    let spending = Spending {
+        context: context.clone(),
+        memory: memory.clone(),
+        payees: Arc::new(Payees { context: context.clone(), chain: chain.clone(), storage: storage.clone() }),
+        spent_tickets,
+        storage: storage.clone(),
+        batches,
+        verifier: PaymentVerifier::new(Rules { coin_index_proof, ..Rules::signer() }).accepting_late(PAYABLE_DAYS),
+        metrics: metrics.clone(),
+    };
+    Ok((Arc::new(spending), batching))
 }
 
 fn coin_index_proof(settings: &EcashDebug) -> CoinIndexProof {

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use nym_ecash::CoinIndexProof;
 use nym_ecash::verifier::{Admitted, Rejection, verify_admitted};
+use nym_io::supervisor::idle;
 use rand::rngs::OsRng;
 use tokio::sync::{mpsc, oneshot};
 
@@ -39,10 +41,15 @@ pub(crate) struct Batches {
 }
 
 impl Batches {
-    pub(crate) fn spawn(workers: Workers, generations: Generations, limits: Limits, metrics: Metrics) -> Self {
+    /// Also returns the task that forms the batches.
+    pub(crate) fn new(
+        workers: Workers,
+        generations: Generations,
+        limits: Limits,
+        metrics: Metrics,
+    ) -> (Self, BoxFuture<'static, ()>) {
         let (queue, items) = mpsc::channel(QUEUE);
-        tasks::spawn(serve(items, workers, generations, limits, metrics));
-        Self { queue }
+        (Self { queue }, serve(items, workers, generations, limits, metrics).boxed())
     }
 
     /// Verifies a ticket; it comes back with the answer.
@@ -61,7 +68,7 @@ async fn serve(
     limits: Limits,
     metrics: Metrics,
 ) {
-    while let Some(first) = items.recv().await {
+    while let Some(first) = idle(items.recv()).await {
         // While all workers are busy the queue fills, and the next batch is larger by itself.
         let (opened, worker) = (tokio::time::Instant::now(), workers.acquire().await);
         let Ok(worker) = worker else { continue };

@@ -63,9 +63,9 @@ impl Storage {
         .await
     }
 
-    async fn counts<'q>(
+    async fn counts(
         &self,
-        query: sqlx::query::Query<'q, sqlx::Sqlite, sqlx::sqlite::SqliteArguments<'q>>,
+        query: sqlx::query::Query<'_, sqlx::Sqlite, sqlx::sqlite::SqliteArguments>,
     ) -> Result<Vec<IssuedCount>> {
         let rows = query.fetch_all(&self.pool).await?;
         rows.iter()

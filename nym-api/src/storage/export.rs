@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use nym_io::database::server_options;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteLockingMode};
 use sqlx::{ConnectOptions, Connection, SqliteConnection};
 
@@ -71,7 +72,7 @@ impl Export {
         if is_open_elsewhere(&self.target).await {
             return Err(self.refused("it is read-only, or another program has it open: stop that first"));
         }
-        let mut connection = SqliteConnectOptions::new().filename(&self.target).connect().await?;
+        let mut connection = server_options(&self.target).connect().await?;
         sqlx::query("ATTACH ? AS own").bind(own.to_string_lossy().as_ref()).execute(&mut connection).await?;
         let mut transaction = connection.begin().await?;
         // A row that was never imported is the only record of its deposit or ticket.

@@ -7,7 +7,7 @@ use futures::TryStreamExt as _;
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory};
 use nym_ecash::{EcashDay, SerialNumber};
 use sqlx::sqlite::SqliteRow;
-use sqlx::{Row, SqliteConnection};
+use sqlx::{AssertSqlSafe, Row, SqliteConnection};
 
 use super::deposits::{array, signed, unsigned};
 use super::redemptions::vote_after;
@@ -95,10 +95,10 @@ impl Storage {
                         "undecided_deposit WHERE",
                         "generation_memory WHERE lost_at IS NULL AND",
                     ] {
-                        sqlx::query(&format!(
+                        sqlx::query(AssertSqlSafe(format!(
                             "DELETE FROM {rows} epoch_id <=
                                 (SELECT epoch_id FROM generation_memory ORDER BY epoch_id DESC LIMIT 1 OFFSET ?)"
-                        ))
+                        )))
                         .bind(REMEMBERED)
                         .execute(&mut *connection)
                         .await?;
@@ -132,7 +132,7 @@ impl Storage {
             .write(move |connection| {
                 Box::pin(async move {
                     for table in ["inherited_page", "undecided_deposit", "generation_memory"] {
-                        sqlx::query(&format!("DELETE FROM {table}")).execute(&mut *connection).await?;
+                        sqlx::query(AssertSqlSafe(format!("DELETE FROM {table}"))).execute(&mut *connection).await?;
                     }
                     sqlx::query("INSERT INTO generation_memory (epoch_id, first_deposit, lost_at) VALUES (?, ?, ?)")
                         .bind(signed(memory.epoch_id))

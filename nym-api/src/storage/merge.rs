@@ -1,7 +1,7 @@
 //! Merges the ticketbooks of an attached database into `main`. The import and the export both do so, because after a crash each
 //! database can hold ticketbooks that the other lacks, at the same Merkle indices.
 
-use sqlx::SqliteConnection;
+use sqlx::{AssertSqlSafe, SqliteConnection};
 
 use super::Result;
 
@@ -42,10 +42,10 @@ pub(super) async fn ticketbooks(connection: &mut SqliteConnection, source: &str)
 /// Whether upstream's database has the table in which its later releases keep used deposits for ever.
 pub(super) async fn has_used_deposits(connection: &mut SqliteConnection, schema: &str) -> Result<bool> {
     let query = format!("SELECT EXISTS (SELECT 1 FROM {schema}.sqlite_master WHERE name = 'used_deposit')");
-    Ok(sqlx::query_scalar(&query).fetch_one(connection).await?)
+    Ok(sqlx::query_scalar(AssertSqlSafe(query)).fetch_one(connection).await?)
 }
 
 /// Returns how many rows have changed.
 pub(super) async fn execute(connection: &mut SqliteConnection, statements: &str) -> Result<u64> {
-    Ok(sqlx::query(statements).execute(connection).await?.rows_affected())
+    Ok(sqlx::query(AssertSqlSafe(statements)).execute(connection).await?.rows_affected())
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use nym_keyfiles::{FileError, failed};
 use sqlx::migrate::{Migration, MigrationType, Migrator};
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{ConnectOptions, Connection, SqliteConnection};
+use sqlx::{ConnectOptions, Connection, SqlStr, SqliteConnection};
 
 use super::{Result, deposits};
 
@@ -56,11 +56,16 @@ pub(crate) async fn check_version(path: &Path) -> Result<(), FileError> {
     }
 }
 
-async fn stored_version(path: &Path) -> sqlx::Result<i64> {
+/// Whether a write-ahead log lies beside the database.
+pub(super) fn has_log(path: &Path) -> io::Result<bool> {
     let mut log = path.canonicalize()?.into_os_string();
     log.push("-wal");
+    Ok(Path::new(&log).exists())
+}
+
+async fn stored_version(path: &Path) -> sqlx::Result<i64> {
     // A read-only connection would create a missing write-ahead log; an immutable one would ignore an existing log.
-    let options = SqliteConnectOptions::new().filename(path).read_only(true).immutable(!Path::new(&log).exists());
+    let options = SqliteConnectOptions::new().filename(path).read_only(true).immutable(!has_log(path)?);
     version_in(options).await
 }
 
@@ -75,14 +80,14 @@ async fn version_in(options: SqliteConnectOptions) -> sqlx::Result<i64> {
 pub(super) async fn run(connection: &mut SqliteConnection) -> Result<()> {
     let mut transaction = connection.begin().await?;
     // The compiler cannot prove that the future of `Migrator::run` is `Send` for a borrowed connection.
-    migrator(&SCHEMA).run_direct(&mut *transaction).await.map_err(sqlx::Error::from)?;
+    migrator(&SCHEMA).run_direct(None, &mut *transaction, false).await.map_err(sqlx::Error::from)?;
     deposits::hash_former_requests(&mut transaction).await?;
     Ok(transaction.commit().await?)
 }
 
 pub(super) fn migrator(schema: &[(i64, &'static str, &'static str)]) -> Migrator {
     let migration = |(version, name, statements): &(i64, &'static str, &'static str)| {
-        Migration::new(*version, Cow::Borrowed(*name), MigrationType::Simple, Cow::Borrowed(*statements), false)
+        Migration::new(*version, Cow::Borrowed(*name), MigrationType::Simple, SqlStr::from_static(statements), false)
     };
-    Migrator { migrations: schema.iter().map(migration).collect(), ..Migrator::DEFAULT }
+    Migrator::with_migrations(schema.iter().map(migration).collect())
 }

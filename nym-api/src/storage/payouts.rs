@@ -6,7 +6,7 @@ use nym_api_requests::payouts::{
     Delay, LARGE_BATCH, MAX_BATCH, SMALL_BATCHES_PER_DAY, TicketVerdict, UnpaidTickets, Unpayable, is_payable,
 };
 use nym_ecash::{EcashDay, PayInfo, SerialNumber};
-use sqlx::{Row, SqliteConnection};
+use sqlx::{AssertSqlSafe, Row, SqliteConnection};
 
 use super::deposits::{array, signed, unsigned};
 use super::redemptions::{Batch, Promise, SERIALS};
@@ -23,6 +23,8 @@ pub(super) const IS_REVOKED: &str = "EXISTS (SELECT 1 FROM ended_generation e
 pub(crate) struct Recorded {
     pub(crate) pay_info: PayInfo,
     pub(crate) spent: EcashDay,
+    /// The generation under which it was verified.
+    pub(crate) epoch_id: u64,
     /// The proposal that claims it.
     pub(crate) proposal: Option<u64>,
     /// Unix seconds by which it had certainly been served.
@@ -57,6 +59,7 @@ impl Recorded {
         Self {
             pay_info,
             spent,
+            epoch_id: 0,
             proposal,
             served_by: 0,
             is_paid: false,
@@ -111,12 +114,12 @@ impl Storage {
 
     /// A page of a provider's tickets, spent from a day on, that were not seen paid.
     pub(crate) async fn unpaid(&self, provider: &[u8; 32], from: EcashDay, after: u64) -> Result<UnpaidTickets> {
-        let rows = sqlx::query(&format!(
+        let rows = sqlx::query(AssertSqlSafe(format!(
             "SELECT id, serial_number, spending_date FROM verified_tickets t INDEXED BY verified_tickets_provider
              WHERE provider_id = (SELECT id FROM provider WHERE identity = ?) AND id > ? AND spending_date >= ?
                 AND NOT EXISTS (SELECT 1 FROM redemption r WHERE r.proposal_id = t.redemption AND r.state = ?)
              ORDER BY id LIMIT {MAX_BATCH}"
-        ))
+        )))
         .bind(&provider[..])
         .bind(signed(after))
         .bind(from.to_string())
@@ -160,13 +163,14 @@ pub(super) async fn recorded(
     serials: &[SerialNumber],
 ) -> Result<HashMap<SerialNumber, Recorded>> {
     // ticket_data ends with the payment info (72 bytes), the day (4) and the epoch (8).
-    let rows = sqlx::query(&format!(
+    let rows = sqlx::query(AssertSqlSafe(format!(
         "{SERIALS} SELECT serial, substr(t.ticket_data, -84, 72), t.spending_date, t.redemption, r.state IS ?2,
             t.coin_index_proof, {IS_REVOKED},
-            COALESCE(t.spending_date <= (SELECT votes_after FROM own_memory), 0), p.account, t.verified_at
+            COALESCE(t.spending_date <= (SELECT votes_after FROM own_memory), 0), p.account, t.verified_at,
+            substr(t.ticket_data, -8)
          FROM asked CROSS JOIN verified_tickets t ON t.serial_number = serial
          LEFT JOIN provider p ON p.id = t.provider_id LEFT JOIN redemption r ON r.proposal_id = t.redemption"
-    ))
+    )))
     .bind(serials.concat())
     .bind(Promise::Paid as i64)
     .fetch_all(connection)
@@ -176,6 +180,7 @@ pub(super) async fn recorded(
         let ticket = Recorded {
             pay_info: PayInfo(array(row, 1, "payment info")?),
             spent: day(row.try_get(2)?)?,
+            epoch_id: u64::from_be_bytes(array(row, 10, "epoch of a ticket")?),
             proposal: row.try_get::<Option<i64>, _>(3)?.map(i64::unsigned_abs),
             served_by: unsigned(row, 9)?.saturating_add(CLOCK_MARGIN),
             is_paid: row.try_get(4)?,
@@ -196,11 +201,11 @@ pub(super) async fn last_allowed_batch(
     since: i64,
     except: u64,
 ) -> Result<Option<u64>> {
-    let small: Vec<i64> = sqlx::query_scalar(&format!(
+    let small: Vec<i64> = sqlx::query_scalar(AssertSqlSafe(format!(
         "SELECT proposal_id FROM redemption r WHERE account = ? AND claimed_at > ? AND proposal_id <> ?
             AND (SELECT COUNT(*) FROM verified_tickets t WHERE t.redemption = r.proposal_id) < {LARGE_BATCH}
          ORDER BY proposal_id DESC LIMIT {SMALL_BATCHES_PER_DAY}"
-    ))
+    )))
     .bind(account)
     .bind(since)
     .bind(signed(except))

@@ -27,10 +27,10 @@ impl Storage {
 
     /// Whether the account has had all these distinct tickets verified, from a Unix time on.
     pub(crate) async fn has_presented(&self, account: &str, serials: &[SerialNumber], since: i64) -> Result<bool> {
-        let found: i64 = sqlx::query_scalar(&format!(
+        let found: i64 = sqlx::query_scalar(sqlx::AssertSqlSafe(format!(
             "{SERIALS} SELECT COUNT(*) FROM asked CROSS JOIN verified_tickets t ON t.serial_number = serial
              WHERE t.presenter = ?2 AND t.verified_at >= ?3"
-        ))
+        )))
         .bind(serials.concat())
         .bind(account)
         .bind(since)

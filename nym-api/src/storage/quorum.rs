@@ -1,6 +1,6 @@
 //! What waits to be settled on the chain: double spenders and forfeited deposits.
 
-use sqlx::Row;
+use sqlx::{AssertSqlSafe, Row};
 
 use super::{Result, Storage};
 
@@ -97,7 +97,7 @@ impl Storage {
             "SELECT ecash_pubkey, first_spending, second_spending, detected_at, serial_number FROM double_spend {filter}
              ORDER BY ecash_pubkey LIMIT {PAGE}"
         );
-        let rows = sqlx::query(&statement).bind(after).fetch_all(&self.pool).await?;
+        let rows = sqlx::query(AssertSqlSafe(statement)).bind(after).fetch_all(&self.pool).await?;
         rows.iter()
             .map(|row| {
                 let serial: Option<&[u8]> = row.try_get(4)?;
@@ -178,7 +178,8 @@ impl Storage {
             "SELECT deposit_id, ecash_pubkey, withdrawal_request, signature, presented_at FROM forfeit_evidence
              WHERE settled = 0 AND deposit_id > ? ORDER BY deposit_id LIMIT {PAGE}"
         );
-        let rows = sqlx::query(&statement).bind(after.map_or(-1, i64::from)).fetch_all(&self.pool).await?;
+        let rows =
+            sqlx::query(AssertSqlSafe(statement)).bind(after.map_or(-1, i64::from)).fetch_all(&self.pool).await?;
         rows.iter()
             .map(|row| {
                 Ok(ForfeitRecord {

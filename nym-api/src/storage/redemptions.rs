@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nym_ecash::{EcashDay, SerialNumber};
-use sqlx::SqliteConnection;
+use sqlx::{AssertSqlSafe, SqliteConnection};
 
 use super::obstacles::{Obstacle, obstacle};
 use super::payouts::IS_REVOKED;
@@ -71,9 +71,9 @@ impl Storage {
                         return Ok(Some(obstacle));
                     }
                     let proposal_id = deposits::signed(batch.proposal_id);
-                    sqlx::query(&format!(
+                    sqlx::query(AssertSqlSafe(format!(
                         "{SERIALS} UPDATE verified_tickets SET redemption = ?2 WHERE serial_number IN (SELECT serial FROM asked)"
-                    ))
+                    )))
                     .bind(&serials)
                     .bind(proposal_id)
                     .execute(&mut *connection)
@@ -115,8 +115,11 @@ impl Storage {
         let statement = format!(
             "SELECT proposal_id FROM redemption WHERE state = ? AND proposal_id > ? ORDER BY proposal_id LIMIT {PAGE}"
         );
-        let rows =
-            sqlx::query(&statement).bind(promise as i64).bind(deposits::signed(after)).fetch_all(&self.pool).await?;
+        let rows = sqlx::query(AssertSqlSafe(statement))
+            .bind(promise as i64)
+            .bind(deposits::signed(after))
+            .fetch_all(&self.pool)
+            .await?;
         rows.iter().map(|row| deposits::unsigned(row, 0)).collect()
     }
 
@@ -228,10 +231,10 @@ impl Storage {
                             .await?;
                     }
                     // The other tickets of such a batch are free again when its proposal is rejected.
-                    sqlx::query(&format!(
+                    sqlx::query(AssertSqlSafe(format!(
                         "DELETE FROM redemption WHERE state = ? AND EXISTS (SELECT 1 FROM verified_tickets t
                          WHERE t.redemption = redemption.proposal_id AND {IS_REVOKED})"
-                    ))
+                    )))
                     .bind(Promise::Given as i64)
                     .execute(connection)
                     .await?;

@@ -6,11 +6,12 @@ use nym_ecash::{
     CredentialSpendingData, EcashDay, PayInfo, Payment, SerialNumber, Signature, SpendProof, VALIDITY_DAYS,
 };
 use sqlx::sqlite::SqliteRow;
-use sqlx::{Row, SqliteConnection};
+use sqlx::{AssertSqlSafe, Row, SqliteConnection};
 
 use super::deposits::{array, day, signed};
 use super::marks::COUNT_RECORD;
 use super::payees::{Payee, payee};
+use super::redemptions::Promise;
 use super::{Result, Storage, damaged};
 
 /// Days without tickets after which a provider's payee statement is forgotten. Every provider here had a ticket.
@@ -135,7 +136,12 @@ impl Storage {
         let note =
             format!("UPDATE own_memory SET erased_before = '{date}' WHERE COALESCE(erased_before, '') < '{date}'");
         self.change(note).await?;
-        let tickets = format!("SELECT id FROM verified_tickets WHERE spending_date < '{date}' LIMIT {REMOVED_AT_ONCE}");
+        // A payout can wait behind the daily limit for weeks. Its tickets stay until the chain has ended it.
+        let tickets = format!(
+            "SELECT id FROM verified_tickets t WHERE spending_date < '{date}' AND NOT EXISTS
+                (SELECT 1 FROM redemption r WHERE r.proposal_id = t.redemption AND r.state <> {}) LIMIT {REMOVED_AT_ONCE}",
+            Promise::Paid as i64
+        );
         let removed = self.remove_in_parts(format!("DELETE FROM verified_tickets WHERE id IN ({tickets})")).await?;
         // The tickets of so old a redemption are gone as well, so nothing can be claimed again.
         self.change(format!(
@@ -164,7 +170,9 @@ impl Storage {
     /// Runs statements in one transaction, and returns how many rows they changed.
     async fn change(&self, statements: String) -> Result<u64> {
         let work = self.writer.write(move |connection| {
-            Box::pin(async move { Ok(sqlx::query(&statements).persistent(false).execute(connection).await?) })
+            Box::pin(
+                async move { Ok(sqlx::query(AssertSqlSafe(statements)).persistent(false).execute(connection).await?) },
+            )
         });
         Ok(work.await?.rows_affected())
     }
@@ -227,7 +235,7 @@ pub(super) async fn store(connection: &mut SqliteConnection, ticket: Encoded) ->
     let pay_info = PayInfo(*lasting.first_chunk().expect("the payment info comes first"));
     // In one call, like a ticketbook. Nothing runs after the first row, which is the earlier payment or else comes of the last
     // statement. And a second payment could not be inserted: serial numbers are unique.
-    let row = sqlx::query(&format!(
+    let row = sqlx::query(AssertSqlSafe(format!(
         "{FIND};
          INSERT INTO provider (identity, last_spent) VALUES ($2, $3)
          ON CONFLICT (identity) DO UPDATE SET last_spent = $3 WHERE last_spent < $3;
@@ -241,7 +249,7 @@ pub(super) async fn store(connection: &mut SqliteConnection, ticket: Encoded) ->
          SELECT $7, COALESCE(MAX(position) + 1, 0), $8 FROM spent_shard WHERE spending_day = $7
          RETURNING (SELECT account FROM provider WHERE identity = $2), (SELECT issued_at FROM provider WHERE identity = $2),
              position"
-    ))
+    )))
     .bind(&ticket.serial[..])
     .bind(&pay_info.provider()[..])
     .bind(ticket.spent.to_string())
@@ -292,6 +300,29 @@ mod tests {
         assert_eq!(storage.remove_spent_before(data.spend_date.plus_days(1).unwrap()).await.unwrap(), 40);
         let rows = sqlx::query_scalar::<_, i64>("SELECT COUNT(*) FROM payment_end").fetch_one(&storage.pool).await;
         assert_eq!(rows.unwrap(), 0, "a payment has outlived its ticket");
+        storage.close().await;
+    }
+
+    #[tokio::test]
+    async fn the_tickets_of_a_payout_are_kept_until_the_chain_has_ended_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let storage = Storage::open(&folder.path().join("db.sqlite")).await.unwrap();
+        let data = crate::test_ticket();
+        for serial in 1..=3 {
+            storage.store_spending(TicketRecord { serial: [serial; 48], data: data.clone(), now: 0 }).await.unwrap();
+        }
+        let claimed_at = data.spend_date.timestamp();
+        let claims = format!(
+            "INSERT INTO redemption (proposal_id, account, state, claimed_at) VALUES (1, '', 1, {claimed_at}), (2, '', 1, {claimed_at});
+             UPDATE verified_tickets SET redemption = id WHERE id < 3"
+        );
+        storage.change(claims).await.unwrap();
+        let later = data.spend_date.plus_days(30).unwrap();
+        assert_eq!(storage.remove_spent_before(later).await.unwrap(), 1);
+        storage.note_promise(1, Promise::Paid).await.unwrap();
+        assert_eq!(storage.remove_spent_before(later).await.unwrap(), 1);
+        assert!(storage.release(2).await.unwrap());
+        assert_eq!(storage.remove_spent_before(later).await.unwrap(), 1);
         storage.close().await;
     }
 

@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
-use nym_io::database::Pool;
-use sqlx::ConnectOptions;
+use nym_io::database::{Pool, temporary_files_pragma};
 use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{AssertSqlSafe, ConnectOptions, SqliteConnection};
 
+use super::migration::has_log;
 use super::{Result, Storage, StorageError, create_private};
 
 /// Free pages are kept until they are more than one in so many: what is deleted today is needed again tomorrow.
@@ -64,7 +65,7 @@ impl Storage {
                 .write(|connection| {
                     Box::pin(async move {
                         let statement = format!("PRAGMA incremental_vacuum({PAGES_AT_ONCE})");
-                        sqlx::query(&statement).execute(connection).await?;
+                        sqlx::query(AssertSqlSafe(statement)).execute(connection).await?;
                         Ok(())
                     })
                 })
@@ -92,7 +93,7 @@ async fn pragma(pool: &Pool, question: &'static str) -> Result<i64> {
     Ok(sqlx::query_scalar(question).fetch_one(pool).await?)
 }
 
-/// Files of earlier releases cannot shrink until they are written anew once, which needs as much space again.
+/// New files and those of earlier releases cannot shrink until they are written anew once, which needs as much space again.
 pub(super) async fn make_shrinkable(pool: &Pool) -> Result<()> {
     if pragma(pool, "PRAGMA auto_vacuum").await? != 0 {
         return Ok(());
@@ -103,7 +104,9 @@ pub(super) async fn make_shrinkable(pool: &Pool) -> Result<()> {
             bytes,
             "the database is too large to enable auto-vacuum in place: back it up and restore it to reclaim free space"
         );
-    } else if let Err(error) = sqlx::query("VACUUM").execute(pool.without_deadline()).await {
+    } else if let Err(error) =
+        sqlx::query("PRAGMA auto_vacuum = INCREMENTAL; VACUUM").execute(pool.without_deadline()).await
+    {
         tracing::warn!(%error, "the database was not rewritten and cannot shrink");
     }
     Ok(())
@@ -122,15 +125,25 @@ pub async fn copy(database: &Path, to: &Path) -> Result<()> {
     let text = to.to_str().ok_or_else(|| failed(to)("the path is not valid UTF-8".into()))?;
     // What is written into an empty file keeps its mode.
     create_private(to).map_err(|error| failed(to)(error.to_string()))?;
-    let options = SqliteConnectOptions::new()
-        .filename(database)
-        .auto_vacuum(sqlx::sqlite::SqliteAutoVacuum::Incremental)
-        .busy_timeout(Duration::from_secs(60));
-    let mut connection = options.connect().await.map_err(|error| failed(database)(error.to_string()))?;
+    let mut connection = open_for_copy(database, to).await.map_err(|error| failed(database)(error.to_string()))?;
     let copied = sqlx::query("VACUUM INTO ?").bind(text).execute(&mut connection).await;
     copied.map_err(|error| failed(to)(error.to_string()))?;
     sqlx::Connection::close(connection).await?;
     std::fs::File::open(to).and_then(|file| file.sync_all()).map_err(|error| failed(to)(error.to_string()))
+}
+
+/// A connection that changes nothing in `database`.
+async fn open_for_copy(database: &Path, to: &Path) -> sqlx::Result<SqliteConnection> {
+    let (name, value) = temporary_files_pragma(to);
+    // A writable connection would checkpoint a log when it closes, and a read-only one would leave a new log behind.
+    let options = SqliteConnectOptions::new().filename(database).read_only(has_log(database)?);
+    let mut connection = options.pragma(name, value).busy_timeout(Duration::from_secs(60)).connect().await?;
+    // Only on a file that has pages and cannot shrink is this setting no write. It then applies to the copy.
+    let question = "SELECT page_count > 0 AND auto_vacuum = 0 FROM pragma_page_count, pragma_auto_vacuum";
+    if sqlx::query_scalar(question).fetch_one(&mut connection).await? {
+        sqlx::query("PRAGMA auto_vacuum = INCREMENTAL").execute(&mut connection).await?;
+    }
+    Ok(connection)
 }
 
 #[cfg(test)]
@@ -138,6 +151,8 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
     use super::*;
+
+    const INCREMENTAL: i64 = 2;
 
     #[tokio::test]
     async fn what_is_deleted_is_given_back_also_by_files_of_earlier_releases() {
@@ -161,5 +176,61 @@ mod tests {
         assert!(storage.pages().await.unwrap() < full / 4);
         storage.close().await;
         assert!(std::fs::metadata(&path).unwrap().len() < 4_000_000);
+    }
+
+    async fn number(database: &Path, question: &'static str) -> i64 {
+        let mut connection = SqliteConnectOptions::new().filename(database).connect().await.unwrap();
+        let number = sqlx::query_scalar(question).fetch_one(&mut connection).await.unwrap();
+        sqlx::Connection::close(connection).await.unwrap();
+        number
+    }
+
+    #[tokio::test]
+    async fn new_connections_and_copies_neither_write_nor_wait_for_the_writer() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("db.sqlite");
+        let storage = Storage::open(&path).await.unwrap();
+        let pool = storage.pool.without_deadline();
+        let _write_lock = pool.begin_with("BEGIN IMMEDIATE").await.unwrap();
+        let log = || std::fs::read(folder.path().join("db.sqlite-wal")).unwrap();
+        let before = log();
+
+        let impatient = pool.connect_options().as_ref().clone().busy_timeout(Duration::ZERO);
+        let mut reader = impatient.connect().await.unwrap();
+        let mode: i64 = sqlx::query_scalar("PRAGMA auto_vacuum").fetch_one(&mut reader).await.unwrap();
+        assert_eq!(mode, INCREMENTAL, "a new file can shrink");
+        copy(&path, &folder.path().join("copy.sqlite")).await.unwrap();
+        assert!(log() == before, "the log has changed");
+    }
+
+    #[tokio::test]
+    async fn a_copy_can_shrink_and_leaves_its_source_unchanged() {
+        let files = |folder: &Path| -> std::collections::BTreeMap<_, _> {
+            let paths = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+            // Readers rebuild the index of a log.
+            let kept = paths.filter(|path| !path.to_string_lossy().ends_with("-shm"));
+            kept.map(|path| (path.clone(), std::fs::read(path).unwrap())).collect()
+        };
+        for mode in ["NONE", "INCREMENTAL"] {
+            for (journal, has_crashed) in [("DELETE", false), ("WAL", false), ("WAL", true)] {
+                let [running, crashed, copies] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+                let options = SqliteConnectOptions::new().filename(running.path().join("db")).create_if_missing(true);
+                let options = options.pragma("auto_vacuum", mode).pragma("journal_mode", journal);
+                let mut writer = options.connect().await.unwrap();
+                sqlx::query("CREATE TABLE kept AS SELECT 7 AS value").execute(&mut writer).await.unwrap();
+                for (path, content) in files(running.path()) {
+                    std::fs::write(crashed.path().join(path.file_name().unwrap()), content).unwrap();
+                }
+                sqlx::Connection::close(writer).await.unwrap();
+
+                let source = if has_crashed { crashed.path() } else { running.path() };
+                let before = files(source);
+                let to = copies.path().join("db");
+                copy(&source.join("db"), &to).await.unwrap();
+                assert!(files(source) == before, "{mode}, {journal}, crashed: {has_crashed}");
+                assert_eq!(number(&to, "SELECT value FROM kept").await, 7);
+                assert_eq!(number(&to, "PRAGMA auto_vacuum").await, INCREMENTAL);
+            }
+        }
     }
 }

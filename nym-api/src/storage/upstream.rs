@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use nym_api_requests::memory::request_digest;
 use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
+use nym_io::database::server_options;
 use nym_keyfiles::{DatabaseCopy, FileError, database_stamp, folder_of, write_private};
 use nyxd_client::ecash::Ecash;
 use nyxd_client::{ClientError, Ledger, QueryClient, machine_time};
-use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{ConnectOptions, Connection, Row, SqliteConnection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, SqliteConnection};
 
 use super::deposits::{CLOSED, array, day, signed, ticket_type};
 use super::tickets::{Encoded, store};
@@ -139,7 +139,7 @@ impl Deposits<'_> {
 
 /// `retention` is the number of days for which upstream has kept spent tickets, and `ends` is from [`Deposits::ends`].
 async fn import(copy: &Path, own: &Path, retention: u32, ends: [u64; 2], is_first: bool) -> Result<()> {
-    let mut connection = SqliteConnectOptions::new().filename(own).connect().await?;
+    let mut connection = server_options(own).connect().await?;
     sqlx::query("ATTACH ? AS upstream").bind(copy.to_string_lossy().as_ref()).execute(&mut connection).await?;
     let mut transaction = connection.begin().await?;
     // Upstream keeps counting the ticketbooks that it has deleted. Our earlier releases deleted the oldest counts, so those are no news.
@@ -208,7 +208,8 @@ async fn ticketbooks(connection: &mut SqliteConnection) -> Result<u64> {
             let (hash, commitments) = (array(row, 1, "blinded signature")?, array(row, 2, "request")?);
             let request = request_digest(&hash, &commitments, day(row, 3)?, ticket_type(row, 4)?);
             after = row.try_get::<i64, _>(0)?;
-            let bound = sqlx::query(&bind).bind(after).bind(&request[..]).bind(day(row, 3)?.to_string());
+            let bound =
+                sqlx::query(AssertSqlSafe(bind.as_str())).bind(after).bind(&request[..]).bind(day(row, 3)?.to_string());
             new += bound.execute(&mut *connection).await?.rows_affected();
         }
     }
@@ -230,7 +231,12 @@ async fn close_old_deposits(connection: &mut SqliteConnection, [then, now]: [u64
             old (id) AS (SELECT first_free - 1 FROM boundary WHERE first_free > 0 UNION ALL SELECT id - 1 FROM old WHERE id > 0)
          INSERT OR IGNORE INTO deposit_request (deposit_id, expiration_date) SELECT id, {CLOSED} FROM old"
     );
-    Ok(sqlx::query(&close).bind(signed(then)).bind(signed(now)).execute(connection).await?.rows_affected())
+    Ok(sqlx::query(AssertSqlSafe(close))
+        .bind(signed(then))
+        .bind(signed(now))
+        .execute(connection)
+        .await?
+        .rows_affected())
 }
 
 /// Records each spent ticket for the provider that its payment names, and returns how many were new.

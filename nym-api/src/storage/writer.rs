@@ -4,11 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::future::BoxFuture;
+use nym_admission::internals::holding;
 use nym_io::database::{TIMEOUT, within};
 use sqlx::{Connection, SqliteConnection};
 use tokio::sync::{Mutex, mpsc, oneshot};
+use tokio_util::sync::CancellationToken;
 
-use super::{Result, StorageError};
+use super::{Result, Storage, StorageError};
 use crate::tasks::{self, Output};
 
 /// Writes that may wait; beyond it callers wait for a place.
@@ -53,6 +55,14 @@ pub(super) struct Writer {
     jobs: Arc<Mutex<Option<Jobs>>>,
     task: Arc<Mutex<Option<tokio::task::JoinHandle<()>>>>,
     has_failed: Arc<AtomicBool>,
+    ended: CancellationToken,
+}
+
+impl Storage {
+    /// Returns when the task that writes has ended. Only closing the database should cause that.
+    pub(crate) async fn writer_ended(self) {
+        self.writer.ended.cancelled().await;
+    }
 }
 
 impl std::fmt::Debug for Writer {
@@ -65,8 +75,9 @@ impl Writer {
     pub(super) fn spawn(connection: SqliteConnection) -> Self {
         let (sender, receiver) = mpsc::channel(QUEUE);
         let has_failed = Arc::<AtomicBool>::default();
-        let task = tasks::spawn(serve(connection, receiver, has_failed.clone()));
-        Self { jobs: Arc::new(Mutex::new(Some(sender))), task: Arc::new(Mutex::new(Some(task))), has_failed }
+        let ended = CancellationToken::new();
+        let task = tasks::spawn(holding(ended.clone().drop_guard(), serve(connection, receiver, has_failed.clone())));
+        Self { jobs: Arc::new(Mutex::new(Some(sender))), task: Arc::new(Mutex::new(Some(task))), has_failed, ended }
     }
 
     /// Whether a commit has failed since the last call.
@@ -199,6 +210,15 @@ mod tests {
             Box::pin(async move { Ok(sqlx::query_scalar("SELECT n FROM t ORDER BY n").fetch_all(db).await?) })
         });
         (worked, rows.await.unwrap())
+    }
+
+    #[tokio::test]
+    async fn a_panic_of_the_task_is_noticed() {
+        let folder = tempfile::tempdir().unwrap();
+        let storage = Storage::open(&folder.path().join("db.sqlite")).await.unwrap();
+        assert!(futures::poll!(Box::pin(storage.clone().writer_ended())).is_pending());
+        storage.writer.write::<()>(|_| panic!("planted")).await.unwrap_err();
+        test_support::in_time(storage.writer_ended()).await;
     }
 
     #[tokio::test]

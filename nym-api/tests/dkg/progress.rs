@@ -74,8 +74,10 @@ async fn the_status_of_a_key_generation_that_is_over_counts_nothing() {
         .collect();
     assert_eq!(rows.len(), 4, "{text}");
     for row in rows {
-        // node, signer, registered, dealings, share, votes, voted
-        assert_eq!(row[2..], ["yes", "-", "verified", "-", "-"], "{text}");
+        // index, signer, registered, dealings, share, votes, voted, host
+        assert_eq!(row[2..7], ["yes", "-", "verified", "-", "-"], "{text}");
+        let signer = done.signers.iter().find(|signer| signer.address == row[1]).unwrap();
+        assert!(signer.announce_address.as_ref().unwrap().contains(&format!("://{}", row[7])), "{text}");
     }
 
     // A key generation that runs counts from the start.

@@ -145,10 +145,12 @@ async fn a_pause_of_payouts_ends_by_itself_and_cannot_be_made_permanent() {
     assert!(pause_payouts(&network, 0).await.unwrap_err().contains("not paused"));
     assert!(pause_payouts(&network, 6 * day).await.unwrap_err().contains("at most five days"));
     pause_payouts(&network, 3 * day).await.unwrap();
-    for index in network.running() {
+    for index in [1, 2] {
         assert_eq!(asked(&network, index, &owed).await, Ok(true), "signer {index}");
     }
     eventually("the votes", async || network.chain.status(owed.proposal_id).await == cw3::Status::Passed).await;
+    assert_eq!(asked(&network, 3, &owed).await, Ok(true));
+    eventually("a spare vote", async || network.chain.votes(owed.proposal_id).await.len() == 3).await;
     let gateway = network.chain.of(&Addr::unchecked(GATEWAY));
     let request = gateway.ecash.request_payout(&"1".repeat(32), 1).await.map(drop);
     for refusal in [request, gateway.multisig.execute_proposal(owed.proposal_id).await.map(drop)] {

@@ -5,6 +5,7 @@
 
 mod accusations;
 mod chain;
+mod departures;
 mod deprecated;
 mod directory;
 mod evidence;
@@ -17,6 +18,7 @@ mod network;
 mod operation;
 mod payment;
 mod published;
+mod refusals;
 mod released;
 mod repairs;
 mod reported_issues;

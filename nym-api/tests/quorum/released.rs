@@ -20,7 +20,7 @@ use nym_ecash::SerialNumber;
 use nym_epochs::Archive;
 use nym_program::Exit;
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{ConnectOptions, Connection, SqliteConnection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, SqliteConnection};
 use tempfile::TempDir;
 
 use crate::quorum::chain::{Chain, Dealer};
@@ -142,7 +142,7 @@ async fn connect(database: &Path) -> SqliteConnection {
 
 async fn execute(database: &Path, statement: &str) {
     let mut connection = connect(database).await;
-    sqlx::query(statement).execute(&mut connection).await.unwrap();
+    sqlx::query(AssertSqlSafe(statement)).execute(&mut connection).await.unwrap();
     connection.close().await.unwrap();
 }
 

@@ -315,7 +315,9 @@ async fn nym_5065_every_described_route_is_there() {
             let status = answer.status().as_u16();
             // What a route itself does not find, here the nodes of a network without any, has a code.
             let is_there = !matches!(status, 404 | 405) || answer.headers().contains_key(ERROR_CODE_HEADER);
-            assert!(is_there && status < 500, "{method} {path}: {status}");
+            // This signer is started without a network file, so it never reads the proposals.
+            let is_unread = path.ends_with("feed.atom") && status == 503;
+            assert!(is_there && (status < 500 || is_unread), "{method} {path}: {status}");
         }
     }
 }

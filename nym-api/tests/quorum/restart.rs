@@ -33,6 +33,15 @@ async fn a_restart_keeps_everything_and_serves_before_the_chain_answers() {
     let dates = api.aggregated_expiration_date_signatures(Some(expiration), None).await.unwrap();
     assert_eq!(dates.signatures, book.dates);
     assert_eq!(api.verify_ecash_ticket(&ticket(&spent)).await.unwrap().verified, Err(TicketRejection::ReplayedTicket));
+
+    // A new ticket needs another signer's word that the database is the latest, but not the chain.
+    network.chain.set_reachable(true);
+    network.start_signer(2).await;
+    network.announce().await;
+    network.stop_signer(1).await;
+    network.chain.set_reachable(false);
+    network.start_signer(1).await;
+    let api = network.api(1);
     assert_eq!(api.verify_ecash_ticket(&ticket(&fresh)).await.unwrap().verified, Ok(()));
     assert_eq!(api.issued_ticketbooks_for(expiration).await.unwrap().body, committed);
     let mut reader = nym_api_requests::filter::ShardReader::new(

@@ -143,10 +143,11 @@ async fn a_signer_with_a_new_identity_does_not_rely_on_its_database() {
 
 /// Nobody can tell, so nobody guesses; whoever answers decides at once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_signer_that_started_alone_waits_for_others_before_it_signs() {
+async fn a_signer_that_started_alone_waits_for_others_before_it_signs_or_accepts_tickets() {
     let mut network = DealtQuorum::start(3).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let purchase = network.request(&user, TYPE).await;
+    let spent = ticket(&spent(&network, 1).await[0]);
     for index in 1..=3 {
         network.stop_signer(index).await;
     }
@@ -154,7 +155,10 @@ async fn a_signer_that_started_alone_waits_for_others_before_it_signs() {
     network.announce().await;
     let refused = refusal(&network, 1, &purchase.body).await;
     assert_eq!(refused, (Some(ErrorCode::MemoryIncomplete), Some(Consumed::No)));
+    let refused = network.api(1).verify_ecash_ticket(&spent).await.unwrap_err();
+    assert_eq!(refused.server().unwrap().code, Some(ErrorCode::MemoryIncomplete));
     network.start_signer(2).await;
     network.announce().await;
+    assert_eq!(network.api(1).verify_ecash_ticket(&spent).await.unwrap().verified, Ok(()));
     network.api(1).blind_sign(&purchase.body).await.unwrap();
 }

@@ -171,15 +171,17 @@ async fn with_too_few_former_signers_old_deposits_wait_and_new_ones_do_not() {
     let mut network = DealtQuorum::start(4).await;
     let user = SecretKeyUser::random(&mut OsRng);
     let (purchase, unused) = (bought(&network, &user).await, network.request(&user, TYPE).await);
-    let mut former = change(&mut network, 4, [1, 2], Former::Go).await;
+    let mut former = change(&mut network, 4, [1, 2, 3], Former::Go).await;
     assert_eq!(refusals(&network, &purchase).await, [UNKNOWN; 4]);
     assert_eq!(refusals(&network, &unused).await, [UNKNOWN; 4]);
     network.buy(&user, TYPE).await;
 
-    // One of them comes back for a while.
-    let Predecessor { folder, dealer, .. } = &mut former[0];
-    let _back = serve(config(folder, 1), &network.chain, &network.clock, dealer).await;
-    network.chain.announce(vec![dealer.clone()]).await;
+    // Two of them come back for a while.
+    let mut back = Vec::new();
+    for (index, Predecessor { folder, dealer, .. }) in (1..=2).zip(&mut former) {
+        back.push(serve(config(folder, index), &network.chain, &network.clock, dealer).await);
+        network.chain.announce(vec![dealer.clone()]).await;
+    }
     take_over(&network).await;
     assert_eq!(refusals(&network, &purchase).await, [TAKEN; 4]);
     network.complete(&user, &unused).await;
@@ -252,7 +254,8 @@ async fn a_ticket_stays_spent_when_signers_change_and_its_provider_can_show_it_t
         assert_eq!(verify(&fresh).await, Ok(()), "signer {index}");
         assert_eq!(verify(&paid).await, Err(TicketRejection::ReplayedTicket), "its provider would be paid twice");
     }
-    // When those who signed the ticketbook are gone, newcomers do not guess.
+    // When too few are left of those who signed the ticketbook, newcomers do not guess.
+    network.stop_signer(3).await;
     for handle in former.into_iter().filter_map(|former| former.handle) {
         handle.stop().await;
     }

@@ -10,7 +10,7 @@ use nym_contract_scenarios::MultiTest;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{ConnectOptions, Connection, SqliteConnection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, SqliteConnection};
 
 use crate::quorum::network::{DealtQuorum, GATEWAY, config, ticket};
 use crate::quorum::payment::{asked, payout, redemption, serials};
@@ -24,13 +24,13 @@ async fn open(database: &Path) -> SqliteConnection {
 
 async fn execute(database: &Path, statements: &str) {
     let mut connection = open(database).await;
-    sqlx::raw_sql(statements).execute(&mut connection).await.unwrap();
+    sqlx::raw_sql(AssertSqlSafe(statements)).execute(&mut connection).await.unwrap();
     connection.close().await.unwrap();
 }
 
 async fn numbers(database: &Path, query: &str) -> Vec<i64> {
     let mut connection = open(database).await;
-    let numbers = sqlx::query_scalar(query).fetch_all(&mut connection).await.unwrap();
+    let numbers = sqlx::query_scalar(AssertSqlSafe(query)).fetch_all(&mut connection).await.unwrap();
     connection.close().await.unwrap();
     numbers
 }
@@ -38,8 +38,8 @@ async fn numbers(database: &Path, query: &str) -> Vec<i64> {
 /// Puts the records of our database into upstream's tables, in its place. All ticketbooks but that of deposit 0 have been removed
 /// for their age, and so has one of 2020.
 async fn as_upstream(database: &Path) {
-    let ours = database.with_file_name("ours.sqlite");
-    std::fs::rename(database, &ours).unwrap();
+    // Under another name, because a connection of the stopped signer that closes late removes the log of this one.
+    let theirs = database.with_file_name("theirs.sqlite");
     let statements = format!(
         "ATTACH '{}' AS ours;
          PRAGMA main.journal_mode = WAL;
@@ -54,9 +54,10 @@ async fn as_upstream(database: &Path) {
          CREATE UNIQUE INDEX deposits ON issued_ticketbook (deposit_id);
          CREATE UNIQUE INDEX days ON issued_ticketbooks_count (issuance_date, expiration_date);
          CREATE UNIQUE INDEX serials ON verified_tickets (serial_number);",
-        ours.display()
+        database.display()
     );
-    execute(database, &statements).await;
+    execute(&theirs, &statements).await;
+    std::fs::rename(theirs, database).unwrap();
 }
 
 #[tokio::test]
@@ -238,9 +239,8 @@ async fn only_a_named_proxy_can_use_its_reserve_of_old_deposits_and_only_once() 
     };
     assert!(ask(&reserve.body, "203.0.113.1").await.contains("older than the records"));
     assert!(ask(&reserve.body, PROXY).await.contains("blinded_signature"));
-    for body in [used.body.clone(), another(&reserve, network.today())] {
-        assert!(ask(&body, PROXY).await.contains("belongs to another request"));
-    }
+    assert!(ask(&used.body, PROXY).await.contains("make a new deposit"));
+    assert!(ask(&another(&reserve, network.today()), PROXY).await.contains("belongs to another request"));
     network.stop_signer(1).await;
     assert_eq!(numbers(&database, "SELECT deposit_id FROM used_deposit ORDER BY 1").await, [0, 1, 2]);
 }

@@ -34,13 +34,13 @@ fn query(serials: Vec<SerialNumber>, key: &SigningKey) -> SignedMessage<Verdicts
     SignedMessage::sign(VerdictsQuery::new(payee(GATEWAY, NOON), GATEWAY.into(), serials), key)
 }
 
-async fn verdicts(network: &DealtQuorum, index: usize, spent: &[CredentialSpendingData]) -> Vec<TicketVerdict> {
+pub async fn verdicts(network: &DealtQuorum, index: usize, spent: &[CredentialSpendingData]) -> Vec<TicketVerdict> {
     let query = query(spent.iter().map(serial).collect(), &provider());
     network.api(index).payout_verdicts(&query).await.unwrap().tickets
 }
 
 /// Has these signers vote for a batch, and waits for the payment. Returns the proposal.
-async fn pay(network: &DealtQuorum, serials: &[Vec<u8>], voters: impl IntoIterator<Item = usize>) -> u64 {
+pub async fn pay(network: &DealtQuorum, serials: &[Vec<u8>], voters: impl IntoIterator<Item = usize>) -> u64 {
     let expected = network.chain.paid(GATEWAY).await + serials.len() as u128;
     let batch = payout(network, serials, GATEWAY).await;
     for index in voters {

@@ -1,13 +1,17 @@
 //! What the mixnet contract's admin does, and what anybody can do in the rewarders' place.
 
 use clap::Subcommand;
+use nym_governance::ContractKind;
 use nym_mixnet_contract::msg::ApprovalMsg;
 use nym_mixnet_contract::types::EpochState;
+use nyxd_client::SigningClient;
+use nyxd_client::mixnet::Mixnet;
 
+use super::quorum::refusals;
 use super::{NodeArgs, Ran};
-use crate::Session;
 use crate::mixnet::exits;
 use crate::output::{Done, Output, progress};
+use crate::{CliError, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -28,9 +32,22 @@ pub(super) enum Command {
 impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let mixnet = session.mixnet_transactions()?;
+        match self.send(session, &mixnet).await {
+            Err(CliError::Client(error)) if refusals::is_about_sender(&error) => {
+                let (client, contract) = (mixnet.ledger(), (ContractKind::Mixnet, mixnet.address()));
+                let multisig = session.network()?.details.contracts.multisig_contract_address;
+                let multisig = multisig.and_then(|address| client.queries().address(&address).ok());
+                let advice = refusals::on_admin(client.queries(), contract, client.address(), multisig.as_ref()).await;
+                Err(refusals::with_advice(error, advice).into())
+            }
+            ran => ran,
+        }
+    }
+
+    async fn send(self, session: &Session, mixnet: &Mixnet<SigningClient>) -> Ran {
         let (sent, outcome) = match self {
             Self::RemoveNode(node) => {
-                let node_id = node.name()?.resolve(&mixnet).await?;
+                let node_id = node.name()?.resolve(mixnet).await?;
                 (mixnet.remove_node(node_id).await?, format!("node {node_id} unbonds at the end of the epoch"))
             }
             Self::UpdateMultisig { address } => {

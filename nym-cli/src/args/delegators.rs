@@ -3,6 +3,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 
 use super::{NodeArgs, Ran, changes, vesting};
+use crate::mixnet::names::NodeNames;
 use crate::mixnet::portfolio::Portfolio;
 use crate::mixnet::{delegators, moves};
 use crate::output::Output;
@@ -94,7 +95,9 @@ impl Command {
         match self {
             Self::List { address } => {
                 let delegator = session.address_or_own(address.as_deref())?;
-                Output::of(&Portfolio::read(&session.mixnet()?, &delegator).await?)
+                Output::of(
+                    &Portfolio::read(&session.mixnet()?, &delegator).await?.with_names(NodeNames::read(session).await),
+                )
             }
             Self::Rewards(Rewards::Claim { all: true, .. }) => {
                 Output::of(&delegators::claim_all_rewards(&session.mixnet_transactions()?).await?)

@@ -2,6 +2,7 @@
 
 mod code;
 mod hops;
+mod proposals;
 mod registry;
 
 use std::path::{Path, PathBuf};
@@ -21,6 +22,7 @@ use sha2::{Digest, Sha256};
 use url::Url;
 
 use self::hops::Row;
+use self::proposals::Notices;
 use super::Ran;
 use crate::keys::{Keyring, address_or_key};
 use crate::output::{Output, moment, progress, say, table};
@@ -411,9 +413,11 @@ async fn check(network: &Network, file: Option<&Path>, founding: Option<&Foundin
             findings.iter().filter(|one| one.verdict == Verdict::Failed).map(|one| one.check).collect();
         if failed.is_empty() || start.elapsed() >= timeout {
             let is_deployed = findings.iter().any(|one| one.check == "contracts" && one.verdict != Verdict::Failed);
-            let (more, overview) =
-                if is_deployed { Box::pin(hops::check(network, file)).await } else { Default::default() };
-            let rows: Vec<Row> = findings.into_iter().map(Row::from).chain(more).collect();
+            let hops =
+                async { if is_deployed { Box::pin(hops::check(network, file)).await } else { Default::default() } };
+            let notices = Box::pin(Notices::read(network, !failed.contains(&"RPC endpoints")));
+            let ((more, overview), notices) = tokio::join!(hops, notices);
+            let rows = notices.around(findings.into_iter().map(Row::from).chain(more).collect());
             let text = rows.iter().map(line).collect::<Vec<_>>().join("\n") + &overview;
             return Output::list(&rows, text)?.if_it_holds(failed.is_empty());
         }

@@ -1,12 +1,22 @@
+use std::iter::once;
+
 use clap::Subcommand;
 use cosmwasm_std::Decimal;
 use nym_contracts_common::Percent;
 use nym_epochs::Published;
+use nym_mixnet_contract::types::NodeId;
+use nyxd_client::mixnet::Mixnet;
+use serde_json::json;
+use url::Url;
 
 use super::{NodeArgs, Ran};
+use crate::mixnet::moments::span;
+use crate::mixnet::names::NodeNames;
 use crate::mixnet::query::{self, NodeKind, Whose};
-use crate::mixnet::{NodeName, listing, moves, overview};
+use crate::mixnet::report::{self, NodeReport, Score};
+use crate::mixnet::{NodeName, listing, moves};
 use crate::output::{Output, display_number};
+use crate::unused::GlobalOption;
 use crate::{CliError, Session};
 
 #[derive(Debug, Subcommand)]
@@ -18,7 +28,8 @@ pub(super) enum Command {
     /// countries are the operators' own words. If a rise of the margin or cost is queued, the yields use the new values.
     ///
     /// If a nym-api keeps a history, "Realised" is what a delegation did earn, per year, followed by the number of days if
-    /// fewer are known. "In role" is the share of epochs in which the node had a role.
+    /// fewer are known. "In role" is the share of epochs in which the node was a mixnode or a gateway. Standby, which earns
+    /// far less, does not count.
     Nodes {
         /// The node's identity key
         identity_key: Option<String>,
@@ -39,20 +50,20 @@ pub(super) enum Command {
         #[command(flatten)]
         view: listing::View,
     },
-    /// Show a bonded node's host, role, stake, rewards and pending changes
+    /// Show a bonded node's role, stake, rewards, score, saturation, yield and pending changes
     Node {
         /// Node ID, identity key or owner address [default: your node]
         node: Option<String>,
     },
     /// Show the number of nodes and delegations, and the total stake
     Totals,
-    /// Estimate a node's reward for this epoch in its current role
+    /// Estimate a node's reward for this epoch in its current role, with its score
     EstimatedReward {
         /// Node ID, identity key or owner address [default: your node]
         node: Option<String>,
-        /// Performance score to assume, from 0 to 1
-        #[arg(long, value_name = "SHARE", default_value = "1")]
-        performance: Percent,
+        /// Performance score to assume, from 0 to 1 [default: the node's score, or 1 if no nym-api has it]
+        #[arg(long, value_name = "SHARE")]
+        performance: Option<Percent>,
     },
     /// Show how long Sphinx keys are valid and when they next rotate
     KeyValidity,
@@ -115,12 +126,24 @@ impl Command {
             Self::Node { node: given } => node(session, name_of(session, given)?).await,
             Self::Score { node, epoch } => {
                 let node_id = name_of(session, node)?.resolve(&mixnet).await?;
-                let explained = published(session).await?.explain(node_id, epoch).await?;
-                Output::of(&explained)?.if_it_holds(explained.differences.is_empty())
+                let mut explained = published(session).await?.explain(node_id, epoch).await?;
+                let output = Output::json(&explained)?;
+                let paid = explained.paid.take().map(|paid| {
+                    let (operator, delegates) = (shown(paid.operator), shown(paid.delegates));
+                    let performance = paid.performance.value();
+                    format!("\npaid for {performance}: {operator} to its operator, {delegates} to its delegators")
+                });
+                output
+                    .with_text(format!("{explained}{}", paid.unwrap_or_default()))
+                    .if_it_holds(explained.differences.is_empty())
             }
             Self::Rewards { epoch, recompute } => {
                 let audit = published(session).await?.audit(epoch).await?;
-                let text = format!("{}{audit}", audit.reward_table());
+                let names = NodeNames::download(&apis(session)?).await;
+                let suffixes = once(String::new()).chain(audit.rewards.iter().map(|paid| names.suffix(paid.node_id)));
+                let rows = audit.reward_table();
+                let rows: Vec<_> = rows.lines().zip(suffixes).map(|(row, name)| format!("{row}{name}")).collect();
+                let text = format!("{}\n{audit}", rows.join("\n"));
                 Output::json(&audit)?.with_text(text).if_it_holds(!recompute || audit.holds())
             }
             Self::Epoch { verify: Some(epoch) } => {
@@ -135,42 +158,41 @@ impl Command {
             }
             Self::EstimatedReward { node, performance } => {
                 let node_id = name_of(session, node)?.resolve(&mixnet).await?;
-                crate::mixnet::costs::warn_of_rises(&mixnet, &[node_id]).await;
-                if mixnet.is_upstream().await? {
-                    let estimate = mixnet.estimated_operator_reward(node_id, performance, None).await?;
-                    let operator = shown(estimate.detailed_estimation_amount.unwrap_or_default());
-                    let text =
-                        format!("{operator} for its operator; upstream's contract has no estimate for all delegators");
-                    return Ok(Output::json(&serde_json::json!({"operator": estimate.detailed_estimation_amount}))?
-                        .with_text(text));
-                }
-                let reward = mixnet.estimated_node_reward(node_id, performance, None).await?;
-                let (operator, delegates) = (shown(reward.operator), shown(reward.delegates));
-                let text = match mixnet.node_role(node_id).await?.role {
-                    Some(role) => format!("as {role}: {operator} for its operator, {delegates} for its delegators"),
-                    None => format!("node {node_id} has no role in this epoch, and earns nothing"),
+                let score = match performance {
+                    Some(given) => Score::Given(given),
+                    None => Score::read(&apis(session)?, node_id).await,
                 };
-                Ok(Output::json(&reward)?.with_text(text))
+                estimated_reward(&mixnet, node_id, &score, shown).await
             }
             Self::KeyValidity => {
-                let keys = mixnet.key_validity().await?;
-                let text =
-                    format!("keys rotate in epoch {}, then every {} epochs", keys.next_rotation_start, keys.epochs);
+                let (keys, now) = tokio::try_join!(mixnet.key_validity(), mixnet.current_interval())?;
+                let length = i64::try_from(now.interval.epoch_length().as_secs()).unwrap_or(i64::MAX);
+                let between =
+                    keys.next_rotation_start.saturating_sub(now.interval.current_epoch_absolute_id().saturating_add(1));
+                let left = now.interval.seconds_until_epoch_end(now.current_blocktime);
+                let text = format!(
+                    "keys rotate in epoch {} (in about {}), then every {} epochs ({})",
+                    keys.next_rotation_start,
+                    span(length.saturating_mul(between.into()).saturating_add(left)),
+                    keys.epochs,
+                    span(length.saturating_mul(keys.epochs.into()))
+                );
                 Ok(Output::json(&keys)?.with_text(text))
             }
             Self::RewardingParams => {
                 let params = query::rewarding_params(&mixnet).await?;
-                Output::json(&params).map(|output| output.with_text(query::rewarding_params_table(&params)))
+                Output::json(&params).map(|output| output.with_text(query::rewarding_params_table(&params, shown)))
             }
             Self::Epoch { verify: None } => Output::of(&query::epoch(&mixnet).await?),
             Self::RewardedSet => {
                 let set = mixnet.rewarded_set().await?;
-                Output::json(&set).map(|output| output.with_text(query::rewarded_set_text(&set)))
+                Ok(Output::json(&set)?.with_text(query::rewarded_set_text(&set, &NodeNames::read(session).await)))
             }
             Self::PendingEvents => {
                 let events = query::pending_events(&mixnet).await?;
                 let queue = query::Queue { events, pending_moves: moves::pending(&mixnet, None).await? };
-                Ok(Output::json(&queue)?.with_text(query::pending_events_text(&mixnet, &queue, exponent).await))
+                let names = NodeNames::read(session).await;
+                Ok(Output::json(&queue)?.with_text(query::pending_events_text(&mixnet, &queue, exponent, &names).await))
             }
             Self::Delegations { node_id, identity_key, delegator } => {
                 let whose = match (node_id, identity_key, delegator) {
@@ -181,11 +203,40 @@ impl Command {
                     }
                 };
                 let found = query::delegations(&mixnet, &whose).await?;
-                let text = query::delegations_table(&found, exponent);
+                let text = query::delegations_table(&found, exponent, &NodeNames::read(session).await);
                 Output::list(&found, text)
             }
         }
     }
+}
+
+async fn estimated_reward(mixnet: &Mixnet, node_id: NodeId, score: &Score, shown: impl Fn(Decimal) -> String) -> Ran {
+    crate::mixnet::costs::warn_of_rises(mixnet, &[node_id]).await;
+    let performance = score.performance();
+    let (mut json, text) = if mixnet.is_upstream().await? {
+        let amount = mixnet.estimated_operator_reward(node_id, performance, None).await?.detailed_estimation_amount;
+        let operator = shown(amount.unwrap_or_default());
+        let text = format!("{operator} for its operator; upstream's contract has no estimate for all delegators");
+        (json!({"operator": amount}), text)
+    } else {
+        let reward = mixnet.estimated_node_reward(node_id, performance, None).await?;
+        let (operator, delegates) = (shown(reward.operator), shown(reward.delegates));
+        let text = match mixnet.node_role(node_id).await?.role {
+            Some(role) => format!("as {role}: {operator} for its operator, {delegates} for its delegators"),
+            None => match report::unbonded(mixnet, &NodeName::Id(node_id)).await {
+                Some(left) => left.to_string(),
+                None => format!("node {node_id} has no role in this epoch, and earns nothing"),
+            },
+        };
+        (json!(reward), text)
+    };
+    json["performance"] = json!(performance);
+    json["performance_source"] = score.source().into();
+    Ok(Output::json(&json)?.with_text(format!("{text}\nscore: {score}")))
+}
+
+fn apis(session: &Session) -> Result<Vec<Url>, CliError> {
+    Ok(session.network_using(&[GlobalOption::NymApiUrl])?.details.nym_apis().cloned().collect())
 }
 
 async fn published(session: &Session) -> Result<Published, CliError> {
@@ -205,13 +256,12 @@ fn name_of(session: &Session, given: Option<String>) -> Result<NodeName, CliErro
 async fn nodes(session: &Session, kind: NodeKind, view: listing::View) -> Ran {
     let mixnet = session.mixnet()?;
     let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
-    let apis = session.network()?.details.nym_apis().cloned().collect();
-    let found = listing::list(&mixnet, kind, apis, exponent, view).await?;
+    let found = listing::list(&mixnet, kind, apis(session)?, exponent, view).await?;
     Output::list(&found, listing::nodes_table(&found, exponent, view))
 }
 
 async fn node(session: &Session, name: NodeName) -> Result<Output, CliError> {
     let mixnet = session.mixnet()?;
     let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
-    Output::of(&overview(&mixnet, name.details(&mixnet).await?, exponent).await?)
+    Output::of(&NodeReport::read(&mixnet, name.details(&mixnet).await?, &apis(session)?, exponent).await?)
 }

@@ -1,27 +1,29 @@
 //! What the members of the quorum decide by hand. Their programs vote only on what they can verify.
 
 mod changes;
-mod effects;
-mod explanation;
 mod governance;
+mod listing;
+pub(super) mod refusals;
+
+use std::collections::BTreeMap;
 
 use clap::{Subcommand, ValueEnum};
 use cw3::{Status, Vote};
-use futures::{StreamExt, TryStreamExt};
+use nym_governance::{Governance, standing};
+use nym_mixnet_contract::types::NodeId;
+use nym_topology::internals::StakeTable;
 use nyxd_client::ecash::contract::msg::Pardon;
-use nyxd_client::internals::ChainProposal;
 use nyxd_client::multisig::{Multisig, Proposal};
 use nyxd_client::{ClientError, Ledger, QuorumContracts, SigningClient};
 use serde::Serialize;
 
-use self::explanation::{Explanation, standing};
 use super::{NodeArgs, Ran};
-use crate::output::{Output, once_sent, progress, say, table};
+use crate::output::{Output, once_sent, progress};
 use crate::{CliError, Done, Receipt, Session};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// List the latest proposals
+    /// List what the quorum and the validators have pending, and then the latest proposals
     Proposals {
         /// Maximum number of proposals
         #[arg(long, value_name = "N", default_value_t = 20)]
@@ -29,6 +31,9 @@ pub(super) enum Command {
         /// Only governance proposals, each with what it does and when. Pending ones do not count towards the limit
         #[arg(long)]
         governance: bool,
+        /// Only what is pending, the validators' proposals too: first what can reach stakes and has passed
+        #[arg(long, conflicts_with_all = ["governance", "limit"])]
+        pending: bool,
     },
     /// Show what a proposal does, its votes, and when it can be executed
     Show {
@@ -114,20 +119,13 @@ pub(super) enum Ballot {
 impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let (reading, signing) = (|| contracts(session, session.queries()?), || contracts(session, session.signing()?));
-        if matches!(self, Self::Proposals { .. }) {
-            warn_of_chain_proposals(session).await?;
-        }
         let sent = match self {
-            Self::Proposals { limit, governance: true } => return governance::list(session, limit).await,
+            Self::Proposals { pending: true, .. } => return listing::pending(session).await,
+            Self::Proposals { limit, governance: true, .. } => return listing::governance(session, limit).await,
+            Self::Proposals { limit, .. } => return listing::latest(session, limit).await,
             Self::Show { proposal } => {
-                return Output::of(&Explanation::read(session, known(&reading()?.multisig, proposal).await?).await?);
-            }
-            Self::Proposals { limit, .. } => {
-                let found: Vec<_> = reading()?.multisig.latest_proposals().take(limit).try_collect().await?;
-                return Output::list(
-                    &found,
-                    table(&["Proposal", "Status", "Title", "Description"], found.iter().map(row)),
-                );
+                let proposal = known(&reading()?.multisig, proposal).await?;
+                return Output::of(&governance_of(session)?.explain(proposal, decode_stakes).await?);
             }
             Self::GovernanceKey { account, yes } => return governance::name_key(session, &account, yes).await,
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
@@ -148,25 +146,25 @@ impl Command {
     }
 }
 
-/// They can replace the contracts too, so whoever watches the quorum's proposals must see them.
-async fn warn_of_chain_proposals(session: &Session) -> Result<(), CliError> {
-    match ChainProposal::open(&session.queries()?).await {
-        Ok(open) => open.iter().for_each(|proposal| say(&format!("warning: {proposal}"))),
-        Err(error) => say(&format!("warning: the validators' proposals cannot be read: {error}")),
-    }
-    Ok(())
+fn governance_of(session: &Session) -> Result<Governance, CliError> {
+    Ok(Governance::new(session.queries()?, &session.network()?)?)
 }
 
 async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ballot: Ballot) -> Ran {
-    let messages = known(multisig, id).await?.msgs;
+    let (reader, messages) = (governance_of(session)?, known(multisig, id).await?.msgs);
     if matches!(ballot, Ballot::Yes) {
-        governance::require_code(session, &messages).await?;
+        governance::require_code(&reader, &messages).await?;
     }
-    for action in explanation::actions(session, &messages).await? {
+    for action in reader.actions(&messages).await? {
         progress(&format!("voting on: {action}"));
     }
-    effects::Effects::of(session, &messages).await?.lines().iter().for_each(|line| progress(line));
-    let sent = multisig.vote(id, if matches!(ballot, Ballot::Yes) { Vote::Yes } else { Vote::No }).await?;
+    reader.effects(&messages, decode_stakes).await?.lines().iter().for_each(|line| progress(line));
+    let sent = match multisig.vote(id, if matches!(ballot, Ballot::Yes) { Vote::Yes } else { Vote::No }).await {
+        Err(error) if refusals::is_about_sender(&error) => {
+            return Err(refusals::with_advice(error, refusals::on_vote(multisig, id).await).into());
+        }
+        sent => sent?,
+    };
     let read = async { Ok::<_, ClientError>((multisig.proposal(id).await?, multisig.schedule(id).await?)) };
     let outcome = match once_sent("the proposal cannot be read back", read.await) {
         Some((proposal, Some(schedule))) if proposal.status == Status::Passed && schedule.delay_secs > 0 => {
@@ -233,7 +231,7 @@ fn contracts<L: Ledger + Clone>(session: &Session, ledger: L) -> Result<QuorumCo
     Ok(QuorumContracts::of(&session.network()?, ledger)?)
 }
 
-fn row(proposal: &Proposal) -> [String; 4] {
-    let matter = proposal.description.clone();
-    [proposal.id.to_string(), format!("{:?}", proposal.status).to_lowercase(), proposal.title.clone(), matter]
+fn decode_stakes(table: Vec<u8>) -> Option<([u64; 3], BTreeMap<NodeId, u64>)> {
+    let (floors, stakes) = StakeTable::new(table)?.decode()?;
+    Some(([floors.layer, floors.entry, floors.exit], stakes))
 }

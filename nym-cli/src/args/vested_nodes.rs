@@ -249,7 +249,7 @@ impl Mixnode {
             Self::Settings(settings) => settings.run(session).await,
             Self::Rewards(Rewards::VestingClaim) => {
                 let vesting = session.vesting_transactions()?;
-                Output::of(&Receipt::from(&send(|| vesting.claim_operator_reward()).await?))
+                Output::of(&operators::claim_receipt(&send(|| vesting.claim_operator_reward()).await?))
             }
             Self::MigrateVestedNode => {
                 Output::of(&Receipt::from(&session.mixnet_transactions()?.migrate_vested_node().await?))
@@ -335,6 +335,9 @@ impl Settings {
 
 async fn unbond(session: &Session) -> Ran {
     let vesting = session.vesting_transactions()?;
+    if let Ok(mixnet) = session.mixnet() {
+        operators::warn_of_delegations(&mixnet, vesting.ledger().address()).await;
+    }
     queued(session, Queued::Exit, "the node unbonds", &send(|| vesting.unbond()).await?).await
 }
 

@@ -279,7 +279,7 @@ pub(super) async fn queued(session: &Session, kind: Queued, what: &str, sent: &T
 pub(super) async fn claim_delegator_reward(session: &Session, node: NodeArgs) -> Ran {
     let node_id = node.name()?.resolve(&session.mixnet()?).await?;
     let vesting = session.vesting_transactions()?;
-    Output::of(&Receipt::from(&send(|| vesting.claim_delegator_reward(node_id)).await?))
+    Output::of(&crate::mixnet::operators::claim_receipt(&send(|| vesting.claim_delegator_reward(node_id)).await?))
 }
 
 /// Bonds a node whose key is at hand, or has signed elsewhere.

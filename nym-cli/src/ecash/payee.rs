@@ -1,4 +1,4 @@
-//! Who is paid for a provider's tickets (`docs/protocol/nym-api.md §13.8`).
+//! Who is paid for a provider's tickets (`docs/protocol/nym-api.md §7.10`).
 
 use std::fmt;
 use std::time::Duration;

@@ -6,6 +6,7 @@ use std::fmt;
 use std::path::Path;
 
 use cosmwasm_std::{Coin, Uint128, coin};
+use futures::future::try_join_all;
 use futures::{FutureExt, TryStreamExt};
 use nym_mixnet_contract::events;
 use nym_mixnet_contract::msg::ExecuteMsg;
@@ -25,6 +26,7 @@ use crate::{CliError, Done, Receipt};
 
 /// Delegations that one transaction claims for.
 const MAX_CLAIMS: usize = 100;
+const CONCURRENT_QUERIES: usize = 8;
 const VESTING_UNDELEGATE: &str = "yours is of vesting tokens: use `nym-cli mixnet delegators undelegate-vesting`";
 const VESTING_CLAIM: &str = "yours is of vesting tokens: use `nym-cli mixnet delegators rewards vesting-claim`";
 
@@ -264,10 +266,12 @@ async fn with_rewards(
 ) -> Result<Vec<StandingDelegation>, CliError> {
     let standing: Vec<Delegation> = queries.delegator_delegations(delegator).try_collect().await?;
     let mut delegations = Vec::with_capacity(standing.len());
-    for delegation in standing {
-        let reward = queries.pending_reward_of(&delegation).await?;
-        let node_left = !reward.node_still_fully_bonded;
-        delegations.push(StandingDelegation { delegation, pending_reward: reward.amount_earned, node_left });
+    for batch in standing.chunks(CONCURRENT_QUERIES) {
+        let queries = Vec::from_iter(batch.iter().map(|delegation| queries.pending_reward_of(delegation)));
+        for (delegation, reward) in batch.iter().cloned().zip(try_join_all(queries).await?) {
+            let node_left = !reward.node_still_fully_bonded;
+            delegations.push(StandingDelegation { delegation, pending_reward: reward.amount_earned, node_left });
+        }
     }
     Ok(delegations)
 }

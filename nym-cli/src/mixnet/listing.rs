@@ -1,5 +1,7 @@
 //! The node list with what a delegator compares: names, countries, saturation, scores and yields.
 
+pub(crate) mod market;
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -65,25 +67,53 @@ fn window(text: &str) -> Result<u16, &'static str> {
     text.parse::<u16>().ok().filter(|days| WINDOWS.contains(days)).ok_or("write 7, 30 or 365")
 }
 
-/// A row of the list. Scores, saturation and yields are shares of 1.
+/// A row of the list.
 #[derive(Debug, Serialize)]
 pub(crate) struct Listed {
     #[serde(flatten)]
     node: Node,
-    name: Option<String>,
+    #[serde(flatten)]
+    figures: Figures,
+    /// One for each window. It is empty without a history, and on the node's first day.
+    realised: Vec<Realised>,
+}
+
+/// What delegators compare. Scores, saturation and yields are shares of 1.
+#[derive(Debug, Serialize)]
+pub(super) struct Figures {
+    pub(super) name: Option<String>,
     country: Option<String>,
-    saturation: Option<Decimal>,
+    pub(super) saturation: Option<Decimal>,
     score: Option<Decimal>,
     /// The last score of each day, the oldest first.
     score_history: Vec<Option<Decimal>>,
     /// For a year, without compounding, in this epoch's role.
-    expected_yield: Option<Decimal>,
+    pub(super) expected_yield: Option<Decimal>,
     /// The same as a gateway or in a layer.
-    yield_if_active: Option<Decimal>,
+    pub(super) yield_if_active: Option<Decimal>,
     /// Both yields use its costs.
     cost_rise: Option<CostRise>,
-    /// One for each window. It is empty without a history, and on the node's first day.
-    realised: Vec<Realised>,
+}
+
+impl Figures {
+    pub(super) fn new(node: &Node, profile: Profile, terms: &Terms, cost_rise: Option<CostRise>) -> Self {
+        let (bond, stake) = (&node.details.bond_information, &node.details.rewarding_details);
+        let share = |hundredths: u8| Decimal::percent(hundredths.min(100).into());
+        let performance = profile.performance.map_or(Decimal::one(), share);
+        let cost_params = cost_rise.as_ref().map_or_else(|| stake.cost_params.clone(), CostRise::highest);
+        let coming = NodeRewarding { cost_params, ..stake.clone() };
+        let yearly = |role| terms.yearly(&coming, role, performance).filter(|_| !bond.is_unbonding);
+        Self {
+            name: profile.name.map(|name| name.chars().take(LONGEST_NAME).collect()),
+            country: profile.country.filter(|code| code.len() == 2),
+            saturation: stake.uncapped_saturation(&terms.params).ok(),
+            score: profile.score.map(share),
+            score_history: profile.history.into_iter().take(MOST_DAYS).map(|day| day.map(share)).collect(),
+            expected_yield: yearly(node.role),
+            yield_if_active: yearly(Some(Role::Layer1)),
+            cost_rise,
+        }
+    }
 }
 
 impl Listed {
@@ -97,11 +127,11 @@ impl Listed {
         match view.sort {
             Order::Id => None,
             Order::Realised => realised?.yearly,
-            Order::InRole => realised?.role_share,
+            Order::InRole => realised?.active_share,
             Order::CostChanges => Some(Decimal::MAX - Decimal::raw(realised?.cost_changes.into())),
-            Order::Yield => self.expected_yield,
-            Order::IfActive => self.yield_if_active,
-            Order::Score => self.score,
+            Order::Yield => self.figures.expected_yield,
+            Order::IfActive => self.figures.yield_if_active,
+            Order::Score => self.figures.score,
         }
     }
 }
@@ -132,29 +162,11 @@ pub(crate) async fn list(
         say(&format!("warning: no names, countries or scores, and the yields assume a score of 1: {reason}"));
         BTreeMap::new()
     });
-    let share = |hundredths: u8| Decimal::percent(hundredths.min(100).into());
     let rows = nodes.into_iter().map(|node| {
-        let (bond, stake) = (&node.details.bond_information, &node.details.rewarding_details);
-        let profile = profiles.remove(&bond.node_id).unwrap_or_default();
-        let performance = profile.performance.map_or(Decimal::one(), share);
-        let cost_rise = queued_costs
-            .remove(&bond.node_id)
-            .and_then(|queued| CostRise::new(bond.node_id, &stake.cost_params, queued));
-        let cost_params = cost_rise.as_ref().map_or_else(|| stake.cost_params.clone(), CostRise::highest);
-        let coming = NodeRewarding { cost_params, ..stake.clone() };
-        let yearly = |role| terms.yearly(&coming, role, performance).filter(|_| !bond.is_unbonding);
-        Listed {
-            name: profile.name.map(|name| name.chars().take(LONGEST_NAME).collect()),
-            country: profile.country.filter(|code| code.len() == 2),
-            saturation: stake.uncapped_saturation(&terms.params).ok(),
-            score: profile.score.map(share),
-            score_history: profile.history.into_iter().take(MOST_DAYS).map(|day| day.map(share)).collect(),
-            expected_yield: yearly(node.role),
-            yield_if_active: yearly(Some(Role::Layer1)),
-            cost_rise,
-            realised: history.remove(&bond.node_id).unwrap_or_default(),
-            node,
-        }
+        let (node_id, costs) = (node.details.bond_information.node_id, &node.details.rewarding_details.cost_params);
+        let cost_rise = queued_costs.remove(&node_id).and_then(|queued| CostRise::new(node_id, costs, queued));
+        let figures = Figures::new(&node, profiles.remove(&node_id).unwrap_or_default(), &terms, cost_rise);
+        Listed { node, figures, realised: history.remove(&node_id).unwrap_or_default() }
     });
     let mut rows: Vec<Listed> = rows.collect();
     rows.sort_by_key(|row| Reverse(row.rank(view)));
@@ -171,7 +183,10 @@ fn why_unsorted(order: Order, best: Option<Decimal>) -> Option<&'static str> {
         (Order::Realised, None) => {
             Some("no node has a realised yield yet: that takes a whole UTC day with delegations")
         }
-        (Order::InRole | Order::CostChanges, None) => Some("the history has no whole UTC day of these nodes yet"),
+        (Order::InRole, None) => {
+            Some("the history has no whole UTC day of these nodes yet, or its server is too old to count active epochs")
+        }
+        (Order::CostChanges, None) => Some("the history has no whole UTC day of these nodes yet"),
         (Order::Yield | Order::IfActive | Order::Score, None) => Some("no node has a value in that column"),
     }
 }
@@ -180,7 +195,7 @@ pub(crate) fn nodes_table(rows: &[Listed], exponent: u32, view: View) -> String 
     let is_fitted = fit::width().is_some();
     let from_history: &[&str] = if rows.iter().all(|row| row.realised.is_empty()) { &[] } else { &realised::COLUMNS };
     let rows = rows.iter().map(|row| {
-        let (name, rise) = (row.name.as_deref().unwrap_or_default(), row.cost_rise.as_ref());
+        let (name, rise) = (row.figures.name.as_deref().unwrap_or_default(), row.figures.cost_rise.as_ref());
         let (bond, rewarding) = (&row.node.details.bond_information, &row.node.details.rewarding_details);
         [
             bond.node_id.to_string(),
@@ -197,14 +212,14 @@ pub(crate) fn nodes_table(rows: &[Listed], exponent: u32, view: View) -> String 
                 (false, Some(_)) => "costs rise".into(),
                 (false, None) => String::new(),
             },
-            percent(row.saturation),
+            percent(row.figures.saturation),
             costs::margin(&rewarding.cost_params, rise),
             costs::cost(&rewarding.cost_params, rise),
-            percent(row.expected_yield),
-            percent(row.yield_if_active),
-            row.score.map(|score| score.to_string()).unwrap_or_default(),
-            row.score_history.iter().copied().map(bar).collect(),
-            row.country.clone().unwrap_or_default(),
+            percent(row.figures.expected_yield),
+            percent(row.figures.yield_if_active),
+            row.figures.score.map(|score| score.to_string()).unwrap_or_default(),
+            row.figures.score_history.iter().copied().map(bar).collect(),
+            row.figures.country.clone().unwrap_or_default(),
             if is_fitted { nym_input::shorten(name, SHORT_NAME).into_owned() } else { name.to_owned() },
         ]
         .into_iter()
@@ -216,9 +231,9 @@ pub(crate) fn nodes_table(rows: &[Listed], exponent: u32, view: View) -> String 
 }
 
 /// What rewards depend on besides the node.
-struct Terms {
+pub(super) struct Terms {
     /// With the budget that the contract can pay.
-    params: RewardingParams,
+    pub(super) params: RewardingParams,
     /// The places, or the actual set where that is larger.
     sizes: RewardedSetParams,
     limits: OperatorsParams,
@@ -229,7 +244,7 @@ struct Terms {
 }
 
 impl Terms {
-    async fn read(mixnet: &Mixnet<impl Ledger>, exponent: u32) -> Result<Self, CliError> {
+    pub(super) async fn read(mixnet: &Mixnet<impl Ledger>, exponent: u32) -> Result<Self, CliError> {
         let (mut params, state, current, set) = tokio::try_join!(
             mixnet.rewarding_params(),
             mixnet.state_params(),
@@ -260,7 +275,7 @@ impl Terms {
     }
 
     /// By the contract's own formulas. `None` where the numbers leave their range.
-    fn yearly(&self, stake: &NodeRewarding, role: Option<Role>, performance: Decimal) -> Option<Decimal> {
+    pub(super) fn yearly(&self, stake: &NodeRewarding, role: Option<Role>, performance: Decimal) -> Option<Decimal> {
         let Some(role) = role else { return Some(Decimal::zero()) };
         let factors = work_factors(self.params.interval.active_set_work_factor, &self.sizes).ok()?;
         let work = if role.is_active() { factors.active } else { factors.standby };
@@ -282,17 +297,17 @@ struct Profiles {
 
 /// Scores are in hundredths.
 #[derive(Default, Deserialize)]
-struct Profile {
+pub(super) struct Profile {
     node_id: NodeId,
-    name: Option<String>,
+    pub(super) name: Option<String>,
     country: Option<String>,
-    score: Option<u8>,
-    performance: Option<u8>,
+    pub(super) score: Option<u8>,
+    pub(super) performance: Option<u8>,
     history: Vec<Option<u8>>,
 }
 
 /// From the first API that answers.
-async fn profiles(apis: &[Url]) -> Result<BTreeMap<NodeId, Profile>, String> {
+pub(super) async fn profiles(apis: &[Url]) -> Result<BTreeMap<NodeId, Profile>, String> {
     if apis.is_empty() {
         return Err("the network names no nym-api".to_owned());
     }

@@ -60,7 +60,7 @@ pub(crate) async fn interval_end(mixnet: &Mixnet<impl Ledger>) -> String {
     format!("at the end of the interval, in {} ({})", span(left), end.date())
 }
 
-fn span(seconds: i64) -> String {
+pub(crate) fn span(seconds: i64) -> String {
     match seconds {
         ..120 => format!("{seconds} s"),
         120..7200 => format!("{} minutes", seconds / 60),

@@ -11,15 +11,17 @@ use nym_mixnet_contract::types::{NodeConfigUpdate, NodeCostParams, NodeId, NymNo
 #[doc(hidden)]
 pub use nyxd_client::mixnet::Bonding;
 use nyxd_client::mixnet::{Mixnet, UnsignedBonding, check_host};
-use nyxd_client::{ClientError, SigningClient, Transaction};
+use nyxd_client::{AccountId, ClientError, Ledger, SigningClient, Transaction};
 use serde::Serialize;
 
+use super::NodeName;
 use super::moments::{epoch_end, exit_time, interval_end, send};
 use super::overview::{describe_costs, queued_costs};
+use super::report::unbonded;
 #[allow(deprecated, reason = "kept for programs written against earlier releases")]
 pub use crate::deprecated::{cost_params, payload_for};
 use crate::journal::once;
-use crate::output::{display_amount, once_sent};
+use crate::output::{display_amount, for_people, once_sent, say};
 use crate::{CliError, Done, Receipt, identity_key};
 
 /// A node that was bonded.
@@ -109,6 +111,7 @@ async fn bond_with(
 /// What the contract refuses.
 pub async fn unbond(transactions: &Mixnet<SigningClient>) -> Result<Done, CliError> {
     let own = owned(transactions).await?;
+    warn_of_delegations(transactions, transactions.ledger().address()).await;
     let sent = send(|| transactions.unbond_node()).await?;
     crate::output::progress(
         "note: some networks pay only bonded nodes for tickets; if `nym-node earnings` shows waiting ones, keep them with \
@@ -118,6 +121,23 @@ pub async fn unbond(transactions: &Mixnet<SigningClient>) -> Result<Done, CliErr
     let operator = own.rewarding_details.operator.to_uint_floor().u128();
     let (operator, when) = (in_display_units(transactions, operator), exit_time(transactions).await);
     Ok(Done::new(format!("node {node_id} unbonds {when}; {operator} of pledge and rewards are returned then"), &sent))
+}
+
+/// Says that unbonding does not return the delegations to the owner's node. A failed query does not stop the command.
+pub(crate) async fn warn_of_delegations(mixnet: &Mixnet<impl Ledger>, owner: &AccountId) {
+    let Ok(Some(node)) = mixnet.owned_node(owner).await else { return };
+    let (bond, stake) = (node.bond_information, node.rewarding_details);
+    let count = match stake.unique_delegations {
+        0 => return,
+        1 => "1 delegation".to_owned(),
+        count => format!("{count} delegations"),
+    };
+    let amount = for_people(&Coin::new(stake.delegates.to_uint_floor(), bond.original_pledge.denom));
+    say(&format!(
+        "warning: {amount} in {count} stay behind and earn nothing after the unbonding: tell your delegators, or refund them \
+         afterwards with `nym-cli mixnet delegators return-all --mix-id {}`",
+        bond.node_id
+    ));
 }
 
 /// Changes how the node is reached, at once.
@@ -208,11 +228,11 @@ pub async fn decrease_pledge(transactions: &Mixnet<SigningClient>, amount: u128)
 /// The account's node.
 pub(crate) async fn owned(transactions: &Mixnet<SigningClient>) -> Result<NymNodeDetails, CliError> {
     let owner = transactions.ledger().address();
-    let owned = transactions.owned_node(owner).await?;
-    owned.ok_or_else(|| CliError::NotFound {
-        what: format!("a node of {owner}"),
-        hint: "use the account that bonded it",
-    })
+    if let Some(owned) = transactions.owned_node(owner).await? {
+        return Ok(owned);
+    }
+    let missing = || CliError::NotFound { what: format!("a node of {owner}"), hint: "use the account that bonded it" };
+    Err(unbonded(transactions, &NodeName::Owner(owner.clone())).await.unwrap_or_else(missing))
 }
 
 /// Rewards that were paid out.
@@ -231,15 +251,34 @@ pub struct Claimed {
 impl Claimed {
     /// Reads what a transaction has paid from its events of this kind.
     pub(super) fn of(mixnet: &Mixnet<SigningClient>, sent: &Transaction, event: &str) -> Self {
-        let kind = format!("wasm-{event}");
-        let amounts = sent.events_of(&kind).filter_map(|event| event.attribute("amount")?.parse::<Coin>().ok());
-        let paid = sent.parsed::<Coin>(&kind, "amount");
-        let paid = paid.map(|first| Coin { amount: amounts.map(|paid| paid.amount).sum(), ..first });
-        let amount = once_sent("the amount is not known", paid);
+        let amount = once_sent("the amount is not known", paid_by(sent, event));
         let shown =
             amount.as_ref().map_or_else(|| "the rewards".into(), |paid| in_display_units(mixnet, paid.amount.u128()));
-        Self { amount, shown, receipt: Receipt::from(sent) }
+        Self { amount, shown, receipt: claim_receipt(sent) }
     }
+}
+
+/// The receipt of any claim of rewards. It warns if the fee was more than they.
+pub(crate) fn claim_receipt(sent: &Transaction) -> Receipt {
+    let receipt = Receipt::from(sent);
+    let kinds = [events::WITHDRAW_OPERATOR_REWARD, events::WITHDRAW_DELEGATOR_REWARD];
+    if let Some((paid, fee)) = kinds.iter().find_map(|event| paid_by(sent, event).ok()).zip(receipt.fee.as_ref())
+        && paid.denom == fee.denom
+        && paid.amount < fee.amount
+    {
+        let (paid, fee) = (for_people(&paid), for_people(fee));
+        say(&format!(
+            "warning: this claim paid {paid} and cost {fee}: claim less often, unclaimed rewards keep earning"
+        ));
+    }
+    receipt
+}
+
+fn paid_by(sent: &Transaction, event: &str) -> Result<Coin, ClientError> {
+    let kind = format!("wasm-{event}");
+    let amounts = sent.events_of(&kind).filter_map(|event| event.attribute("amount")?.parse::<Coin>().ok());
+    let first = sent.parsed::<Coin>(&kind, "amount")?;
+    Ok(Coin { amount: amounts.map(|paid| paid.amount).sum(), ..first })
 }
 
 impl fmt::Display for Claimed {

@@ -11,6 +11,7 @@ use super::costs::{self, CostRise};
 use super::delegators::{self, Delegations};
 use super::moments::OVERDUE_EXITS;
 use super::moves;
+use super::names::NodeNames;
 use crate::CliError;
 use crate::output::{display_amount, progress, table};
 
@@ -21,6 +22,8 @@ pub(crate) struct Portfolio {
     list: Delegations,
     pending_moves: Vec<PendingMove>,
     cost_rises: Vec<CostRise>,
+    #[serde(skip)]
+    names: NodeNames,
 }
 
 impl Portfolio {
@@ -35,7 +38,11 @@ impl Portfolio {
         if is_leaving && moves::is_an_exit_overdue(mixnet).await? {
             progress(OVERDUE_EXITS);
         }
-        Ok(Self { cost_rises: costs::rises(mixnet, &nodes).await?, list, pending_moves })
+        Ok(Self { cost_rises: costs::rises(mixnet, &nodes).await?, list, pending_moves, names: NodeNames::default() })
+    }
+
+    pub(crate) fn with_names(self, names: NodeNames) -> Self {
+        Self { names, ..self }
     }
 }
 
@@ -64,6 +71,10 @@ impl fmt::Display for Portfolio {
                 Some(index) => rows[index][4] = what,
                 None => rows.push(row(node, "-".to_owned(), what)),
             }
+        }
+        for [node, ..] in &mut rows {
+            let node_id = node.split(' ').next().and_then(|id| id.parse().ok());
+            node.extend(node_id.map(|node_id| self.names.suffix(node_id)));
         }
         f.write_str(&table(&Delegations::HEADS, rows))
     }

@@ -2,20 +2,22 @@
 
 use std::fmt;
 
+use cosmwasm_std::Decimal;
 use futures::TryStreamExt;
 use nym_mixnet_contract::msg::{CurrentIntervalResponse, PendingMove};
 use nym_mixnet_contract::types::{
-    Delegation, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingEpochEventKind, PendingIntervalEvent,
-    PendingIntervalEventKind, RewardingParams, Role,
+    Delegation, EpochState, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingEpochEventKind,
+    PendingIntervalEvent, PendingIntervalEventKind, RewardingParams, Role,
 };
 use nyxd_client::mixnet::{Mixnet, RewardedSet};
 use nyxd_client::{AccountId, Ledger};
 use serde::Serialize;
 
-use super::moments::{epoch_end, interval_end};
+use super::moments::{epoch_end, interval_end, span};
+use super::names::NodeNames;
 use super::overview::describe_costs;
 use crate::CliError;
-use crate::output::{display_amount, table};
+use crate::output::{display_amount, moment, table};
 
 /// A bonded node and what it does in this epoch.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -92,12 +94,17 @@ impl fmt::Display for Epoch {
             interval.epochs_in_interval(),
             interval.interval_id()
         )?;
-        match interval.seconds_until_epoch_end(now) {
-            0 => writeln!(f, "the epoch has ended and is waiting to be advanced")?,
-            left => writeln!(f, "{left} s of {} s are left", interval.epoch_length().as_secs())?,
+        let ends = |left: i64| match left {
+            ..=0 => "has ended and is waiting to be advanced".to_owned(),
+            _ => format!("ends in {}, at {}", span(left), moment(left.saturating_add_unsigned(now))),
+        };
+        let length = span(i64::try_from(interval.epoch_length().as_secs()).unwrap_or(i64::MAX));
+        writeln!(f, "the epoch {}; each lasts {length}", ends(interval.seconds_until_epoch_end(now)))?;
+        write!(f, "the interval {}", ends(interval.seconds_until_interval_end(now)))?;
+        match &self.status.state {
+            EpochState::InProgress => Ok(()),
+            state => write!(f, "\n{} is advancing the epoch: {state}", self.status.being_advanced_by),
         }
-        let state = serde_json::to_string(&self.status.state).map_err(|_| fmt::Error)?;
-        write!(f, "state {state}, advanced by {}", self.status.being_advanced_by)
     }
 }
 
@@ -117,15 +124,15 @@ pub async fn rewarding_params(queries: &Mixnet<impl Ledger>) -> Result<Rewarding
     Ok(queries.rewarding_params().await?)
 }
 
-pub(crate) fn rewarding_params_table(params: &RewardingParams) -> String {
+pub(crate) fn rewarding_params_table(params: &RewardingParams, shown: impl Fn(Decimal) -> String) -> String {
     let interval = &params.interval;
     let set = &params.rewarded_set;
     let rows = [
-        ("reward pool", interval.reward_pool.to_string()),
-        ("staking supply", interval.staking_supply.to_string()),
+        ("reward pool", shown(interval.reward_pool)),
+        ("staking supply", shown(interval.staking_supply)),
         ("staking supply scale factor", interval.staking_supply_scale_factor.to_string()),
-        ("epoch reward budget", interval.epoch_reward_budget.to_string()),
-        ("stake saturation point", interval.stake_saturation_point.to_string()),
+        ("epoch reward budget", shown(interval.epoch_reward_budget)),
+        ("stake saturation point", shown(interval.stake_saturation_point)),
         ("sybil resistance", interval.sybil_resistance.to_string()),
         ("active set work factor", interval.active_set_work_factor.to_string()),
         ("interval pool emission", interval.interval_pool_emission.to_string()),
@@ -137,9 +144,9 @@ pub(crate) fn rewarding_params_table(params: &RewardingParams) -> String {
     table(&["Parameter", "Value"], rows.map(|(name, value)| [name.to_owned(), value]))
 }
 
-pub(crate) fn rewarded_set_text(set: &RewardedSet) -> String {
+pub(crate) fn rewarded_set_text(set: &RewardedSet, names: &NodeNames) -> String {
     let rows = set.by_role().map(|(role, nodes)| {
-        let ids: Vec<_> = nodes.iter().map(ToString::to_string).collect();
+        let ids: Vec<_> = nodes.iter().map(|node_id| names.label(*node_id)).collect();
         [role.to_string(), nodes.len().to_string(), ids.join(", ")]
     });
     format!("epoch {}\n{}", set.epoch_id, table(&["Role", "Nodes", "Node Ids"], rows))
@@ -163,11 +170,16 @@ pub(crate) struct Queue {
 }
 
 /// A line for each request, under the moment at which it counts.
-pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, queue: &Queue, exponent: u32) -> String {
+pub(crate) async fn pending_events_text(
+    mixnet: &Mixnet<impl Ledger>,
+    queue: &Queue,
+    exponent: u32,
+    names: &NodeNames,
+) -> String {
     let (mut lines, events) = (Vec::new(), &queue.events);
     let mut requests: Vec<_> =
-        events.epoch_events.iter().map(|event| (event.id, epoch_request(&event.event.kind, exponent))).collect();
-    requests.extend(queue.pending_moves.iter().map(|queued| (queued.event_id, move_request(queued, exponent))));
+        events.epoch_events.iter().map(|event| (event.id, epoch_request(&event.event.kind, exponent, names))).collect();
+    requests.extend(queue.pending_moves.iter().map(|queued| (queued.event_id, move_request(queued, exponent, names))));
     requests.sort_unstable();
     if !requests.is_empty() {
         lines.push(format!("{}:", epoch_end(mixnet).await));
@@ -177,7 +189,7 @@ pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, queue: &Qu
         lines.push(format!("{}:", interval_end(mixnet).await));
         lines.extend(events.interval_events.iter().map(|event| match &event.event.kind {
             PendingIntervalEventKind::ChangeNymNodeCostParams { node_id, new_costs } => {
-                format!("  node {node_id} keeps {}", describe_costs(new_costs, exponent))
+                format!("  node {} keeps {}", names.label(*node_id), describe_costs(new_costs, exponent))
             }
             other => format!("  {}", named(other)),
         }));
@@ -185,29 +197,33 @@ pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, queue: &Qu
     if lines.is_empty() { "no requests are pending".to_owned() } else { lines.join("\n") }
 }
 
-fn epoch_request(kind: &PendingEpochEventKind, exponent: u32) -> String {
+fn epoch_request(kind: &PendingEpochEventKind, exponent: u32, names: &NodeNames) -> String {
+    let node = |node_id: &NodeId| names.label(*node_id);
     match kind {
         PendingEpochEventKind::Delegate { owner, node_id, amount, .. } => {
-            format!("{owner} delegates {} to node {node_id}", display_amount(amount, exponent))
+            format!("{owner} delegates {} to node {}", display_amount(amount, exponent), node(node_id))
         }
-        PendingEpochEventKind::Undelegate { owner, node_id, .. } => format!("{owner} undelegates from node {node_id}"),
+        PendingEpochEventKind::Undelegate { owner, node_id, .. } => {
+            format!("{owner} undelegates from node {}", node(node_id))
+        }
         PendingEpochEventKind::NymNodePledgeMore { node_id, amount } => {
-            format!("the pledge of node {node_id} grows by {}", display_amount(amount, exponent))
+            format!("the pledge of node {} grows by {}", node(node_id), display_amount(amount, exponent))
         }
         PendingEpochEventKind::NymNodeDecreasePledge { node_id, decrease_by } => {
-            format!("the pledge of node {node_id} shrinks by {}", display_amount(decrease_by, exponent))
+            format!("the pledge of node {} shrinks by {}", node(node_id), display_amount(decrease_by, exponent))
         }
-        PendingEpochEventKind::UnbondNymNode { node_id } => format!("node {node_id} unbonds"),
+        PendingEpochEventKind::UnbondNymNode { node_id } => format!("node {} unbonds", node(node_id)),
         other => named(other),
     }
 }
 
-fn move_request(queued: &PendingMove, exponent: u32) -> String {
+fn move_request(queued: &PendingMove, exponent: u32, names: &NodeNames) -> String {
     let PendingMove { owner, node_id, to_node_id, amount, .. } = queued;
     let amount = amount.as_ref().map_or_else(|| "all".to_owned(), |amount| display_amount(amount, exponent));
+    let from = names.label(*node_id);
     match to_node_id {
-        Some(to) => format!("{owner} moves {amount} from node {node_id} to node {to}"),
-        None => format!("{owner} undelegates {amount} from node {node_id}"),
+        Some(to) => format!("{owner} moves {amount} from node {from} to node {}", names.label(*to)),
+        None => format!("{owner} undelegates {amount} from node {from}"),
     }
 }
 
@@ -253,10 +269,10 @@ pub async fn delegations(queries: &Mixnet<impl Ledger>, whose: &Whose) -> Result
     Ok(list.try_collect().await?)
 }
 
-pub(crate) fn delegations_table(delegations: &[Delegation], exponent: u32) -> String {
+pub(crate) fn delegations_table(delegations: &[Delegation], exponent: u32, names: &NodeNames) -> String {
     let rows = delegations.iter().map(|delegation| {
         [
-            delegation.node_id.to_string(),
+            names.label(delegation.node_id),
             delegation.owner.to_string(),
             display_amount(&delegation.amount, exponent),
             delegation.height.to_string(),

@@ -25,7 +25,10 @@ pub(super) struct Realised {
     pub(super) yearly: Option<Decimal>,
     /// The whole days with delegations, of which the yield is the mean.
     days: u16,
-    pub(super) role_share: Option<Decimal>,
+    /// Standby included.
+    role_share: Option<Decimal>,
+    /// As a mixnode or gateway. Older servers do not have it.
+    pub(super) active_share: Option<Decimal>,
     pub(super) cost_changes: u32,
     cost_rises: u32,
 }
@@ -38,6 +41,7 @@ impl Realised {
             yearly: decimal(node.yearly[at]),
             days: node.days[at],
             role_share: decimal(node.role_share[at]),
+            active_share: decimal(node.active_share[at]),
             cost_changes: node.cost_changes[at],
             cost_rises: node.cost_rises[at],
         };
@@ -54,7 +58,7 @@ impl Realised {
             0 => self.cost_changes.to_string(),
             rises => format!("{} ({rises} up)", self.cost_changes),
         };
-        [yearly, percent(self.role_share), changes]
+        [yearly, percent(self.active_share), changes]
     }
 }
 

@@ -7,19 +7,22 @@ mod servers;
 mod tax;
 #[cfg(test)]
 mod tests;
+mod values;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use nym_history::{Holdings, Movement, MovementKind, Statement, date_of, parse_date};
+use jiff::tz::TimeZone;
+use nym_history::{Holdings, Movement, Statement, date_of, parse_date};
 use nym_keyfiles::{failed, write_private};
 use serde::Serialize;
 
-use self::days::{Days, Span, parse_offset};
+use self::days::{Days, Span, parse_zone};
 pub(super) use self::plan::unknown_in_last_days;
 use self::prices::Prices;
 use self::servers::Servers;
+use self::values::{SUMS, Values, unpriced};
 use crate::CliError;
 use crate::output::{Output, moment, say, table};
 use crate::secrets::is_from_a_date;
@@ -36,9 +39,10 @@ pub(crate) struct Arguments {
     /// The last day, which is included [default: today]
     #[arg(long, value_name = "DATE", value_parser = parse_date)]
     until: Option<i64>,
-    /// The time zone of these days and of the table, as an offset from UTC like +01:00 [default: UTC]
-    #[arg(long, value_name = "OFFSET", value_parser = parse_offset, allow_hyphen_values = true)]
-    time_zone: Option<i64>,
+    /// The time zone of these days and of the table: a name like Europe/Berlin, or an offset like +01:00, which ignores
+    /// daylight saving time [default: UTC]
+    #[arg(long, value_name = "ZONE", value_parser = parse_zone, allow_hyphen_values = true)]
+    time_zone: Option<TimeZone>,
     /// Fail, and write no file, if the history lacks a part of these days
     #[arg(long)]
     require_complete: bool,
@@ -49,9 +53,8 @@ pub(crate) struct Arguments {
     /// When rewards count as income in that file
     #[arg(long, value_enum, default_value_t, requires = "csv")]
     rewards: tax::Basis,
-    /// Add fiat values to that file, from a table with a header like `date,EUR` and a price for each UTC day
-    #[arg(long, value_name = "FILE", requires = "csv")]
-    prices: Option<PathBuf>,
+    #[command(flatten)]
+    price_options: prices::Options,
 }
 
 /// An account's statement, and what it lacks.
@@ -65,6 +68,8 @@ struct Report {
     /// What the totals mean, if they are not those of one moment.
     #[serde(skip_serializing_if = "Option::is_none")]
     note: Option<&'static str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    values: Option<Values>,
 }
 
 /// The display unit of the mix denom.
@@ -76,11 +81,11 @@ struct Unit {
 impl Arguments {
     pub(crate) async fn run(self, session: &Session) -> Result<Output, CliError> {
         self.check()?;
-        let prices = self.prices.as_deref().map(Prices::read).transpose()?;
         let network = session.network_using(&[GlobalOption::NymApiUrl])?.details;
         let denom = &network.chain_details.mix_denom;
         let unit = Unit { name: denom.display.to_uppercase(), decimals: denom.display_exponent };
-        let days = Days { since: self.since, until: self.until, offset: self.time_zone.unwrap_or(0) };
+        let prices = self.price_options.read(&unit.name)?;
+        let days = Days { since: self.since, until: self.until, zone: self.time_zone.clone().unwrap_or(TimeZone::UTC) };
         let accounts = self.accounts(session)?;
         if let Some(file) = accounts.iter().filter_map(|account| self.file(account)).find(|file| file.exists()) {
             return Err(CliError::value("the CSV file", file.display(), "it exists already; name a new one"));
@@ -89,7 +94,9 @@ impl Arguments {
         let apis = Vec::from_iter(network.nym_apis().cloned());
         let (mut servers, mut reports) = (Servers::find(apis).await, Vec::new());
         for account in &accounts {
-            reports.push(servers.report(account, days).await?);
+            let mut report = servers.report(account, &days).await?;
+            report.values = prices.as_ref().map(|prices| Values::of(report.statement.rows.iter(), prices, &unit));
+            reports.push(report);
         }
         let warnings = BTreeSet::from_iter(reports.iter().flat_map(Report::warnings));
         warnings.iter().for_each(|warning| say(&format!("warning: {warning}")));
@@ -104,14 +111,16 @@ impl Arguments {
         for (account, report) in accounts.iter().zip(&reports) {
             let body = match self.file(account) {
                 Some(file) => self.export(report, &file, &unit, prices.as_ref())?,
-                None => rows(&report.statement.rows, days, &unit),
+                None => rows(&report.statement.rows, &days, &unit),
             };
             sections.push([report.head(&unit), body, report.foot(&unit)].join("\n"));
         }
         if let [report] = &reports[..] {
             return Output::large(report, sections.concat());
         }
-        sections.push(format!("All {} accounts\n{}", reports.len(), totals(&reports, &unit)));
+        let all_rows = reports.iter().flat_map(|report| &report.statement.rows);
+        let values = prices.map(|prices| Values::of(all_rows, &prices, &unit));
+        sections.push(format!("All {} accounts\n{}", reports.len(), totals(&reports, values.as_ref(), &unit)));
         Output::large(&reports, sections.join("\n\n"))
     }
 
@@ -161,10 +170,8 @@ impl Arguments {
         let lacks_price = |record: &&tax::Record| {
             record.amount != 0 && prices.is_some_and(|prices| prices.value(record.amount, record.time).is_none())
         };
-        let unpriced = BTreeSet::from_iter(records.iter().filter(lacks_price).map(|record| date_of(record.time)));
-        if let Some(first) = unpriced.first() {
-            let (file, count) = (file.display(), unpriced.len());
-            say(&format!("warning: {file} has rows without a value; days without a price: {count}, first {first}"));
+        if let Some(days) = unpriced(&records.iter().filter(lacks_price).map(|record| date_of(record.time)).collect()) {
+            say(&format!("warning: {} has rows without a value; {days}", file.display()));
         }
         let mut text = format!("wrote {}", file.display());
         if self.rewards == tax::Basis::Accrued && statement.rows.iter().any(|row| tax::is_provisional(row, statement)) {
@@ -186,7 +193,8 @@ impl Report {
     fn foot(&self, unit: &Unit) -> String {
         let lacks = self.missing.iter().map(|missing| format!("INCOMPLETE: {}", lack(*missing)));
         let note = self.note.map(|note| format!("Note: {note}."));
-        Vec::from_iter([totals(std::slice::from_ref(self), unit)].into_iter().chain(note).chain(lacks)).join("\n")
+        let totals = totals(std::slice::from_ref(self), self.values.as_ref(), unit);
+        Vec::from_iter([totals].into_iter().chain(note).chain(lacks)).join("\n")
     }
 
     fn warnings(&self) -> Vec<String> {
@@ -194,7 +202,9 @@ impl Report {
             let account = &self.statement.account;
             format!("{account} differed from the chain and was corrected at {time}: earlier rows may be wrong")
         });
-        self.missing.iter().copied().map(lack).chain(corrected).collect()
+        let unpriced = self.values.as_ref().and_then(|values| unpriced(&values.days_without_price));
+        let unpriced = unpriced.map(|days| format!("the values of {} leave out {days}", self.statement.account));
+        self.missing.iter().copied().map(lack).chain(corrected).chain(unpriced).collect()
     }
 }
 
@@ -219,7 +229,7 @@ fn lack(missing: Span) -> String {
     }
 }
 
-fn rows(rows: &[Movement], days: Days, unit: &Unit) -> String {
+fn rows(rows: &[Movement], days: &Days, unit: &Unit) -> String {
     let number = |amount: i128| if amount == 0 { String::new() } else { unit.number(amount) };
     let cells = |row: &Movement| {
         let sign = if row.amount > 0 { "+" } else { "" };
@@ -236,7 +246,7 @@ fn rows(rows: &[Movement], days: Days, unit: &Unit) -> String {
     table(&["Time", "What", "Amount", "Reward paid", "Fee", "Other account", "Transaction"], rows.iter().map(cells))
 }
 
-fn totals(reports: &[Report], unit: &Unit) -> String {
+fn totals(reports: &[Report], values: Option<&Values>, unit: &Unit) -> String {
     let statements = || reports.iter().map(|report| &report.statement);
     let (opening, closing) = statements()
         .fold((Holdings::default(), Holdings::default()), |(opening, closing), one| {
@@ -247,16 +257,8 @@ fn totals(reports: &[Report], unit: &Unit) -> String {
             .into_iter()
             .chain(held.parts().into_iter().chain([held.total()]).map(|part| unit.number(part)))
     });
-    let sum = |part: fn(&Movement) -> Option<i128>| {
-        unit.number(statements().flat_map(|one| &one.rows).filter_map(part).sum())
-    };
-    format!(
-        "{}\nRewards earned: {}\nRewards paid out or added to the stake: {}\nIncome from tickets: {}\nOther transfers: {}\nFees: {}",
-        table(&["", "Balance", "Vesting", "Staked", "Unpaid rewards", "Total"], lines),
-        sum(|row| row.kind.is_earning().then_some(row.amount)),
-        sum(|row| Some(row.reward)),
-        sum(|row| (row.kind == MovementKind::TicketIncome).then_some(row.amount)),
-        sum(|row| (row.kind.is_transfer() && row.kind != MovementKind::TicketIncome).then_some(row.amount)),
-        sum(|row| Some(row.fee)),
-    )
+    let held = table(&["", "Balance", "Vesting", "Staked", "Unpaid rewards", "Total"], lines);
+    let sums = SUMS
+        .map(|(name, part)| format!("{name}: {}", unit.number(statements().flat_map(|one| &one.rows).map(part).sum())));
+    Vec::from_iter([held].into_iter().chain(sums).chain(values.map(Values::text))).join("\n")
 }

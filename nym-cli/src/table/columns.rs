@@ -235,7 +235,7 @@ fn starts_with_date_or_time(cell: &str) -> bool {
 }
 
 /// In lower case. `amountUnym` is two words, `uNYM` is one.
-fn words(text: &str) -> Vec<String> {
+pub(crate) fn words(text: &str) -> Vec<String> {
     let (mut spaced, mut small_letters) = (String::new(), 0);
     for letter in text.chars() {
         if letter.is_uppercase() && small_letters > 1 {

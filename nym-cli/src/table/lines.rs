@@ -13,7 +13,7 @@ pub(crate) struct Lines<'a> {
     text: &'a str,
     /// The text with comments emptied, so that a quote in one opens no cell.
     data: String,
-    pub(super) separator: char,
+    pub(crate) separator: char,
 }
 
 /// A row with at least one filled cell.
@@ -28,7 +28,7 @@ impl Line {
         self.record.get(index).map_or("", trimmed)
     }
 
-    pub(super) fn cells(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn cells(&self) -> impl Iterator<Item = &str> {
         self.record.iter().map(trimmed)
     }
 

@@ -20,8 +20,8 @@ const ACTIVE_QUEUE: u8 = 1;
 pub struct ChainProposal {
     /// Its number.
     pub id: u64,
-    /// The types of its messages, and when the vote ends in Unix seconds; `None` if they could not be read.
-    details: Option<(Vec<String>, i64)>,
+    /// `None` if they could not be read.
+    pub details: Option<gov::Proposal>,
 }
 
 impl ChainProposal {
@@ -47,20 +47,19 @@ impl ChainProposal {
     }
 }
 
-async fn details(chain: &QueryClient, proposal_id: u64) -> Option<(Vec<String>, i64)> {
+async fn details(chain: &QueryClient, proposal_id: u64) -> Option<gov::Proposal> {
     let request = gov::QueryProposalRequest { proposal_id };
     let answer: gov::QueryProposalResponse = chain.service("/cosmos.gov.v1.Query/Proposal", &request).await.ok()?;
-    let proposal = answer.proposal?;
-    Some((proposal.messages.into_iter().map(|message| message.type_url).collect(), proposal.voting_end_time?.seconds))
+    answer.proposal
 }
 
 impl std::fmt::Display for ChainProposal {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "the validators vote on chain proposal {}", self.id)?;
-        if let Some((messages, end)) = &self.details {
-            let names: Vec<_> = messages.iter().filter_map(|message| message.rsplit('.').next()).collect();
+        if let Some(gov::Proposal { messages, voting_end_time: Some(end), .. }) = &self.details {
+            let names: Vec<_> = messages.iter().filter_map(|message| message.type_url.rsplit('.').next()).collect();
             let names = if names.is_empty() { "text only".to_owned() } else { names.join(", ") };
-            write!(f, " ({}) until {}", nym_input::shorten(&names, 200), timestamp(*end))?;
+            write!(f, " ({}) until {}", nym_input::shorten(&names, 200), timestamp(end.seconds))?;
         }
         write!(f, ": `nyxd query gov proposal {}`", self.id)
     }

@@ -6,11 +6,14 @@ mod blocks;
 mod changes;
 
 use std::collections::HashSet;
+use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 pub use changes::Changes;
 use changes::View;
+use futures::FutureExt as _;
+use nym_io::supervisor::idle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use url::{Position, Url};
@@ -29,6 +32,7 @@ struct Running {
     listeners: Arc<Listeners>,
     view: watch::Receiver<View>,
     task: JoinHandle<()>,
+    has_failed: watch::Sender<bool>,
 }
 
 /// Those whom the watcher's task serves.
@@ -59,10 +63,19 @@ impl Watcher {
             inclusions: Arc::new(Inclusions::new(None, Duration::ZERO)),
         });
         let (sender, view) = watch::channel(View::default());
-        let task = tokio::spawn(blocks::follow(chain.unconfirmed(), listeners.clone(), sender));
-        let running = Arc::new(Running { listeners, view, task });
+        let has_failed = watch::Sender::new(false);
+        let failed = has_failed.clone();
+        let following = AssertUnwindSafe(blocks::follow(chain.unconfirmed(), listeners.clone(), sender));
+        let task = tokio::spawn(following.catch_unwind().map(move |_| _ = failed.send_replace(true)));
+        let running = Arc::new(Running { listeners, view, task, has_failed });
         watchers.push((url.clone(), Arc::downgrade(&running)));
         Self(Some(running))
+    }
+
+    /// Returns if the watcher's task ends or panics. Servers share that task, so each supervises this in its place.
+    pub async fn failed(self) {
+        let Some(running) = &self.0 else { return idle(std::future::pending()).await };
+        let _open_while_running = idle(running.has_failed.subscribe().wait_for(|has_failed| *has_failed)).await.is_ok();
     }
 
     /// The schedule of a task that reads the state of these contracts and accounts.

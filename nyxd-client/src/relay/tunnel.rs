@@ -8,97 +8,144 @@ use futures::{SinkExt as _, StreamExt as _};
 use nym_io::net::TcpStream;
 use nym_network::ListedGateway;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::time::timeout;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
-use tokio_tungstenite::tungstenite::{Error, Message};
+use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
+use tower::BoxError;
 use url::form_urlencoded::byte_serialize;
 
+use super::failover::{Cause, Choice, Failure};
 use super::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, RelayOptions, Shared, lock};
+use crate::transport::websocket_request;
 use crate::{Proxy, fronting};
 
-/// For a TCP connection while other gateways remain. HTTP clients wait five seconds in all.
+/// For a TCP connection while other gateways remain.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// For the last gateway's connection, and for any gateway's response, which follows its own connection to the server.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Gateways that may see this machine's address for one connection.
-const MAX_CONTACTS: usize = 3;
+/// For a gateway's response while others remain. It follows the gateway's own connection to the server, which may take three seconds.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(6);
+/// For each of those steps at the last gateway.
+const LAST_TIMEOUT: Duration = Duration::from_secs(8);
+/// A tunnel that is silent for so long gets a ping, which tells a slow server from a gateway that hangs.
+const PING_INTERVAL: Duration = Duration::from_secs(2);
+const PONG_TIMEOUT: Duration = Duration::from_secs(3);
+/// A request that is given up after so long counts against its gateway, for that server.
+const MIN_ABANDONED_WAIT: Duration = Duration::from_secs(4);
+const NO_RESPONSE: &str = "does not respond";
 
 type Socket = WebSocketStream<MaybeTlsStream<TcpStream>>;
 
-#[derive(Debug, thiserror::Error)]
-enum Refusal {
-    #[error("cannot reach it")]
-    ServerUnreachable,
-    #[error(
-        "does not relay to it, because it is not one of the network's servers: correct the address, or turn on direct requests"
-    )]
-    NotAllowed,
-    #[error("does not relay: {0}")]
-    Other(String),
+pub(super) struct Tunnel {
+    pub(super) gateway: ListedGateway,
+    socket: Socket,
 }
 
-/// Tries the client's entry, and other gateways if that does not relay. The error is the first gateway's.
-pub(super) async fn open(relay: &Shared, server: &str) -> Result<Socket, String> {
-    let (gateways, has_entry) = lock(&relay.known).order();
-    let (mut contacts, mut failure) = (0, None);
-    for (place, gateway) in gateways.iter().enumerate() {
-        let limit = if place + 1 < gateways.len() { CONNECT_TIMEOUT } else { RESPONSE_TIMEOUT };
-        let stream = timeout(limit, connect(gateway, &relay.options)).await.unwrap_or_else(|late| Err(late.into()));
-        let refusal = match stream {
-            Err(error) => Refusal::Other(error.to_string()),
+/// Asks one gateway for a tunnel: the first that takes a connection.
+pub(super) async fn open(relay: &Shared, server: &str) -> Result<Tunnel, BoxError> {
+    let advice =
+        "no gateway in NYM_GATEWAYS can be used with these settings: add one with wss://, or turn on direct requests";
+    let mut choice = relay.choose(server).ok_or(advice)?;
+    loop {
+        let Choice { gateway, is_last, .. } = choice;
+        let limit = |usual: Duration| if is_last { LAST_TIMEOUT } else { usual };
+        let stream = timeout(limit(CONNECT_TIMEOUT), connect(&gateway, &relay.options)).await;
+        let (cause, reason) = match stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+            Err(error) => (Cause::Address, format!("cannot be reached: {error}")),
             Ok(stream) => {
-                contacts += 1;
                 lock(&relay.known).note_contact(&gateway.identity);
-                match timeout(RESPONSE_TIMEOUT, request(stream, gateway, server, &relay.options)).await {
-                    Ok(Ok(socket)) => {
-                        lock(&relay.known).note_success(gateway);
-                        return Ok(socket);
-                    }
+                let upgrade = timeout(limit(RESPONSE_TIMEOUT), request(stream, &gateway, server, &relay.options));
+                match upgrade.await {
+                    Ok(Ok(mut socket)) => match timeout(PONG_TIMEOUT, ping(&mut socket)).await {
+                        Ok(Some(())) => return Ok(Tunnel { gateway, socket }),
+                        Ok(None) => (Cause::Silence, "has closed the connection to it".to_owned()),
+                        Err(_) => (Cause::Gateway, NO_RESPONSE.to_owned()),
+                    },
                     Ok(Err(refusal)) => refusal,
-                    Err(_) => Refusal::Other("it does not respond".to_owned()),
+                    Err(_) => (Cause::Gateway, NO_RESPONSE.to_owned()),
                 }
             }
         };
-        let reason = format!("the gateway at {}:{} {refusal}", gateway.host, gateway.port);
-        tracing::debug!(server, reason, "a request was not relayed");
-        failure.get_or_insert(reason);
-        // A server that is down must not make the client show its address to further gateways.
-        let is_final =
-            has_entry && gateway.identity == gateways[0].identity && matches!(refusal, Refusal::ServerUnreachable);
-        if is_final || contacts >= MAX_CONTACTS {
-            break;
+        let failure = relay.note_failure(server, Failure { gateway, cause, reason });
+        // A gateway that was not reached has not seen this machine's address, so it is none of the request's attempts.
+        let next = relay.choose(server).filter(|next| cause == Cause::Address && next.is_untried);
+        if next.is_none() && cause == Cause::Address && is_last {
+            lock(&relay.known).note_offline();
         }
+        choice = next.ok_or(failure)?;
     }
-    let advice =
-        "no gateway in NYM_GATEWAYS can be used with these settings: add one with wss://, or turn on direct requests";
-    Err(failure.unwrap_or_else(|| advice.to_owned()))
 }
 
-/// Copies in both directions until either side closes.
-pub(super) async fn carry(stream: TcpStream, socket: Socket) {
-    let ((mut reader, mut writer), (mut sink, mut messages)) = (tokio::io::split(stream), socket.split());
-    let sending = async {
-        let mut buffer = vec![0; MAX_RELAY_MESSAGE];
-        while let Ok(length @ 1..) = reader.read(&mut buffer).await {
-            if sink.send(Message::binary(buffer[..length].to_vec())).await.is_err() {
-                // The gateway has closed, and its last messages are still to be delivered.
-                std::future::pending::<()>().await;
+/// No server speaks first, so the pong is the first message.
+async fn ping(socket: &mut Socket) -> Option<()> {
+    socket.send(Message::Ping(Bytes::new())).await.ok()?;
+    socket.next().await?.ok()?.is_pong().then_some(())
+}
+
+impl Tunnel {
+    /// Copies in both directions until either side closes, or the gateway misses a ping.
+    pub(super) async fn carry(self, stream: TcpStream, relay: Arc<Shared>, server: String) {
+        let (mut reader, mut writer) = tokio::io::split(stream);
+        let (mut sink, mut messages) = self.socket.split();
+        let needs_ping = Notify::new();
+        // Since when the client has waited for the server.
+        let waiting = std::sync::Mutex::new(None::<Instant>);
+        // The HTTP client does not say which connection a request has used, but its end follows that of a wait here.
+        let end_wait = || {
+            let since = lock(&waiting).take()?;
+            relay.with_paths(&server, |paths| paths.gateway = Some(self.gateway.clone()));
+            Some(since)
+        };
+        let sending = async {
+            let mut buffer = vec![0; MAX_RELAY_MESSAGE];
+            loop {
+                let message = tokio::select! {
+                    read = reader.read(&mut buffer) => {
+                        let Ok(length @ 1..) = read else { return };
+                        lock(&waiting).get_or_insert_with(Instant::now);
+                        Message::binary(buffer[..length].to_vec())
+                    }
+                    () = needs_ping.notified() => Message::Ping(Bytes::new()),
+                };
+                if sink.send(message).await.is_err() {
+                    // The gateway has closed, and its last messages are still to be delivered.
+                    std::future::pending::<()>().await;
+                }
             }
-        }
-    };
-    let receiving = async {
-        while let Some(Ok(message)) = messages.next().await {
-            if let Message::Binary(bytes) = message
-                && writer.write_all(&bytes).await.is_err()
-            {
-                break;
+        };
+        let receiving = async {
+            loop {
+                let message = match timeout(PING_INTERVAL, messages.next()).await {
+                    Ok(message) => message,
+                    Err(_) => {
+                        needs_ping.notify_one();
+                        timeout(PONG_TIMEOUT, messages.next()).await?
+                    }
+                };
+                match message {
+                    Some(Ok(Message::Binary(bytes))) => {
+                        end_wait();
+                        if writer.write_all(&bytes).await.is_err() {
+                            return Ok(());
+                        }
+                    }
+                    Some(Ok(_)) => {}
+                    Some(Err(_)) | None => return Ok::<(), tokio::time::error::Elapsed>(()),
+                }
             }
-        }
-    };
-    tokio::select! {
-        () = sending => {}
-        () = receiving => {}
+        };
+        let has_hung = tokio::select! {
+            () = sending => false,
+            end = receiving => end.is_err(),
+        };
+        // An idle tunnel also ends when this machine changes its network, which is not the gateway's fault.
+        let (cause, reason) = match end_wait() {
+            Some(_) if has_hung => (Cause::Gateway, NO_RESPONSE),
+            Some(since) if since.elapsed() >= MIN_ABANDONED_WAIT => (Cause::Silence, "has passed on no answer from it"),
+            _ => return,
+        };
+        // Before the stream is closed, because that makes the HTTP client look for another gateway.
+        relay.note_failure(&server, Failure { gateway: self.gateway, cause, reason: reason.to_owned() });
     }
 }
 
@@ -125,26 +172,29 @@ async fn request(
     gateway: &ListedGateway,
     server: &str,
     options: &RelayOptions,
-) -> Result<Socket, Refusal> {
+) -> Result<Socket, (Cause, String)> {
     let (scheme, connector) = match gateway.uses_tls {
         true => ("wss", Connector::Rustls(options.tls.clone().unwrap_or_else(|| Arc::new(nym_io::http::tls())))),
         false => ("ws", Connector::Plain),
     };
     let server: String = byte_serialize(server.as_bytes()).collect();
     let url = format!("{scheme}://{}:{}{RELAY_PATH}?to={server}", gateway.host, gateway.port);
+    let request = websocket_request(&url).map_err(|reason| (Cause::Gateway, format!("does not relay: {reason}")))?;
     let limit = Some(MAX_RELAY_MESSAGE);
     let config =
         WebSocketConfig::default().read_buffer_size(MAX_RELAY_MESSAGE).max_message_size(limit).max_frame_size(limit);
-    match client_async_tls_with_config(url, stream, Some(config), Some(connector)).await {
-        Ok((socket, response)) if response.headers().contains_key(RELAY_HEADER) => Ok(socket),
-        Ok(_) => Err(Refusal::Other("its release is too old".to_owned())),
+    let not_allowed = "does not relay to it, because it is not one of the network's servers: correct the address, or turn on direct requests";
+    let reason = match client_async_tls_with_config(request, stream, Some(config), Some(connector)).await {
+        Ok((socket, response)) if response.headers().contains_key(RELAY_HEADER) => return Ok(socket),
+        Ok(_) => "its release is too old".to_owned(),
         Err(Error::Http(response)) if response.headers().contains_key(RELAY_HEADER) => {
-            Err(match response.status().as_u16() {
-                502 => Refusal::ServerUnreachable,
-                403 => Refusal::NotAllowed,
-                status => Refusal::Other(format!("it answers with HTTP status {status}")),
-            })
+            match response.status().as_u16() {
+                502 => return Err((Cause::Silence, "cannot reach it".to_owned())),
+                403 => return Err((Cause::Refusal, not_allowed.to_owned())),
+                status => format!("it answers with HTTP status {status}"),
+            }
         }
-        Err(error) => Err(Refusal::Other(error.to_string())),
-    }
+        Err(error) => error.to_string(),
+    };
+    Err((Cause::Gateway, format!("does not relay: {reason}")))
 }

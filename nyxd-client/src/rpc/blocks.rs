@@ -11,6 +11,7 @@ use tendermint::{Hash, Time};
 use tendermint_rpc::client::Client;
 use tendermint_rpc::endpoint::{block, tx};
 
+use super::http::repeat_pauses;
 use super::signed::hash_of;
 use crate::{Block, ClientError, QueryClient, Transaction};
 
@@ -66,14 +67,22 @@ impl QueryClient {
         Ok(None)
     }
 
-    /// As [`QueryClient::transaction`], but on a node without an index it reads the last 200 blocks.
+    /// As [`QueryClient::transaction`], but it asks again for 1.5 s, because a node behind a balancer may lack the block. On a node
+    /// without an index it reads the last 200 blocks.
     ///
     /// # Errors
     /// When the node does not answer, or has no index and the transaction is in none of those blocks.
     pub async fn find_transaction(&self, hash: Hash) -> Result<Option<Transaction>, ClientError> {
-        let (what, reason) = match self.transaction(hash).await {
-            Err(ClientError::Refused { what, reason }) => (what, reason),
-            answer => return answer,
+        let mut pauses = repeat_pauses();
+        let (what, reason) = loop {
+            match (self.transaction(hash).await, pauses.next()) {
+                (Err(ClientError::Refused { what, reason }), _) => break (what, reason),
+                (Ok(None), Some(pause)) => {
+                    self.rpc().reconnect();
+                    tokio::time::sleep(pause).await;
+                }
+                (answer, _) => return answer,
+            }
         };
         for height in (1..=self.height().await?).rev().take(RECENT_BLOCKS) {
             let mut transactions = (0..).zip(self.raw_transactions(height).await?);

@@ -10,7 +10,7 @@ use super::simulation::SIMULATE;
 use crate::{Block, ChainFailure, Stage};
 
 /// Bytes of an answer that may be a refusal.
-const MAX_REFUSAL: usize = 4096;
+pub(super) const MAX_REFUSAL: usize = 4096;
 
 /// What a node says about the chain.
 pub(super) struct Claim {

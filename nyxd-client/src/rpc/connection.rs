@@ -17,6 +17,7 @@ use url::Url;
 
 use super::answers::Answers;
 use super::blocks::read_height;
+use super::endpoint::CHECK_THE_NODE;
 use super::gas::configured_max_price;
 use super::http::HttpClient;
 use super::inclusion::Inclusions;
@@ -78,15 +79,16 @@ impl QueryClient {
     /// # Errors
     /// As [`QueryClient::connect`], for the configured address. A fallback that cannot be used is logged and skipped.
     pub fn connect_with_fallbacks(
-        config: Config,
+        mut config: Config,
         fallbacks: impl IntoIterator<Item = Url>,
     ) -> Result<Self, ClientError> {
+        let relay = Relay::bound();
+        config.request_timeout = relay.timeout(config.request_timeout);
         let fallbacks: Vec<_> = fallbacks.into_iter().filter(|url| *url != config.rpc_url).collect();
         // With one node, the deadline of `within` comes first, and this one only bounds what is sent through `rpc()`.
         let timeout = config.request_timeout * if fallbacks.is_empty() { 2 } else { 1 };
         let rpc = HttpClient::with_fallbacks(config.rpc_url.clone(), fallbacks, timeout, config.chain_id.as_deref())
             .map_err(|reason| ClientError::Endpoint { url: redacted(&config.rpc_url), reason: first_words(&reason) })?;
-        let relay = Relay::bound();
         // A subscription would go direct, so a relayed client polls.
         let events = config.websocket_url.clone().filter(|_| !relay.is_active());
         let inclusions = Arc::new(Inclusions::new(events, config.request_timeout));
@@ -214,11 +216,24 @@ impl QueryClient {
         let first_asked = self.rpc().url();
         let url = || redacted(first_asked);
         let limit = self.shared.config.request_timeout.saturating_mul(self.rpc().node_count());
+        let failed = |reason: String| ClientError::Rpc { what, url: url(), reason };
+        let relay = &self.shared.relay;
         match tokio::time::timeout(limit, request).await {
-            Err(_) => Err(ClientError::Deadline { what, url: url(), limit }),
+            Err(_) => Err(relay.failure(first_asked).map_or_else(
+                || {
+                    let through =
+                        relay.gateway_to(first_asked).map(|gateway| format!(" through the gateway at {gateway}"));
+                    ClientError::Deadline { what, url: url() + &through.unwrap_or_default(), limit }
+                },
+                failed,
+            )),
             Ok(Err(error)) => Err(match error.detail() {
                 ErrorDetail::Response(answer) => ClientError::Refused { what, reason: answer.source.to_string() },
-                _ => ClientError::Rpc { what, url: url(), reason: first_words(&error) },
+                detail => failed(relay.failure(first_asked).unwrap_or_else(|| match detail {
+                    // The pool has added its advice.
+                    ErrorDetail::ClientInternal(_) => first_words(&error),
+                    _ => format!("{}; {CHECK_THE_NODE}", first_words(&error)),
+                })),
             }),
             Ok(Ok(answer)) => Ok(answer),
         }
@@ -283,6 +298,7 @@ impl QueryClient {
 pub(super) fn first_words(error: &tendermint_rpc::Error) -> String {
     let detail = match error.detail() {
         ErrorDetail::ClientInternal(failure) => failure.reason.clone(),
+        ErrorDetail::Serde(_) => "its answer is not that of an RPC node".to_owned(),
         other => other.to_string(),
     };
     detail.lines().next().unwrap_or_default().to_owned()

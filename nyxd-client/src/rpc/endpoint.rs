@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use nym_io::backoff::doubled;
 use nym_io::http::{BodyError, read_body};
-use reqwest::header::{CONTENT_TYPE, LOCATION, RETRY_AFTER};
+use reqwest::header::{CONNECTION, CONTENT_TYPE, LOCATION, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Response, StatusCode};
 use serde::Deserialize;
@@ -17,6 +17,7 @@ use tendermint_rpc::Method;
 use tokio::time::Instant;
 use url::Url;
 
+use super::claim::MAX_REFUSAL;
 use crate::{Proxy, http_builder, innermost, redacted};
 
 /// Nodes close a connection that was idle for ten seconds, and a request that is sent on it just then is lost.
@@ -31,6 +32,10 @@ const LONGEST_ANSWER: usize = 8 << 20;
 /// The same for answers with whole blocks, which have up to 21 MiB.
 const LONGEST_BLOCKS: usize = 64 << 20;
 const MOST_REDIRECTS: usize = 5;
+/// Characters of an error that are repeated.
+const MAX_ERROR_TEXT: usize = 500;
+/// What to do about a failure whose cause is unknown.
+pub(super) const CHECK_THE_NODE: &str = "check that the node runs and that the address is its RPC port";
 
 #[derive(Debug)]
 pub(super) struct Endpoint {
@@ -51,6 +56,8 @@ struct Health {
     /// Until then it has asked not to be called.
     limited_until: Option<Instant>,
     status: Option<(Instant, Status)>,
+    /// Its last answer lacked a block. A balancer may keep a connection with one node, so connections are not reused.
+    reconnects: bool,
 }
 
 /// Why an endpoint counts as silent.
@@ -60,13 +67,27 @@ pub(super) enum Silence {
     Failed(String),
     #[error("its answer is not JSON-RPC")]
     NotRpc,
-    #[error("it answers with HTTP status {0}")]
-    Rejected(StatusCode),
+    /// With the text of the error in the body, if that is JSON.
+    #[error("it answers with HTTP status {}{}", .0, .1.as_ref().map(|text| format!(" ({text})")).unwrap_or_default())]
+    Rejected(StatusCode, Option<String>),
     #[error("it limits the rate of requests (HTTP status 429) and asks for a pause of {} s", .0.as_secs_f32().ceil())]
     Limited(Duration),
     /// Another backend of the same address may be further.
     #[error("it answers from block {height}, although block {known} was seen before")]
     Behind { height: u64, known: u64 },
+}
+
+impl Silence {
+    /// What to do about it, as the second half of a sentence.
+    pub(super) fn advice(&self) -> &'static str {
+        match self {
+            Self::Rejected(StatusCode::FORBIDDEN, _) => {
+                "a firewall in front of the node is the likely cause: ask its provider, or use another RPC address"
+            }
+            Self::Limited(_) | Self::Behind { .. } => "try again later, or use another RPC address",
+            _ => CHECK_THE_NODE,
+        }
+    }
 }
 
 /// A JSON-RPC answer, with the little that the pool reads of it.
@@ -136,8 +157,8 @@ impl Endpoint {
         if let Some(url) = tries_get.then(|| uri_form(&self.url, request)).flatten() {
             match self.exchange(method, self.http.get(url)).await {
                 // CometBFT answers a GET that it refuses with this status, and a POST with the reason.
-                Err(Silence::Rejected(StatusCode::INTERNAL_SERVER_ERROR)) => {}
-                Err(Silence::Rejected(_) | Silence::NotRpc) => refuses_get = true,
+                Err(Silence::Rejected(StatusCode::INTERNAL_SERVER_ERROR, _)) => {}
+                Err(Silence::Rejected(..) | Silence::NotRpc) => refuses_get = true,
                 answer => return answer,
             }
         }
@@ -159,7 +180,11 @@ impl Endpoint {
 
     pub(super) fn note_success(&self) {
         let mut health = self.health();
-        (health.failures, health.rests_until) = (0, None);
+        (health.failures, health.rests_until, health.reconnects) = (0, None, false);
+    }
+
+    pub(super) fn note_missing_block(&self) {
+        self.health().reconnects = true;
     }
 
     /// It goes last for long, because its honest answers say nothing about its next one. False if that was so already.
@@ -181,11 +206,20 @@ impl Endpoint {
         health.rests_until = Some(Instant::now() + pause);
     }
 
-    async fn exchange(&self, method: Method, request: reqwest::RequestBuilder) -> Result<Answer, Silence> {
+    async fn exchange(&self, method: Method, mut request: reqwest::RequestBuilder) -> Result<Answer, Silence> {
+        if self.health().reconnects {
+            request = request.header(CONNECTION, "close");
+        }
         let response = crate::fronting::send(request).await.map_err(|error| self.failed(&error))?;
         // A node answers its refusals with 200 as well; anything else comes from what stands before it.
         if response.status() != StatusCode::OK {
-            return Err(self.refusal(&response));
+            return Err(match self.refusal(&response) {
+                Silence::Rejected(status, _) => {
+                    let body = read_body(response, MAX_REFUSAL).await;
+                    Silence::Rejected(status, body.ok().and_then(|body| error_text(&body)))
+                }
+                silence => silence,
+            });
         }
         let limit = match method {
             Method::Block | Method::BlockByHash | Method::BlockResults | Method::BlockSearch | Method::TxSearch => {
@@ -235,7 +269,7 @@ impl Endpoint {
             None if (502..=504).contains(&status.as_u16()) => {
                 Silence::Failed(format!("it answers with HTTP status {status}"))
             }
-            None => Silence::Rejected(status),
+            None => Silence::Rejected(status, None),
         }
     }
 
@@ -251,6 +285,15 @@ impl Endpoint {
     fn health(&self) -> MutexGuard<'_, Health> {
         self.health.lock().expect("no holder of this lock panics")
     }
+}
+
+/// The text of an error in JSON. Providers write them in other forms than nodes do.
+pub(super) fn error_text(body: &[u8]) -> Option<String> {
+    let body: Value = serde_json::from_slice(body).ok()?;
+    let parts = [&body["error"], &body["error"]["message"], &body["error"]["data"], &body["message"]];
+    let text = parts.into_iter().filter_map(Value::as_str).collect::<Vec<_>>().join(": ");
+    let printable = text.chars().map(|character| if character.is_control() { ' ' } else { character });
+    Some(printable.take(MAX_ERROR_TEXT).collect::<String>()).filter(|text| !text.is_empty())
 }
 
 fn result<T: for<'de> Deserialize<'de>>(bytes: &[u8]) -> Option<T> {

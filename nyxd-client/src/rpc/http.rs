@@ -12,13 +12,16 @@ use futures::future::{BoxFuture, join_all};
 use nym_network::TrustAnchor;
 use tendermint_rpc::client::Client;
 use tendermint_rpc::endpoint::status;
+use tendermint_rpc::error::ErrorDetail;
 use tendermint_rpc::request::RequestMessage;
+use tendermint_rpc::response_error::{Code, ResponseError};
 use tendermint_rpc::{Error, Method, Response, SimpleRequest};
 use tokio::time::{Instant, timeout};
 use url::{Position, Url};
 
 use super::claim::{Claim, is_node_refusal};
-use super::endpoint::{Answer, Endpoint, Silence, Status};
+use super::endpoint::{Answer, Endpoint, Silence, Status, error_text};
+use crate::relay::Relay;
 use crate::{machine_time, redacted};
 
 /// For the status of an endpoint that has fallbacks.
@@ -27,9 +30,9 @@ const STATUS_PATIENCE: Duration = Duration::from_secs(5);
 const MOST_LAG: i64 = 60;
 /// A height that no answer has reached for so long is forgotten: it may have been a lie, or the chain was started anew.
 const HEIGHT_MEMORY: Duration = Duration::from_secs(300);
-/// The pause after an answer from an earlier block doubles from this, so many times.
-const FIRST_PAUSE: Duration = Duration::from_millis(50);
-const DOUBLINGS: u32 = 5;
+/// See [`repeat_pauses`].
+const FIRST_PAUSE: Duration = Duration::from_millis(3);
+const REPEATS: u32 = 9;
 
 /// The JSON-RPC of a node and its fallbacks; its methods are those of [`tendermint_rpc::client::Client`].
 #[derive(Clone)]
@@ -50,6 +53,7 @@ struct Pool {
     highest: Mutex<(u64, Instant)>,
     /// How long a request waits for a rate limit to pass.
     patience: Duration,
+    status_timeout: Duration,
     /// Whether answers are compared: there are several endpoints, and a trust anchor.
     compares: bool,
     has_warned: AtomicBool,
@@ -100,6 +104,7 @@ impl HttpClient {
             current,
             highest,
             patience: timeout / 2,
+            status_timeout: Relay::bound().timeout(STATUS_PATIENCE),
             compares,
             has_warned,
             refuses_reverts,
@@ -137,6 +142,11 @@ impl HttpClient {
         current.store((current.load(Ordering::Relaxed) + 1) % endpoints.len(), Ordering::Relaxed);
     }
 
+    /// Makes the next request end its connection, because another node behind the same address may know more.
+    pub(super) fn reconnect(&self) {
+        self.pool.endpoints[self.pool.current.load(Ordering::Relaxed)].note_missing_block();
+    }
+
     /// Whether every endpoint has failed a moment ago.
     pub(crate) fn is_resting(&self) -> bool {
         self.pool.endpoints.iter().all(Endpoint::is_resting)
@@ -163,9 +173,9 @@ impl HttpClient {
             let (pool, end) = (&*self.pool, Instant::now() + self.pool.patience);
             let is_broadcast =
                 matches!(method, Method::BroadcastTxSync | Method::BroadcastTxAsync | Method::BroadcastTxCommit);
-            let mut round = 0;
+            let mut pauses = repeat_pauses();
             loop {
-                let (mut silences, mut refusal) = (Vec::new(), None);
+                let (mut silences, mut refusal, mut lacks_block) = (Vec::new(), None, false);
                 for index in pool.order() {
                     let endpoint = &pool.endpoints[index];
                     if refusal.is_some() && endpoint.is_resting() {
@@ -176,9 +186,11 @@ impl HttpClient {
                         Err(silence) => (false, Err(silence)),
                     };
                     let silence = match answer {
-                        Ok(answer)
-                            if !is_broadcast && pool.endpoints.len() > 1 && is_node_refusal(method, &answer.bytes) =>
-                        {
+                        Ok(answer) if !is_broadcast && is_node_refusal(method, &answer.bytes) => {
+                            if names_height(&request) {
+                                lacks_block = true;
+                                endpoint.note_missing_block();
+                            }
                             refusal.get_or_insert(answer.bytes);
                             continue;
                         }
@@ -194,21 +206,17 @@ impl HttpClient {
                     if is_broadcast && is_sent {
                         return Err(silence);
                     }
+                    lacks_block |= matches!(silence, Silence::Behind { .. });
                     silences.push(silence);
                 }
-                if let Some(refusal) = refusal {
-                    return Ok(refusal);
-                }
-                let pause = silences.iter().filter_map(|silence| match silence {
-                    Silence::Limited(pause) => Some(*pause),
-                    Silence::Behind { .. } if round < DOUBLINGS => Some(FIRST_PAUSE * (1 << round)),
+                let limits = silences.iter().filter_map(|silence| match silence {
+                    Silence::Limited(pause) if refusal.is_none() => Some(*pause),
                     _ => None,
                 });
-                match pause.min() {
+                match limits.chain(lacks_block.then(|| pauses.next()).flatten()).min() {
                     Some(pause) if Instant::now() + pause < end => tokio::time::sleep(pause).await,
-                    _ => return Err(silences.swap_remove(0)),
+                    _ => return refusal.ok_or_else(|| silences.swap_remove(0)),
                 }
-                round += 1;
             }
         })
     }
@@ -239,8 +247,9 @@ impl HttpClient {
         if self.pool.endpoints.len() == 1 {
             return asked.await;
         }
-        let late = || Silence::Failed(format!("it does not report its status within {} s", STATUS_PATIENCE.as_secs()));
-        timeout(STATUS_PATIENCE, asked).await.map_err(|_| late())?
+        let limit = self.pool.status_timeout;
+        let late = || Silence::Failed(format!("it does not report its status within {} s", limit.as_secs()));
+        timeout(limit, asked).await.map_err(|_| late())?
     }
 
     /// An endpoint with an old block lags if another has a newer one; otherwise the chain stands still. A block from the future
@@ -275,11 +284,14 @@ impl HttpClient {
             self.ensure_abreast(endpoint, status).await?;
         }
         let height = answer.height.or(answer.status.map(|status| status.latest_block_height.value()));
-        let Some(height) = height.filter(|_| !self.cacheable && !names_height(method, request)) else {
+        let Some(height) = height.filter(|_| !self.cacheable && !names_height(request)) else {
             return Ok(answer);
         };
-        if height < known && !self.has_reverted(endpoint, known).await {
-            return Err(Silence::Behind { height, known });
+        if height < known {
+            endpoint.note_missing_block();
+            if !self.has_reverted(endpoint, known).await {
+                return Err(Silence::Behind { height, known });
+            }
         }
         // A status names a block before its state can be read. One endpoint's height must not shut out those that confirm it.
         if answer.height.is_some() && !self.pool.compares {
@@ -291,15 +303,20 @@ impl HttpClient {
         Ok(answer)
     }
 
-    /// A development chain on this machine can go back to a snapshot.
+    /// A development chain on this machine can go back to a snapshot. One status does not show that, because a balancer may be local too.
     async fn has_reverted(&self, endpoint: &Endpoint, known: u64) -> bool {
         let is_refused = self.pool.refuses_reverts.load(Ordering::Relaxed);
         if is_refused || self.pool.endpoints.len() > 1 || !nym_network::is_loopback(&endpoint.url) {
             return false;
         }
-        let status =
-            self.ask_status(endpoint, &status::Request.into_json()).await.ok().and_then(|answer| answer.status);
-        status.is_some_and(|status| status.latest_block_height.value() < known)
+        for _ in 0..REPEATS {
+            let status =
+                self.ask_status(endpoint, &status::Request.into_json()).await.ok().and_then(|answer| answer.status);
+            if status.is_none_or(|status| status.latest_block_height.value() >= known) {
+                return false;
+            }
+        }
+        true
     }
 }
 
@@ -340,11 +357,20 @@ impl Pool {
 impl Client for HttpClient {
     async fn perform<R: SimpleRequest>(&self, request: R) -> Result<R::Output, Error> {
         let answer = self.ask(request.method(), request.into_json()).await;
-        let answer = answer.map_err(|silence| Error::client_internal(silence.to_string()))?;
+        let answer = answer.map_err(|silence| Error::client_internal(format!("{silence}; {}", silence.advice())))?;
         let decoded = R::Response::from_string(&answer)
             .or_else(|error| without_evidence(&answer).map_or(Err(error), R::Response::from_string));
-        decoded.map(Into::into)
+        decoded.map(Into::into).map_err(|error| {
+            let text = matches!(error.detail(), ErrorDetail::Serde(_)).then(|| error_text(&answer)).flatten();
+            text.map_or(error, |text| Error::response(ResponseError::new(Code::ServerError, Some(text))))
+        })
     }
+}
+
+/// The pauses before a request is repeated because a node lags or has pruned the block. Behind a balancer another node may have it at
+/// once, so they begin short. They add up to 1.5 s.
+pub(super) fn repeat_pauses() -> impl Iterator<Item = Duration> {
+    (0..REPEATS).map(|repeat| FIRST_PAUSE * (1 << repeat))
 }
 
 /// The answer without its block's evidence, if it has any. `tendermint` cannot decode what CometBFT 0.38 writes about an attack on a
@@ -356,8 +382,8 @@ fn without_evidence(answer: &[u8]) -> Option<Vec<u8>> {
     serde_json::to_vec(&answer).ok()
 }
 
-/// Whether a query asks for an earlier state on purpose.
-fn names_height(method: Method, request: &str) -> bool {
+/// Whether a request is about a certain block or its state, and not about the latest.
+fn names_height(request: &str) -> bool {
     #[derive(serde::Deserialize)]
     struct Request {
         params: Params,
@@ -366,5 +392,5 @@ fn names_height(method: Method, request: &str) -> bool {
     struct Params {
         height: Option<tendermint::block::Height>,
     }
-    method == Method::AbciQuery && serde_json::from_str(request).is_ok_and(|Request { params }| params.height.is_some())
+    serde_json::from_str(request).is_ok_and(|Request { params }| params.height.is_some())
 }

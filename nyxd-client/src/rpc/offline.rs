@@ -20,7 +20,7 @@ use sha2::{Digest, Sha256};
 use super::outcome::used_sequence;
 use super::sdk_json;
 use super::signed::{Position, hash_of, sign_doc};
-use super::simulation::kinds;
+use super::simulation::{DryRun, kinds};
 use super::tracker::{Tracker, Until};
 use crate::{
     AccountId, AccountKey, Any, ChainFailure, ClientError, MAX_TRANSACTION_BYTES, PendingTransaction, PublicKey,
@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// Looks into the index for a transaction whose sequence is used. The index is written shortly after the block.
-const INDEX_LOOKS: u32 = 4;
+const INDEX_LOOKS: u32 = 2;
 /// How far from the right account number a wrong one is looked for.
 const NEARBY_NUMBERS: u64 = 20;
 
@@ -257,7 +257,7 @@ impl QueryClient {
         match self.simulate_bytes(bytes.to_vec(), what).await {
             Err(ClientError::Chain(failure)) if failure.is_sequence_mismatch() => return Ok(true),
             Err(error @ ClientError::Chain(_)) => return Err(error),
-            Ok(used) if used > limit => {
+            Ok(DryRun { gas_used: used, .. }) if used > limit => {
                 return refused(ChainFailure::OUT_OF_GAS, format!("out of gas: it needs {used} and pays for {limit}"));
             }
             // A node may take a transaction and still refuse to simulate it.

@@ -1,6 +1,7 @@
 //! Dry runs. They carry no signature, so they are also the safe way to learn the sequence that a node expects.
 
 use cosmrs::proto::cosmos::tx::v1beta1::{SimulateRequest, SimulateResponse};
+use cosmrs::proto::tendermint::abci::Event;
 use cosmrs::proto::traits::Message;
 use cosmrs::tx::Body;
 use cosmwasm_std::{Coin, coin};
@@ -31,6 +32,12 @@ pub struct Estimate {
     pub fee: Coin,
     /// Upper bound of its size.
     pub bytes: usize,
+}
+
+/// The result of a dry run that has passed.
+pub(super) struct DryRun {
+    pub(super) gas_used: u64,
+    pub(super) events: Vec<Event>,
 }
 
 impl SigningClient {
@@ -86,8 +93,8 @@ impl SigningClient {
         }
     }
 
-    /// The gas that a dry run uses, and the sequence with which it passed.
-    pub(super) async fn measure(&self, draft: &Draft, mut sequence: u64) -> Result<(u64, u64), ClientError> {
+    /// A dry run, and the sequence with which it passed.
+    pub(super) async fn measure(&self, draft: &Draft, mut sequence: u64) -> Result<(DryRun, u64), ClientError> {
         let attempts = self.queries().config().sequence_attempts;
         for _ in 0..=attempts {
             sequence = match self.dry_run(draft, sequence).await {
@@ -102,7 +109,7 @@ impl SigningClient {
                     let log = format!("the node did not take a dry run of {} bytes: {reason}", draft.bytes);
                     return Err(draft.refusal(ChainFailure::TOO_MANY_BYTES, log));
                 }
-                used => return Ok((used?, sequence)),
+                run => return Ok((run?, sequence)),
             };
         }
         Err(self.contended(attempts))
@@ -118,18 +125,18 @@ impl SigningClient {
     async fn gas_used(&self, draft: &Draft) -> Result<u64, ClientError> {
         let guess = self.next_sequence.lock().await;
         let committed = self.queries().existing_account(self.address()).await?.sequence;
-        Ok(self.measure(draft, committed.max(*guess)).await?.0)
+        Ok(self.measure(draft, committed.max(*guess)).await?.0.gas_used)
     }
 
-    async fn dry_run(&self, draft: &Draft, sequence: u64) -> Result<u64, ClientError> {
+    async fn dry_run(&self, draft: &Draft, sequence: u64) -> Result<DryRun, ClientError> {
         let raw = self.for_simulation(body_bytes(draft.body.clone()), sequence).await?;
         self.queries().simulate_bytes(raw.encode_to_vec(), &draft.what).await
     }
 }
 
 impl QueryClient {
-    /// The gas that an encoded transaction uses. The node does not check its signatures.
-    pub(super) async fn simulate_bytes(&self, tx_bytes: Vec<u8>, what: &str) -> Result<u64, ClientError> {
+    /// A dry run of an encoded transaction. The node does not check its signatures.
+    pub(super) async fn simulate_bytes(&self, tx_bytes: Vec<u8>, what: &str) -> Result<DryRun, ClientError> {
         let request = SimulateRequest { tx_bytes, ..SimulateRequest::default() };
         let answer: SimulateResponse = self.service(SIMULATE, &request).await.map_err(|error| match error {
             ClientError::Chain(failure) => {
@@ -138,7 +145,7 @@ impl QueryClient {
             other => other,
         })?;
         let gas = answer.gas_info.ok_or_else(|| ClientError::answer(SIMULATE, "it has no gas information"))?;
-        Ok(gas.gas_used)
+        Ok(DryRun { gas_used: gas.gas_used, events: answer.result.map(|result| result.events).unwrap_or_default() })
     }
 }
 

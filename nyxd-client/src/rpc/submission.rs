@@ -12,6 +12,7 @@ use super::blocks::read_height;
 use super::outcome::End;
 use super::signed::{Position, body_bytes};
 use super::simulation::Draft;
+use super::spending::balance_needed;
 use super::tracker::{Tracker, Until};
 use crate::{
     Any, ChainFailure, ClientError, Gas, OfflineTransaction, PendingTransaction, Preview, QueryClient,
@@ -89,19 +90,24 @@ impl SigningClient {
         let balance = queries.balance(address, queries.mix_denom());
         let (account, balance, minimum) =
             join3(queries.account_and_height(address), balance, queries.minimum_gas_price()).await;
-        let ((mut account, mut height), balance) = (account?, balance?);
+        let ((mut account, mut height), mut balance) = (account?, balance?);
         self.require_sequence(account.sequence)?;
         let guess = guess.max(account.sequence);
-        let (gas, sequence) = match terms.gas {
+        let (gas, sequence, spent) = match terms.gas {
             // An explicit limit must also work with a node that refuses dry runs.
-            Gas::Limit(limit) => (limit, self.mempool_sequence().await.unwrap_or(guess)),
+            Gas::Limit(limit) => (limit, self.mempool_sequence().await.unwrap_or(guess), 0),
             Gas::Simulated => {
-                let (used, sequence) = self.measure(draft, guess).await?;
-                (self.gas_limit(draft, used)?, sequence)
+                let (run, sequence) = self.measure(draft, guess).await?;
+                let spent = balance_needed(&run.events, address.as_ref(), queries.mix_denom());
+                (self.gas_limit(draft, run.gas_used)?, sequence, spent)
             }
         };
         terms.gas = Gas::Limit(gas);
         let fee = queries.fee_for(gas, minimum, &draft.what).await?;
+        if spent > 0 && balance.amount.u128() < spent.saturating_add(fee) {
+            // The dry run may have seen a later block.
+            balance = queries.balance(address, queries.mix_denom()).await?;
+        }
         if start.elapsed() > HEIGHT_MAX_AGE {
             (account, height) = queries.account_and_height(address).await?;
         }
@@ -109,7 +115,7 @@ impl SigningClient {
         self.require_sequence(sequence)?;
         let sequence = self.only_sequence.unwrap_or(sequence);
         let position = Position { chain_id, account_number: account.number, sequence, height };
-        Ok((self.fee(draft, gas, fee, &balance)?, position))
+        Ok((self.fee(draft, gas, fee, spent, &balance)?, position))
     }
 
     /// Fails if the account is past the only sequence that this client may use.
@@ -118,11 +124,13 @@ impl SigningClient {
     }
 
     /// The balance is checked before signing, because a node's "insufficient funds" may answer the second copy of a
-    /// transaction that has emptied the account.
-    fn fee(&self, draft: &Draft, gas: u64, amount: u128, balance: &Coin) -> Result<Fee, ClientError> {
+    /// transaction that has emptied the account. It must also cover what the messages have `spent`, or they fail after the fee is paid.
+    fn fee(&self, draft: &Draft, gas: u64, amount: u128, spent: u128, balance: &Coin) -> Result<Fee, ClientError> {
         let denom = self.queries().mix_denom();
-        if balance.amount.u128() < amount {
-            let log = format!("spendable balance {balance} is smaller than {amount}{denom}: insufficient funds");
+        if balance.amount.u128() < amount.saturating_add(spent) {
+            let besides = if spent > 0 { format!("{spent}{denom} plus a fee of ") } else { String::new() };
+            let log =
+                format!("spendable balance {balance} is smaller than {besides}{amount}{denom}: insufficient funds");
             return Err(ChainFailure::check(&draft.what, ChainFailure::INSUFFICIENT_FUNDS, log).into());
         }
         let denom = denom.parse().map_err(|reason| ClientError::message("a fee", reason))?;

@@ -13,7 +13,7 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
 use url::Url;
 
-use crate::transport::dial;
+use crate::transport::{dial, websocket_request};
 
 pub(crate) struct Subscription(WebSocketStream<MaybeTlsStream<TcpStream>>);
 
@@ -43,7 +43,8 @@ impl Subscription {
         let open = async {
             let stream = dial(url).await.map_err(|error| error.to_string())?;
             let connector = Some(Connector::Rustls(Arc::new(tls())));
-            let connected = client_async_tls_with_config(url.as_str(), stream, None, connector).await;
+            let connected =
+                client_async_tls_with_config(websocket_request(url.as_str())?, stream, None, connector).await;
             let mut subscription = Self(connected.map_err(|error| error.to_string())?.0);
             subscription.0.send(Message::text(request.to_string())).await.map_err(|error| error.to_string())?;
             subscription.receive::<IgnoredAny>().await.map(|_| subscription)

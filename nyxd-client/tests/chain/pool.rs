@@ -1,13 +1,14 @@
 //! Endpoints that fail, lag or limit their callers.
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use axum::body::{Body, Bytes};
-use axum::extract::State;
+use axum::extract::{ConnectInfo, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use axum::{Json, Router, routing};
@@ -76,7 +77,9 @@ async fn answer(State(front): State<Arc<Front>>, Json(request): Json<Value>) -> 
     let answer = sent.body(request.to_string()).send().await.unwrap().bytes().await.unwrap();
     let mut answer: Value = serde_json::from_slice(&answer).unwrap();
     match (mode, request["method"] == "status") {
-        (Mode::Status(status), _) => return StatusCode::from_u16(status).unwrap().into_response(),
+        (Mode::Status(status), _) => {
+            return (StatusCode::from_u16(status).unwrap(), Json(json!({"message": "no key"}))).into_response();
+        }
         (Mode::LimitOnce, _) => {
             front.set(Mode::Pass);
             return (StatusCode::TOO_MANY_REQUESTS, [("retry-after", "1")]).into_response();
@@ -125,6 +128,8 @@ async fn a_sole_endpoint_that_fails_gives_a_reason_without_its_password() {
     let chain = chain(Mining::OnDemand);
     for (mode, words) in [
         (Mode::Status(500), "HTTP status 500"),
+        (Mode::Status(403), "403 Forbidden (no key); a firewall in front of the node is the likely cause"),
+        (Mode::Edit(|_, answer| *answer = json!({"error": {"message": "over quota", "data": {}}})), "over quota"),
         (Mode::Endless, "longer than 8 MiB"),
         (Mode::ErrorPage, "not JSON-RPC"),
         (Mode::CatchingUp, "catching up"),
@@ -296,6 +301,34 @@ async fn a_node_that_has_restarted_or_pruned_hides_nothing() {
     }));
     assert!(front.client(None).block(Some(sent.height)).await.unwrap_err().to_string().contains("lowest height"));
     assert_eq!(front.client(Some(&node)).block(Some(sent.height)).await.unwrap().block.data, [sent.tx]);
+}
+
+#[tokio::test]
+async fn a_balancer_that_keeps_a_connection_with_a_pruned_node_is_left() {
+    let chain = chain(Mining::OnDemand);
+    let sent = client(&chain, 0).send(&recipient(1), unym(3), "").await.unwrap();
+    let (front, connections) = (Front::start(&chain.rpc_url(), Mode::Pass).await, Arc::new(Mutex::new(Vec::new())));
+    // Of every four connections, the last reaches a node with all blocks.
+    let balance = move |ConnectInfo(peer): ConnectInfo<SocketAddr>, Json(request): Json<Value>| async move {
+        let is_pruned = {
+            let mut connections = connections.lock().unwrap();
+            connections.push(peer);
+            connections.dedup();
+            connections.len() % 4 != 0
+        };
+        let error = json!({"code": -32603, "message": "Internal error", "data": "not found, lowest height is 1000"});
+        match is_pruned {
+            true => Json(json!({"jsonrpc": "2.0", "id": request["id"], "error": error})).into_response(),
+            false => answer(State(front), Json(request)).await,
+        }
+    };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let config = Config::new(format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap());
+    let router = Router::new().route("/", routing::post(balance));
+    tokio::spawn(axum::serve(listener, router.into_make_service_with_connect_info::<SocketAddr>()).into_future());
+    let queries = QueryClient::connect(config).unwrap();
+    assert_eq!(queries.block(Some(sent.height)).await.unwrap().block.data, std::slice::from_ref(&sent.tx));
+    assert_eq!(queries.find_transaction(sent.hash).await.unwrap(), Some(sent));
 }
 
 fn demand(price: &str, request: &Value, answer: &mut Value) {

@@ -1,4 +1,4 @@
-//! Frames of the SDK's streams, which travel as the data of messages (4.11).
+//! Frames of the SDK's streams, which travel as the data of messages (`docs/protocol/clients-and-exit.md` §2.6).
 
 use crate::PacketError;
 use crate::error::take;

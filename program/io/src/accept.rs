@@ -12,6 +12,8 @@ use crate::net::{TcpListener, TcpStream};
 
 /// After an error, which usually means that the process is out of file descriptors.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// Between two warnings of such errors.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A TCP port.
 pub trait Listener: Sync {
@@ -53,6 +55,7 @@ pub async fn serve<L: Listener, F: Future<Output = ()> + Send + 'static>(
 #[derive(Debug, Default)]
 pub struct Acceptor {
     paused_until: Option<Instant>,
+    warned_at: Option<Instant>,
 }
 
 impl Acceptor {
@@ -70,7 +73,11 @@ impl Acceptor {
             }
             match accept().await {
                 Ok(accepted) => return accepted,
-                Err(error) => tracing::warn!(%error, "cannot accept a connection"),
+                Err(_) if self.warned_at.is_some_and(|time| time.elapsed() < WARNING_INTERVAL) => {}
+                Err(error) => {
+                    tracing::warn!(%error, "cannot accept a connection");
+                    self.warned_at = Some(Instant::now());
+                }
             }
             self.paused_until = Some(Instant::now() + RETRY_DELAY);
         }

@@ -1,17 +1,33 @@
-//! The deadline of every wait for a server's database. A disk that hangs then fails requests, instead of stopping their tasks.
+//! What the users of databases share. Every wait for a server's database has a deadline. A disk that hangs then fails requests,
+//! instead of stopping their tasks.
 //!
 //! The database is not interrupted: a write that has timed out may still be stored, as after a crash before its confirmation.
 
+#[cfg(feature = "sqlx")]
+mod location;
 #[cfg(feature = "sqlite")]
 mod pool;
+#[cfg(feature = "sqlx")]
+mod released_error;
+#[cfg(feature = "sqlx")]
+mod version;
 
 use std::io;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+#[cfg(feature = "sqlx")]
+pub use location::{server_options, temporary_files_pragma, warn_of_network_file_system};
 #[cfg(feature = "sqlite")]
 pub use pool::Pool;
+#[cfg(feature = "sqlx")]
+pub use released_error::{ReleasedError, released_error};
+#[cfg(feature = "sqlx")]
+pub use version::{linked_version, max_writers};
 
+/// Empties SQLite's write-ahead log. It reads first: a connection that has created the database and has not read since would open the
+/// log only inside the checkpoint, and wait there for its own read lock.
+pub const CHECKPOINT: &str = "SELECT 1 FROM sqlite_schema LIMIT 0; PRAGMA wal_checkpoint(TRUNCATE)";
 /// Longer than the waits for a connection and for SQLite's locks together, whose errors say more.
 pub const TIMEOUT: Duration = Duration::from_secs(120);
 /// A limit is counted in so many parts. A pause of the whole process, however long, then uses up only one of them.

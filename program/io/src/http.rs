@@ -12,6 +12,9 @@ pub use tls::tls;
 
 use crate::runtime::simulator;
 
+/// Firewalls refuse requests without this header. It names no program or version, which would tell clients apart.
+pub const USER_AGENT: &str = "http-client";
+
 /// Why a response's body was not read.
 #[derive(Debug, thiserror::Error)]
 pub enum BodyError {
@@ -23,9 +26,9 @@ pub enum BodyError {
     Transport(reqwest::Error),
 }
 
-/// The start of every HTTP client. It trusts the roots of [`tls`], and obeys the proxy variables.
+/// The start of every HTTP client. It trusts the roots of [`tls`], sends [`USER_AGENT`], and obeys the proxy variables.
 pub fn builder() -> ClientBuilder {
-    Client::builder().use_preconfigured_tls(tls())
+    Client::builder().use_preconfigured_tls(tls()).user_agent(USER_AGENT)
 }
 
 /// Sends a request.

@@ -12,4 +12,8 @@ pub mod environment;
 pub mod health;
 pub mod http;
 pub mod net;
+#[cfg(feature = "server")]
+pub mod open_files;
+pub mod relative_paths;
 pub mod runtime;
+pub mod supervisor;

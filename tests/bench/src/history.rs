@@ -14,7 +14,7 @@ use contracts::{Deployed, NYM};
 use futures::future::join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use nym_history::{Contracts, Follower, Period, Store};
-use sqlx::{ConnectOptions as _, Connection as _, Executor as _};
+use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Executor as _};
 use test_support::process::peak_megabytes;
 
 use crate::Options;
@@ -50,7 +50,7 @@ async fn year(folder: &Path) -> Result<Vec<Row>> {
     std::fs::copy(&all, &tenth)?;
     let mut db = sqlx::sqlite::SqliteConnectOptions::new().filename(&tenth).connect().await?;
     for table in ["movement", "account_day", "position_day"] {
-        db.execute(format!("DELETE FROM {table} WHERE account NOT LIKE '%0'").as_str()).await?;
+        db.execute(AssertSqlSafe(format!("DELETE FROM {table} WHERE account NOT LIKE '%0'"))).await?;
     }
     db.execute("VACUUM").await?;
     db.close().await?;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Json, Router};
 use nym_api_requests::directory::{
@@ -17,6 +18,8 @@ use nym_io::http::Limits;
 use nym_io::net::TcpListener;
 use nym_mixnet_contract::types::{Interval, KeyRotationState};
 use nym_node_requests::{AuxiliaryDetails, GatewayFeatures, HostInformation, Roles, SignedHostInformation, Websockets};
+use nym_topology::Cache;
+use nym_topology::internals::serve_ports;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -44,6 +47,8 @@ struct Answers {
     exits: watch::Sender<Vec<DescribedNode>>,
     announced: watch::Sender<Vec<AnnouncedNode>>,
     features: watch::Sender<Vec<GatewayFeatures>>,
+    /// Has only the exits' ports.
+    files: Cache,
 }
 
 impl Directory {
@@ -66,7 +71,7 @@ impl Directory {
         let state = KeyRotationState { validity_epochs: 24, initial_epoch_id: 0 };
         let epoch = watch::Sender::new((interval, state));
         let (nodes, exits, announced, features) = Default::default();
-        let answers = Arc::new(Answers { epoch, nodes, exits, announced, features });
+        let answers = Arc::new(Answers { epoch, nodes, exits, announced, features, files: Cache::default() });
         let listener = TcpListener::bind(address).await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         let router = router(answers.clone());
@@ -116,6 +121,12 @@ impl Directory {
         self.answers.announced.send_replace(announced);
     }
 
+    /// Serves the ports that the nodes at these HTTP addresses state. Until then it has none, like a nym-api of 0.3.0.
+    pub async fn publish_ports(&self, nodes: &[SocketAddr]) {
+        let statements = futures::future::join_all(nodes.iter().map(|node| try_ask(*node, "exit-ports"))).await;
+        serve_ports(&self.answers.files, statements.iter().flatten());
+    }
+
     /// Tells everybody.
     pub fn publish(&mut self) {
         self.nodes = self.listed.iter().map(|node| node.basic.clone()).collect();
@@ -154,6 +165,12 @@ fn router(answers: Arc<Answers>) -> Router {
         .route(
             "/v1/nym-nodes/gateway-features",
             get(async |State(answers): Asked| Json(Paged::whole(answers.features.borrow().clone()))),
+        )
+        .route(
+            "/v1/topology/ports",
+            get(async |State(answers): Asked| {
+                answers.files.file("ports").map(|file| file.bytes).ok_or(StatusCode::NOT_FOUND)
+            }),
         )
         .route("/v1/epoch/reward_params", get(async || Json(Value::Null)))
         .route("/v1/nym-nodes/bonded", get(async |State(answers): Asked| Json(Paged::whole(answers.bonded().await))))

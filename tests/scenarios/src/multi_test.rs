@@ -66,8 +66,8 @@ impl Engine for MultiTest {
                 Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate))
             }
             Contract::Multisig => {
-                use nym_multisig_contract::contract::{execute_any, instantiate, migrate, query};
-                Box::new(ContractWrapper::new(execute_any, instantiate, query).with_migrate(migrate))
+                use nym_multisig_contract::contract::{execute_any, instantiate, migrate, query, reply};
+                Box::new(ContractWrapper::new(execute_any, instantiate, query).with_migrate(migrate).with_reply(reply))
             }
             Contract::Dkg => {
                 use nym_dkg_contract::contract::{execute, instantiate, migrate, query, reply};

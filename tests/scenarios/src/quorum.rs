@@ -1,5 +1,5 @@
 //! Scenarios of the contracts of the quorum: the DKG and the ecash contract with the multisig and the group that they
-//! work with (`docs/protocol/quorum-contracts.md` §3 to §6, §15).
+//! work with (`docs/protocol/quorum-contracts.md` §3 to §6).
 
 mod admin_actions;
 mod blacklist;
@@ -11,6 +11,7 @@ mod deposits;
 mod failures;
 mod large;
 mod leading;
+mod payout_queue;
 mod payout_terms;
 mod payouts;
 mod repairs;
@@ -94,6 +95,9 @@ pub fn scenarios<E: Engine>() -> Vec<Scenario<E>> {
         payouts::one_open_request_per_account,
         payouts::nobody_is_locked_out,
         payouts::refusals,
+        payout_queue::payouts_are_paid_in_the_order_of_passing,
+        payout_queue::a_payout_that_fails_or_has_lost_its_voters_blocks_nobody,
+        payout_queue::only_the_limit_extends_the_life_of_a_payout,
         payout_terms::served_tickets_keep_their_worth,
         payout_terms::no_date_earns_more_than_a_ticket_cost,
         payout_terms::no_recent_fall_is_forgotten,

@@ -79,6 +79,12 @@ impl Follower {
         }
     }
 
+    /// The client's gateway, at the address that has answered last.
+    pub(super) fn gateway_mirror(&self) -> Option<&Mirror> {
+        let Source::Gateway(_, gateway) = &self.source else { return None };
+        gateway.mirrors.first()
+    }
+
     /// Whether the gateway can have something new.
     pub(super) fn is_gateway_due(&self, is_refresh_due: bool) -> bool {
         self.known.as_ref().is_none_or(|known| {
@@ -120,7 +126,9 @@ impl Follower {
             let Err(error) = downloaded else {
                 (gateway.has_served, gateway.has_warned) = (true, false);
                 self.store().await;
-                return self.last_verified().map(|topology| self.note_read(topology));
+                let topology = self.last_verified()?;
+                self.refresh_ports(&topology, true).await;
+                return Some(self.note_read(topology));
             };
             tracing::info!(%error, "cannot read the node list from the gateway");
             gateway.mirrors.rotate_left(1);

@@ -33,7 +33,7 @@ impl Follower {
             (None, Some(held)) if self.has_only_reported_stakes() => held.reported.stakes(),
             (None, _) => Stakes::default(),
         };
-        StakedTopology { topology, stakes: Arc::new(stakes) }
+        StakedTopology { topology, stakes: Arc::new(stakes), ports: self.ports.ports.clone() }
     }
 
     /// Makes it read the stakes with every topology.

@@ -10,7 +10,7 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::internals::{Occasion, Stock, check_tickets, is_renewal_due};
+use nym_ticketbooks::internals::{Occasion, Payer, Stock, check_tickets, is_renewal_due};
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, SpentCheck, Store, TicketbookError};
 use nym_topology::internals::is_development;
@@ -293,23 +293,18 @@ impl Account {
         Ok(self.store.redate(&payment, today).await?.unwrap_or(payment))
     }
 
-    /// A payment for this gateway: the same until it is [`Self::handed_over`].
-    pub(crate) async fn payment(&self, kind: Kind, gateway: [u8; 32]) -> Result<Vec<u8>> {
+    /// The payment that `payer` has prepared, and `payer` again, which owns it.
+    pub(crate) async fn payment(&self, kind: Kind, mut payer: Payer) -> Result<(CredentialSpendingData, Payer)> {
         let (store, now, turn) = (self.store.clone(), self.now().await, self.paying.clone().lock_owned().await);
         // On another thread, so that the other gateway is not kept waiting.
         let paying = nym_io::runtime::block_on_thread(move || async move {
             let _turn = turn;
-            match store.payment(ticket_type(kind), &gateway, now).await {
+            match payer.payment(&store, None::<&Buyer<QueryClient, HttpApis>>, || now).await {
                 Err(TicketbookError::NoTickets { .. }) => Err(Error::NoTickets(kind)),
-                payment => Ok(payment?),
+                payment => Ok((payment?, payer)),
             }
         });
         paying.await.map_err(std::io::Error::from)?
-    }
-
-    /// The last payment for this gateway is on disk with its session.
-    pub(crate) async fn handed_over(&self, kind: Kind, gateway: [u8; 32]) -> Result<()> {
-        Ok(self.store.answered(ticket_type(kind), &gateway).await?)
     }
 
     /// Returns when no payment is half made.

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use nym_ticketbooks::internals::ticket_limit;
 use serde::{Deserialize, Serialize};
 
 /// A gateway may count one part in so many more than the client: it counts what is lost on the way, too.
@@ -73,5 +74,5 @@ impl Pace {
 /// that nobody wants and count them honestly, and whoever breaks each tunnel as soon as it stands has one gateway paid after another.
 /// Short packets do cost a multiple of their data, and an idle tunnel costs a little.
 pub fn most_tickets(used: u64, worth: u64, running: Duration) -> u64 {
-    4 + running.as_secs() / 86_400 + used.saturating_mul(8) / worth.max(1)
+    ticket_limit(used.saturating_mul(8), worth, running)
 }

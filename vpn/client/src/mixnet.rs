@@ -13,7 +13,7 @@ use nym_program::Exit;
 use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
-use nym_ticketbooks::internals::{FEW_TICKETS, Occasion};
+use nym_ticketbooks::internals::{FEW_TICKETS, Occasion, Payer};
 use nym_topology::internals::{HopKind, HopStake};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -107,7 +107,8 @@ pub(crate) async fn enter(
     let (is_first, (left, _)) = (!folder.exists(), take_stock(client).await?);
     let pays = left > 0 && (is_first || keeps_paying) && limit(client, entry).await?.is_none();
     if pays && client.may_prepare(entry).await? {
-        client.prepare_payment(V1MixnetEntry, &entry.key).await?;
+        // Only a trial: the mixnet client has its own payer and budget.
+        client.prepare_payment(&mut Payer::new(V1MixnetEntry, entry.key, [0; 32]), Kind::Entry, entry, true).await?;
     }
     // Tickets that the check has skipped were not paid.
     let before = account.left(V1MixnetEntry).await?;

@@ -5,9 +5,10 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use nym_ecash::CredentialSpendingData;
-use nym_ticketbooks::internals::{self, record_answer};
-use nym_ticketbooks::is_redated;
+use nym_program::Exit;
+use nym_ticketbooks::internals::{self, Fate, Payer};
 use nym_vpn_requests::{Error as Unanswered, Refusal};
+use nym_wireguard::{PublicKey, StaticSecret};
 use nyxd_client::machine_time;
 
 use crate::driver::Client;
@@ -52,7 +53,7 @@ impl<'a> Tab<'a> {
     pub(crate) async fn provide(&self, may_prepare: bool) -> Result<()> {
         if self.gateway.vpn.demands_tickets && self.session.tickets == 0 {
             if may_prepare {
-                self.client.prepare_payment(ticket_type(self.kind), &self.gateway.key).await?;
+                self.prepare(&mut self.payer()?).await?;
             }
             if self.client.account.left(ticket_type(self.kind)).await? == 0 {
                 return self.buy().await;
@@ -71,37 +72,43 @@ impl<'a> Tab<'a> {
 
     /// The payment that it has not answered, or else a new one. Both are on disk.
     pub(crate) async fn payment(&mut self) -> Result<CredentialSpendingData> {
-        let (account, kind, key) = (&self.client.account, self.kind, self.gateway.key);
+        let (account, kind) = (&self.client.account, self.kind);
         if !self.gateway.vpn.demands_tickets {
             return Err(self.fault("demands a ticket although it announces free service"));
         }
-        if self.session.unanswered.is_none() {
-            if !self.client.may_pay(kind, self.worth()) {
-                let advice =
-                    "tickets are being spent without application traffic: disconnect, and choose other gateways";
-                return Err(Error::NoGateway(advice.into()));
-            }
-            self.session.is_unchecked = !self.client.prepare_payment(ticket_type(kind), &key).await?;
-            let mut payment = account.payment(kind, key).await;
-            if matches!(payment, Err(Error::NoTickets(_))) {
-                self.buy().await?;
-                payment = account.payment(kind, key).await;
-            }
-            self.session.unanswered = Some(payment?);
+        let mut payer = self.payer()?;
+        let is_current = self.prepare(&mut payer).await?;
+        if !payer.is_reserved() && account.left(ticket_type(kind)).await? == 0 {
+            self.buy().await?;
+        }
+        let (payment, mut payer) = account.payment(kind, payer).await?;
+        let payment = account.redate(payment).await?;
+        if self.session.unanswered.replace(payment.to_bytes()).is_none() {
+            self.session.is_unchecked = !is_current;
             self.session.tickets += 1;
             self.client.paid[kind as usize].update(|paid| paid + 1);
             self.session.meter.pay(self.worth());
         }
-        let payment = account.redate(self.unanswered()?).await?;
-        self.session.unanswered = Some(payment.to_bytes());
+        // From here on the session owns the payment, because it expires with the session's key.
         self.store()?;
-        account.handed_over(kind, key).await?;
+        payer.release(&account.store).await?;
         Ok(payment)
     }
 
-    fn unanswered(&self) -> Result<CredentialSpendingData> {
-        let bytes = self.session.unanswered.as_deref().unwrap_or_default();
-        CredentialSpendingData::from_bytes(bytes).map_err(|error| Error::value("a stored payment", error))
+    /// One that holds the session's unanswered payment.
+    fn payer(&self) -> Result<Payer> {
+        let key = PublicKey::from(&StaticSecret::from(self.session.keys.secret));
+        let mut payer = Payer::new(ticket_type(self.kind), self.gateway.key, key.to_bytes());
+        if let Some(bytes) = &self.session.unanswered {
+            let payment = CredentialSpendingData::from_bytes(bytes);
+            payer.hold(payment.map_err(|error| Error::value("a stored payment", error))?);
+        }
+        Ok(payer)
+    }
+
+    async fn prepare(&self, payer: &mut Payer) -> Result<bool> {
+        let has_budget = self.client.may_pay(self.kind, self.worth());
+        self.client.prepare_payment(payer, self.kind, self.gateway, has_budget).await
     }
 
     /// Notes what has become of the last payment.
@@ -109,18 +116,23 @@ impl<'a> Tab<'a> {
         let said = match &answer {
             Ok(_) => internals::Answer::Accepted,
             Err(Unanswered::Refused(Refusal::Spent)) => internals::Answer::Spent,
-            Err(Unanswered::Refused(refusal)) if !matches!(refusal, Refusal::Later(_)) => {
-                let (payment, today) = (self.unanswered()?, self.client.account.today().await?);
-                internals::Answer::Refused { is_old: is_redated(&payment) || payment.spend_date != today }
-            }
-            Err(_) => internals::Answer::Undecided,
+            Err(Unanswered::Refused(Refusal::Later(_))) => internals::Answer::Postponed,
+            Err(Unanswered::Refused(_)) => internals::Answer::Refused,
+            Err(error) => return Err(self.fault(format_args!("does not confirm a payment: {error}"))),
         };
-        if self.record(said).await? {
+        let account = &self.client.account;
+        let fate = self.payer()?.settle(&account.store, said, account.today().await?).await?;
+        if fate != Fate::Reserved {
             if answer.is_err() {
                 self.session.meter.carry(self.worth());
             }
             self.session.unanswered = None;
             self.store()?;
+        }
+        if fate == Fate::Replaced {
+            let reason =
+                format_args!("another copy of this folder may have spent the {}'s ticket: trying another", self.kind);
+            return Err(Error::because(Exit::Node, reason));
         }
         answer.map_err(|error| match error {
             Unanswered::Refused(Refusal::Later(reason)) => self
@@ -128,12 +140,6 @@ impl<'a> Tab<'a> {
                 .fault(self.kind, format_args!("cannot take its ticket yet, which stays reserved: {reason}")),
             error => self.fault(format_args!("does not confirm a payment: {error}")),
         })
-    }
-
-    /// Returns whether the ticket is given up.
-    async fn record(&self, answer: internals::Answer) -> Result<bool> {
-        let account = &self.client.account;
-        Ok(record_answer(&account.store, ticket_type(self.kind), answer, account.today().await?).await?)
     }
 
     /// Holds the balance that it claims against the client's own count.

@@ -14,14 +14,14 @@ pub enum StorageError {
     /// A program's own store fails or does not answer, or a payment has to wait until its ticket can be checked.
     #[error(transparent)]
     Store(Box<dyn std::error::Error + Send + Sync>),
-    /// For `?` in a program's store on SQLite.
+    /// For `?` in a program's store on sqlx 0.8.
     #[cfg(feature = "sqlx")]
     #[error("the ticketbook store failed: {0}")]
-    InternalDatabaseError(#[from] sqlx::Error),
+    InternalDatabaseError(#[from] sqlx_core_08::Error),
     /// The same where it makes its tables.
     #[cfg(feature = "sqlx")]
     #[error("the ticketbook store cannot create or migrate its tables: {0}")]
-    MigrationError(#[from] sqlx::migrate::MigrateError),
+    MigrationError(#[from] sqlx_core_08::migrate::MigrateError),
     /// A store contradicts itself.
     #[error("the ticketbook store needs repair: {reason}")]
     DatabaseInconsistency {

@@ -6,6 +6,8 @@ pub mod error;
 pub mod models;
 mod purse;
 mod ready;
+#[cfg(feature = "sqlx")]
+mod rows;
 pub mod storage;
 
 pub use purse::{Item, Purse};

@@ -22,7 +22,6 @@ pub struct RetrievedPendingTicketbook {
 
 /// A ticketbook without its secrets.
 #[derive(Clone, Debug)]
-#[cfg_attr(feature = "sqlx", derive(sqlx::FromRow))]
 pub struct BasicTicketbookInformation {
     pub id: i64,
     pub expiration_date: Date,
@@ -34,7 +33,6 @@ pub struct BasicTicketbookInformation {
 
 /// A ticketbook as a row of a program's store.
 #[derive(Clone, Zeroize, ZeroizeOnDrop)]
-#[cfg_attr(feature = "sqlx", derive(sqlx::FromRow))]
 pub struct StoredIssuedTicketbook {
     pub id: i64,
     pub serialization_revision: u8,
@@ -49,18 +47,14 @@ pub struct StoredIssuedTicketbook {
 
 /// An emergency credential with its number in a store.
 #[derive(Clone, Debug)]
-#[cfg_attr(feature = "sqlx", derive(sqlx::FromRow))]
 pub struct EmergencyCredential {
     pub id: i64,
-    #[cfg_attr(feature = "sqlx", sqlx(flatten))]
     pub data: EmergencyCredentialContent,
 }
 
 /// What a program shows instead of tickets while the chain stands still. The client shows none by itself.
 #[derive(Clone, Debug)]
-#[cfg_attr(feature = "sqlx", derive(sqlx::FromRow))]
 pub struct EmergencyCredentialContent {
-    #[cfg_attr(feature = "sqlx", sqlx(rename = "type"))]
     pub typ: String,
     pub content: Vec<u8>,
     pub expiration: Option<OffsetDateTime>,

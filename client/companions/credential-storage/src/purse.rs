@@ -14,7 +14,7 @@ use nym_credentials::{
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
 use nym_ticketbooks::internals::is_listed;
 #[cfg(feature = "internals")]
-use nym_ticketbooks::internals::{is_reserved, prepare_payment};
+use nym_ticketbooks::internals::{Answer, Fate, Payer};
 use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError, is_bought_by};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
@@ -183,22 +183,31 @@ impl Purse {
         self.pay_unlisted(Some(buyer), (ticket_type, provider), clock).await
     }
 
-    /// As [`Self::checked_payment`], but only a copy of a store is checked, and payments stop after too many refusals. A network
-    /// without a quorum has no `buyer`.
+    /// The payment that `payer` has prepared with [`Self::store`]. A network without a quorum has no `buyer`.
     #[cfg(feature = "internals")]
     pub async fn prepared_payment(
         &self,
+        payer: &mut Payer,
         buyer: Option<&Buyer<impl Ledger, impl Apis>>,
-        (ticket_type, provider): (TicketType, &[u8; 32]),
         now: i64,
     ) -> Result<Vec<u8>> {
-        let (clock, today, store) = (Clock::at(now), EcashDay::containing(now)?, self.store().await?);
-        let is_reserved = match &self.memory {
-            Some(memory) => memory.unanswered.lock().await.contains_key(&(ticket_type, *provider)),
-            None => is_reserved(store, ticket_type, provider, today).await?,
-        };
-        prepare_payment(store, buyer, (ticket_type, is_reserved), today).await?;
-        self.pay_unlisted(buyer, (ticket_type, provider), clock).await
+        let clock = Clock::at(now);
+        if !self.is_custom() {
+            return Ok(payer.payment(self.store().await?, buyer, || clock.now()).await?.to_bytes());
+        }
+        let payment = self.pay_unlisted(buyer, (payer.ticket_type, &payer.gateway), clock).await?;
+        payer.hold(CredentialSpendingData::from_bytes(&payment)?);
+        Ok(payment)
+    }
+
+    /// Takes the gateway's answer to [`Self::prepared_payment`].
+    #[cfg(feature = "internals")]
+    pub async fn settle(&self, payer: &mut Payer, answer: Answer, now: i64) -> Result<Fate> {
+        let fate = payer.settle(self.store().await?, answer, EcashDay::containing(now)?).await?;
+        if fate != Fate::Reserved && self.is_custom() {
+            self.answered(payer.ticket_type, &payer.gateway).await?;
+        }
+        Ok(fate)
     }
 
     async fn pay_unlisted(

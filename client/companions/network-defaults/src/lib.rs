@@ -1,4 +1,4 @@
-//! What programs written for the published SDK call of `nym-network-defaults` (`docs/protocol/clients-and-exit.md` 0.1, 2.9):
+//! What programs written for the published SDK call of `nym-network-defaults` (`docs/protocol/clients-and-exit.md` §0.1, §2.8):
 //! `nym-network` under the published names.
 
 mod conversions;

@@ -12,13 +12,15 @@ use nym_admission::{Peer, Places};
 use nym_sdk::mixnet::{
     AddressBook, InputMessage, MixnetClient, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane,
 };
+use tokio::io::AsyncWriteExt as _;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tokio_tungstenite::tungstenite::Message as Frame;
 use tokio_tungstenite::tungstenite::handshake::server as handshake;
-use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
+use tokio_tungstenite::tungstenite::{Error, Message as Frame};
 use tokio_tungstenite::{WebSocketStream, accept_hdr_async_with_config};
 
 use super::door::{Door, parameter};
@@ -43,7 +45,8 @@ pub struct Server {
 
 /// The other end of a connection.
 struct Program {
-    sink: Mutex<SplitSink<Socket, Frame>>,
+    /// `None` once the connection is being closed.
+    sink: Mutex<Option<SplitSink<Socket, Frame>>>,
     /// The form of its latest request.
     reads_text: AtomicBool,
     /// Keeps its connection ids apart from those of other programs.
@@ -115,12 +118,17 @@ impl Server {
             WebSocketConfig::default().max_message_size(Some(LONGEST_FRAME)).max_frame_size(Some(LONGEST_FRAME));
         let (sink, frames) =
             timeout(PATIENCE, accept_hdr_async_with_config(stream, check, Some(limits))).await.ok()?.ok()?.split();
-        let (sink, reads_text) = (Mutex::new(sink), AtomicBool::new(reads_text));
+        let (sink, reads_text) = (Mutex::new(Some(sink)), AtomicBool::new(reads_text));
         Some((Arc::new(Program { sink, reads_text, first_lane: rand::random(), dismissed: Notify::new() }), frames))
     }
 
     async fn converse(&self, program: &Program, mut frames: SplitStream<Socket>) {
-        while let Some(Ok(frame)) = frames.next().await {
+        loop {
+            let frame = match frames.next().await {
+                Some(Ok(frame)) => frame,
+                Some(Err(Error::Capacity(_))) => return program.refuse_as_too_long(frames).await,
+                _ => return,
+            };
             let (id, request) = match &frame {
                 Frame::Text(frame) => text::read(frame),
                 Frame::Binary(frame) => binary::read(frame),
@@ -177,8 +185,22 @@ impl Program {
         } else {
             Frame::binary(binary::write(id, response))
         };
-        let written = timeout(PATIENCE, async { self.sink.lock().await.send(frame).await.is_ok() }).await;
+        let write = async { self.sink.lock().await.as_mut()?.send(frame).await.ok() };
+        let written = timeout(PATIENCE, write).await.map(|sent| sent.is_some());
         // One that has merely gone may have left requests, which are still read.
         written.inspect_err(|_| self.dismissed.notify_one()).unwrap_or(false)
+    }
+
+    /// Closes with code 1009. The rest of the message is read, or the system would reset the connection and drop that code.
+    async fn refuse_as_too_long(&self, frames: SplitStream<Socket>) {
+        let reason = format!("a message may have at most {} MiB", LONGEST_FRAME >> 20);
+        tracing::warn!("closing a connection: {reason}");
+        let close = async {
+            let mut socket = self.sink.lock().await.take()?.reunite(frames).ok()?;
+            socket.close(Some(CloseFrame { code: CloseCode::Size, reason: reason.into() })).await.ok()?;
+            socket.get_mut().shutdown().await.ok()?;
+            tokio::io::copy(socket.get_mut(), &mut tokio::io::sink()).await.ok()
+        };
+        let _has_gone = timeout(PATIENCE, close).await;
     }
 }

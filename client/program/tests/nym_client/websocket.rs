@@ -107,6 +107,18 @@ async fn strangers_and_web_pages_stay_outside() {
     user.fails(&format!("{RUN} --token-file token"), 9, "16 characters").await;
 }
 
+#[tokio::test]
+async fn a_message_that_is_too_long_closes_the_connection_with_its_code() {
+    let user = User::new(1).await;
+    let client = user.starts(RUN).await;
+    let mut program = Program::connect(client.said("url"), &[]).await.unwrap();
+    program.0.send(Frame::binary(vec![0; 40 << 20])).await.unwrap();
+    let Frame::Close(Some(close)) = soon(program.0.next()).await.unwrap().unwrap() else { panic!("no close code") };
+    assert_eq!((u16::from(close.code), close.reason.as_str()), (1009, "a message may have at most 32 MiB"));
+    let mut next = Program::connect(client.said("url"), &[]).await.unwrap();
+    assert_eq!(next.ask(json!({"type": "selfAddress"})).await["address"], client.said("address"));
+}
+
 struct Program(WebSocketStream<MaybeTlsStream<TcpStream>>);
 
 impl Program {

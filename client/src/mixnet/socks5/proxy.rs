@@ -1,4 +1,4 @@
-//! Takes the connections of applications, and gives each to the exit of the moment.
+//! Takes the connections of applications, and gives each to an exit that allows its port.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -12,9 +12,10 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
+use super::exits::Sessions;
 use super::handshake;
 use super::relay::Sent;
-use super::selector::Candidates;
+use super::selector::{Candidates, PortError};
 use super::session::{Connection, Manners, Session};
 use crate::mixnet::Recipient;
 use crate::mixnet::inbox::Inbox;
@@ -31,19 +32,13 @@ const FAREWELL: Duration = Duration::from_secs(2);
 
 /// What all connections share.
 pub(super) struct Proxy {
-    manners: Manners,
-    choice: Mutex<(Arc<Session>, Candidates)>,
+    sessions: Mutex<Sessions>,
     pub(super) leaving: Notify,
 }
 
 impl Proxy {
-    /// Greets the first exit now, so that the first connection need not.
     pub(super) fn new(manners: Manners, first: Recipient, candidates: Candidates) -> Self {
-        Self {
-            choice: Mutex::new((Session::begin(first, manners.clone()), candidates)),
-            manners,
-            leaving: Notify::new(),
-        }
+        Self { sessions: Mutex::new(Sessions::new(manners, first, candidates)), leaving: Notify::new() }
     }
 
     /// Until the client ends.
@@ -54,23 +49,29 @@ impl Proxy {
         loop {
             tokio::select! {
                 received = poll_fn(|context| inbox.poll_next(context)) => match received {
-                    Some(received) => self.latest().receive(&received),
+                    Some(received) => self.sessions().iter().for_each(|session| session.receive(&received)),
                     None => return,
                 },
                 () = self.leaving.notified() => break,
                 (socket, _) = acceptor.next(&listener), if connections.len() < MOST_CONNECTIONS => {
                     connections.spawn(self.clone().serve(socket));
                 }
-                _ = inspections.tick(), if connections.len() >= MOST_CONNECTIONS => self.latest().make_room(),
+                _ = inspections.tick(), if connections.len() >= MOST_CONNECTIONS => {
+                    self.sessions().iter().for_each(|session| session.make_room());
+                }
                 Some(_) = connections.join_next() => {}
             }
         }
-        self.latest().reset_all(Failure::Reset);
+        self.sessions().iter().for_each(|session| session.reset_all(Failure::Reset));
         let _ = timeout(FAREWELL, async { while connections.join_next().await.is_some() {} }).await;
     }
 
-    pub(super) fn latest(&self) -> Arc<Session> {
-        self.choice.lock().0.clone()
+    pub(super) fn main_exit(&self) -> Recipient {
+        self.sessions.lock().main.exit
+    }
+
+    fn sessions(&self) -> Vec<Arc<Session>> {
+        self.sessions.lock().all().cloned().collect()
     }
 
     async fn serve(self: Arc<Self>, mut socket: TcpStream) {
@@ -79,26 +80,37 @@ impl Proxy {
             Ok(Err(error)) => return tracing::info!(%error, "rejected an application's connection"),
             Err(_) => return,
         };
-        let opened = self.open(&target, &mut socket).await;
+        let mut port_error = None;
+        let opened = self.open(&target, &mut socket, &mut port_error).await;
         // If the application has left, the relay notices it and tells the exit.
         let _ = socks.write_answer(&mut socket, opened.as_ref().err().copied()).await;
         let carried = match opened {
             Ok((connection, sent)) => connection.carry(socket, sent).await,
             Err(failure) => Err(failure),
         };
-        match carried {
+        match (carried, port_error) {
             // Applications and servers do that all the time.
-            Ok(()) | Err(Failure::Reset) => {}
-            Err(failure) => tracing::warn!("a connection has failed: {failure}"),
+            (Ok(()) | Err(Failure::Reset), _) => {}
+            (Err(Failure::Forbidden), Some(error)) => tracing::warn!("a connection has failed: {error}"),
+            (Err(failure), _) => tracing::warn!("a connection has failed: {failure}"),
         }
     }
 
-    async fn open(&self, target: &str, socket: &mut TcpStream) -> Result<(Connection, Sent), Failure> {
+    /// A refusal is never tried at another exit: a website could otherwise walk the client to the one that accepts.
+    async fn open(
+        &self,
+        target: &str,
+        socket: &mut TcpStream,
+        port_error: &mut Option<PortError>,
+    ) -> Result<(Connection, Sent), Failure> {
+        let port = target.rsplit(':').next().and_then(|port| port.parse().ok()).ok_or(Failure::Unreachable)?;
+        let choose = || self.sessions.lock().for_port(port);
         let mut tried = Vec::new();
         while tried.len() < MOST_EXITS
-            && let Some(session) = self.session().filter(|session| !tried.contains(&session.exit))
+            && let Some((session, error)) = choose().filter(|(session, _)| !tried.contains(&session.exit))
         {
             tried.push(session.exit);
+            *port_error = error;
             let mut sent = Sent::default();
             let opening = async {
                 let connection = session.open(target.to_owned()).await?;
@@ -111,20 +123,5 @@ impl Proxy {
             }
         }
         Err(Failure::Silent)
-    }
-
-    /// An exit is kept for as long as it answers: each further one is one more that sees the client's traffic.
-    fn session(&self) -> Option<Arc<Session>> {
-        let (session, candidates) = &mut *self.choice.lock();
-        if session.has_ended() {
-            *session = Session::begin(candidates.after(session.exit)?, self.manners.clone());
-        }
-        Some(session.clone())
-    }
-}
-
-impl Drop for Proxy {
-    fn drop(&mut self) {
-        self.latest().end();
     }
 }

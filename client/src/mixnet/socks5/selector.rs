@@ -2,10 +2,17 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
+
+use nym_topology::internals::StakeShare;
+use tokio::time::Instant;
 
 use crate::mixnet::exits::ExitDirectory;
 use crate::mixnet::{ExitKind, MixnetClient, Recipient};
 use crate::{ClientCoreError, Error, Result};
+
+/// How long an exit that has fallen silent is not drawn for a port.
+const SILENCE_PENALTY: Duration = Duration::from_secs(600);
 
 /// The network requesters that a client may use. As text it is `any`, countries like `CH,IS`, or an address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,8 +30,28 @@ pub enum NetworkRequesterSelector {
 pub(super) struct Candidates {
     selector: NetworkRequesterSelector,
     directory: Option<ExitDirectory>,
-    /// Those that have fallen silent, the latest last.
-    silent: Vec<Recipient>,
+    /// Those that have fallen silent and when, the latest last.
+    silent: Vec<(Recipient, Instant)>,
+}
+
+/// Why no other exit is used for a port that the client's own does not allow.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum PortError {
+    #[error("the exit does not allow port {port}, and no other usable exit does: name one with --provider ADDRESS")]
+    NoExit { port: u16 },
+    #[error("the exit does not allow port {port}, and no other can be chosen: {source}")]
+    Refused { port: u16, source: Box<Error> },
+    #[error(
+        "the exit does not allow port {port}, and those that do hold only {percent}% of the exits' stake. The client changes \
+         its exit only for a third, so that a website cannot choose the exit. If you need this port, name an exit that \
+         allows it, which then sees all your connections: --provider {exit}"
+    )]
+    TooLittleStake { port: u16, percent: u128, exit: Recipient },
+    #[error(
+        "the exit does not allow port {port}, and the client uses too many exits already. If you need this port, name an \
+         exit that allows it: --provider {exit}"
+    )]
+    TooManyExits { port: u16, exit: Recipient },
 }
 
 impl NetworkRequesterSelector {
@@ -91,20 +118,45 @@ impl Candidates {
 
     /// The best that has not fallen silent, or else the one that did so first.
     pub(super) fn best(&self) -> Result<Option<Recipient>> {
-        let countries = match &self.selector {
-            NetworkRequesterSelector::Exact(address) => return Ok(Some(**address)),
-            NetworkRequesterSelector::InCountries(countries) => Some(&countries[..]),
-            NetworkRequesterSelector::Any => None,
-        };
+        if let NetworkRequesterSelector::Exact(address) = &self.selector {
+            return Ok(Some(**address));
+        }
         let Some(directory) = &self.directory else { return Ok(None) };
-        let listed = directory.list(ExitKind::NetworkRequester, countries)?;
-        Ok(listed.into_iter().min_by_key(|exit| self.silent.iter().position(|silent| silent == exit)))
+        let listed = directory.list(ExitKind::NetworkRequester, self.countries())?;
+        Ok(listed.into_iter().min_by_key(|exit| self.silent.iter().position(|(silent, _)| silent == exit)))
     }
 
-    /// The best, now that this one has fallen silent.
-    pub(super) fn after(&mut self, silent: Recipient) -> Option<Recipient> {
-        self.silent.retain(|earlier| *earlier != silent);
-        self.silent.push(silent);
-        self.best().ok()?
+    pub(super) fn note_silent(&mut self, exit: Recipient) {
+        self.silent.retain(|(earlier, _)| *earlier != exit);
+        self.silent.push((exit, Instant::now()));
+    }
+
+    /// An exit that the user has named is used for every port.
+    pub(super) fn allows(&self, exit: Recipient, port: u16) -> bool {
+        self.directory.as_ref().is_none_or(|directory| directory.ports().allows(&exit.gateway().to_bytes(), port))
+    }
+
+    /// Draws one of the exits that allow this port. Silent ones do not count, or dead stake could make up the third.
+    pub(super) fn for_port(&self, port: u16) -> Result<Recipient, PortError> {
+        let directory = self.directory.as_ref().ok_or(PortError::NoExit { port })?;
+        let pool = directory.pool(ExitKind::NetworkRequester, self.countries());
+        let pool = pool.map_err(|source| PortError::Refused { port, source: Box::new(source) })?;
+        let is_usable = |exit: &Recipient| {
+            self.allows(*exit, port)
+                && !self.silent.iter().any(|(silent, since)| silent == exit && since.elapsed() < SILENCE_PENALTY)
+        };
+        let share = StakeShare::of(&pool, is_usable);
+        match pool.narrowed(is_usable).choose(&mut rand::thread_rng()) {
+            Some(&exit) if share.is_sufficient() => Ok(exit),
+            Some(&exit) => Err(PortError::TooLittleStake { port, percent: share.percent(), exit }),
+            None => Err(PortError::NoExit { port }),
+        }
+    }
+
+    fn countries(&self) -> Option<&[String]> {
+        match &self.selector {
+            NetworkRequesterSelector::InCountries(countries) => Some(countries),
+            NetworkRequesterSelector::Any | NetworkRequesterSelector::Exact(_) => None,
+        }
     }
 }

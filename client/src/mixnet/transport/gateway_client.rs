@@ -92,8 +92,9 @@ impl InitGatewayClient {
         _: ClientStatsSender,
         token: ShutdownToken,
     ) -> GatewayClient<C, St> {
-        let (gateway, mut visit) = (self.gateway_identity().to_bytes(), self.visit);
-        visit.wallet = payer.map(|payer| Arc::new(Wallet::new(payer.purse, gateway, NymNetworkDetails::new(""))));
+        let mut visit = self.visit;
+        visit.wallet =
+            payer.map(|payer| Arc::new(Wallet::new(payer.purse, &visit.account, NymNetworkDetails::new(""))));
         visit.token = token;
         visit.shared.routers.lock().push(router);
         GatewayClient { cfg: self.cfg, visit, payer: PhantomData }

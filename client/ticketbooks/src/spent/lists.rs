@@ -1,7 +1,7 @@
 //! Reading one signer's lists of spent tickets. Each is read from its start, because a signer would recognise a store by the
 //! position at which it resumes.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -25,6 +25,10 @@ const BLOCK: u64 = 8192;
 const MAX_ENTRIES: u64 = 1 << 24;
 /// For one segment, with the pauses that a busy signer demands.
 const SEGMENT_TIMEOUT: Duration = Duration::from_secs(15);
+/// A copy that could not be checked pays with a ticketbook's last tickets. So many of them may have been spent out of turn.
+const LAST_TICKETS: u64 = 10;
+/// They were if more than so many tickets before them are not listed.
+const MAX_GAP: u64 = 5;
 
 /// Why lists were not read to their end.
 #[derive(Debug, thiserror::Error)]
@@ -52,6 +56,7 @@ pub(super) struct Watched {
     pub(super) key: BookKey,
     pub(super) epoch_id: u64,
     pub(super) used: u64,
+    end: u64,
     days: RangeInclusive<EcashDay>,
     /// Fingerprint and index of each.
     tickets: Vec<(u64, u64)>,
@@ -75,9 +80,18 @@ impl Watched {
             key: book_key(book, end),
             epoch_id: book.epoch_id,
             used: book.spent_tickets,
+            end,
             days: unread.unwrap_or(first).max(first)..=book.expiration_date,
             tickets: (book.spent_tickets..end.min(TICKETBOOK_SIZE)).map(ticket).collect::<Result<_>>()?,
         })
+    }
+
+    /// The index after the last of these tickets that was spent in turn, or 0.
+    fn next_after(&self, listed: &BTreeSet<u64>) -> u64 {
+        let first_of_last = self.end.saturating_sub(LAST_TICKETS);
+        let next_before = |end| listed.range(..end).next_back().map_or(0, |index| index + 1);
+        let in_turn = next_before(first_of_last);
+        if in_turn.max(self.used) + MAX_GAP < first_of_last { in_turn } else { next_before(self.end) }
     }
 }
 
@@ -93,22 +107,30 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
 
     /// Reads the days on which the ticketbooks are valid, and stores what it finds.
     pub(super) async fn read_lists(&self, lists: &Lists<'_>, books: &[Watched]) -> Result<(), Failure> {
+        let mut listed = vec![BTreeSet::new(); books.len()];
         // One at a time, which keeps within a signer's rate limit.
         for day in lists.lengths.keys().rev() {
             if books.iter().any(|book| book.days.contains(day)) {
-                self.read_list(lists, *day, books).await?;
+                self.read_list(lists, *day, books, &mut listed).await?;
             }
         }
         Ok(())
     }
 
-    async fn read_list(&self, lists: &Lists<'_>, day: EcashDay, books: &[Watched]) -> Result<(), Failure> {
-        let (length, mut found, mut tickets) = (lists.lengths[&day], Vec::new(), HashMap::new());
+    /// `listed` collects the indices of each ticketbook's tickets that the signer lists on any day.
+    async fn read_list(
+        &self,
+        lists: &Lists<'_>,
+        day: EcashDay,
+        books: &[Watched],
+        listed: &mut [BTreeSet<u64>],
+    ) -> Result<(), Failure> {
+        let (length, mut tickets) = (lists.lengths[&day], HashMap::new());
         if length > MAX_ENTRIES {
             return Err(Failure::TooLong);
         }
-        for (place, book) in books.iter().filter(|book| book.days.contains(&day)).enumerate() {
-            found.push((book.key, 0));
+        let valid = || books.iter().enumerate().filter(|(_, book)| book.days.contains(&day));
+        for (place, book) in valid() {
             tickets.extend(book.tickets.iter().map(|(fingerprint, index)| (*fingerprint, (place, *index))));
         }
         let mut reader = ShardReader::new(ShardKind::Signer, day, lists.identity);
@@ -121,9 +143,10 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                 return Err(Failure::Truncated);
             }
             for &(place, index) in entries.iter().filter_map(|entry| tickets.get(entry)) {
-                found[place].1 = (index + 1).max(found[place].1);
+                listed[place].insert(index);
             }
         }
+        let found = Vec::from_iter(valid().map(|(place, book)| (book.key, book.next_after(&listed[place]))));
         Ok(self.store.keep_report(lists.identity.as_bytes(), day, start, &found).await?)
     }
 }

@@ -21,7 +21,7 @@ pub struct HeldTicketbook {
     pub ticket_type: TicketType,
     /// Last day of validity.
     pub expiration: EcashDay,
-    /// Where this store's tickets of it end; 50 unless the rest is another client's.
+    /// Where this store's tickets of it end; 50 unless the rest is another client's, or was spent out of turn.
     pub total: u64,
     /// Tickets that are gone.
     pub used: u64,
@@ -38,7 +38,8 @@ impl HeldTicketbook {
     /// The index of the ticket in a payment, if it is one of this ticketbook's.
     pub(crate) fn index_in(&self, paid: &CredentialSpendingData) -> Option<u64> {
         let (wallet, serials) = (self.book.wallet(), paid.payment.serial_numbers());
-        (0..self.used).rev().find(|index| wallet.serial_number(*index).is_ok_and(|serial| serials == [serial]))
+        let mut gone = (0..self.used).rev().chain(self.total..TICKETBOOK_SIZE);
+        gone.find(|index| wallet.serial_number(*index).is_ok_and(|serial| serials == [serial]))
     }
 }
 
@@ -189,9 +190,10 @@ impl Store {
     pub async fn hand_over(&self, held: &HeldTicketbook) -> Result<()> {
         let failed = || TicketbookError::database("mark a ticketbook as exported");
         let mut change = self.pool.begin().await.map_err(failed())?;
-        let done = sqlx::query("UPDATE ticketbook SET used = total WHERE id = ? AND used = ?")
+        let done = sqlx::query("UPDATE ticketbook SET used = total WHERE id = ? AND used = ? AND total = ?")
             .bind(held.id)
             .bind(integer(held.used))
+            .bind(integer(held.total))
             .execute(&mut *change)
             .await
             .map_err(failed())?;

@@ -4,8 +4,8 @@
 //! published client cannot spend the same tickets, and nothing is lost that we cannot read.
 
 use nym_ecash::{IssuanceTicketBook, IssuedTicketBook};
-use sqlx::SqliteConnection;
 use sqlx::sqlite::SqliteRow;
+use sqlx::{AssertSqlSafe, SqliteConnection};
 
 use super::globals::unpack;
 use super::{Purchase, books, purchases, unsigned};
@@ -54,7 +54,7 @@ pub(super) async fn is_there(file: &mut SqliteConnection) -> Result<bool> {
 pub(super) async fn set_aside(file: &mut SqliteConnection) -> Result<()> {
     for (table, column) in TABLES {
         if has(file, table, column).await? {
-            sqlx::query(&format!("ALTER TABLE {table} RENAME TO published_{table}"))
+            sqlx::query(AssertSqlSafe(format!("ALTER TABLE {table} RENAME TO published_{table}")))
                 .execute(&mut *file)
                 .await
                 .map_err(failed())?;

@@ -291,9 +291,9 @@ impl Store {
         dropped.map(drop).map_err(TicketbookError::database("drop a purchase"))
     }
 
-    pub(crate) async fn change_one<'q>(
+    pub(crate) async fn change_one(
         &self,
-        change: sqlx::query::Query<'q, sqlx::Sqlite, sqlx::sqlite::SqliteArguments<'q>>,
+        change: sqlx::query::Query<'_, sqlx::Sqlite, sqlx::sqlite::SqliteArguments>,
         action: &'static str,
     ) -> Result<()> {
         let done = change.execute(&self.pool).await.map_err(TicketbookError::database(action))?;

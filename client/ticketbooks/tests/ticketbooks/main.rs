@@ -15,4 +15,5 @@ mod quorum;
 mod released;
 mod reported_issues;
 mod restored;
+mod sharing;
 mod spending;

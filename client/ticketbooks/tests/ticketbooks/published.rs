@@ -44,7 +44,7 @@ async fn its_tickets_and_purchases_become_ours_and_are_its_no_more() {
         blob(&book),
         blob(&pending),
     );
-    sqlx::raw_sql(&tables).execute(&theirs).await.unwrap();
+    sqlx::raw_sql(sqlx::AssertSqlSafe(tables)).execute(&theirs).await.unwrap();
 
     assert!(matches!(Store::open(&file).await, Err(TicketbookError::PublishedStore)));
     sqlx::raw_sql("SELECT * FROM ecash_ticketbook").execute(&theirs).await.unwrap();

@@ -11,7 +11,7 @@ use nym_ticketbooks::store::{Purchase, SentDeposit, Stage};
 use nym_ticketbooks::{ALL_TICKETS, Store, TicketbookError};
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
-use sqlx::{Connection, SqliteConnection};
+use sqlx::{AssertSqlSafe, Connection, SqliteConnection};
 use tempfile::{TempDir, tempdir};
 
 use super::quorum::{Issuers, user};
@@ -32,6 +32,16 @@ async fn a_store_continues_at_its_next_ticket() {
         let again = import(&store, &fs::read(fixture(release, "book.bin")).unwrap()).await;
         assert!(matches!(again, Err(TicketbookError::AlreadyHeld)), "{release}: {again:?}");
     }
+}
+
+#[tokio::test]
+async fn opening_a_migrated_store_writes_nothing() {
+    let folder = unpack("96829f30");
+    open_and_check(&folder).await.close().await;
+    let mut expected = files(&folder);
+    expected.insert(LOG, Vec::new());
+    let _open = open_and_check(&folder).await;
+    assert!(files(&folder) == expected, "the store or its log has changed");
 }
 
 #[tokio::test]
@@ -69,7 +79,7 @@ async fn a_newer_store_is_refused_unchanged() {
         let (closed, crashed) = (unpack("96829f30"), tempdir().unwrap());
         let mut newer = SqliteConnection::connect(closed.path().join(STORE).to_str().unwrap()).await.unwrap();
         let upgrade = format!("PRAGMA journal_mode = {journal}; PRAGMA user_version = 99");
-        sqlx::raw_sql(&upgrade).execute(&mut newer).await.unwrap();
+        sqlx::raw_sql(AssertSqlSafe(upgrade)).execute(&mut newer).await.unwrap();
         for (name, content) in files(&closed) {
             fs::write(crashed.path().join(name), content).unwrap();
         }

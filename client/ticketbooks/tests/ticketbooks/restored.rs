@@ -7,7 +7,7 @@ use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicket
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
 use nym_ticketbooks::Store;
-use nym_ticketbooks::internals::{Answer, PaymentError, check_tickets, prepare_payment, record_answer};
+use nym_ticketbooks::internals::{Answer, Fate, Payer, check_tickets};
 
 use super::own_store::OwnStore;
 use super::purse::issuers_of_today;
@@ -38,7 +38,7 @@ async fn a_restored_store_continues_after_the_last_ticket_spent_on_any_day() {
 #[tokio::test]
 async fn one_signer_can_neither_burn_nor_hide_tickets_nor_stall_the_check() {
     let (quorum, book) = bought(Issuers::new(4).await).await;
-    list(&quorum, &[1], [ticket(&book, 49), ticket(&book, 48)]).await;
+    list(&quorum, &[1], [ticket(&book, 39), ticket(&book, 49)]).await;
     assert_eq!(check(&quorum, &copy(&quorum, &book, 50).await).await, (0, true));
 
     // Signer 1 hides the ticket, and 2 has missed it.
@@ -96,7 +96,7 @@ async fn only_a_restored_store_is_checked_and_it_spends_no_ticket_twice() {
     let mut start_contacts_signers = async || {
         let store = Store::open(&file).await.unwrap();
         let buyer = quorum.buyer(store.clone());
-        assert!(prepare_payment(&store, Some(&buyer), (TYPE, false), quorum.day().await).await.unwrap());
+        assert!(payer().prepare(&store, Some(&buyer), true, quorum.day().await).await.unwrap());
         let paid = store.payment(TYPE, &PROVIDER, quorum.now().await).await.unwrap();
         store.answered(TYPE, &PROVIDER).await.unwrap();
         store.close().await;
@@ -141,35 +141,66 @@ async fn a_copy_pays_if_the_chain_is_unreachable() {
     list(&quorum, &ALL, [ticket(&book, 3)]).await;
     for is_chain_unreachable in [true, false] {
         quorum.state.lock().is_chain_unreachable = is_chain_unreachable;
-        assert!(!prepare_payment(&buyer.store, Some(&buyer), (TYPE, false), today).await.unwrap());
+        assert!(!payer().prepare(&buyer.store, Some(&buyer), true, today).await.unwrap());
     }
 }
 
 #[tokio::test]
-async fn three_refusals_in_a_row_stop_payments_across_restarts_until_the_user_checks() {
+async fn a_copy_reaches_a_good_ticket_while_the_signers_are_down_and_keeps_the_others() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    let (buyer, today) = (quorum.buyer(copy(&quorum, &book, 50).await), quorum.day().await);
+    let (store, now) = (&buyer.store, quorum.now().await);
+    list(&quorum, &ALL, [ticket(&book, 29)]).await;
+    ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
+    let mut payer = payer();
+    let mut offer = async |index, answer| {
+        payer.prepare(store, Some(&buyer), true, today).await.unwrap();
+        let paid = payer.payment(store, Some(&buyer), || now).await.unwrap();
+        assert_eq!(fingerprint(&paid.payment.serial_numbers()[0]), ticket(&book, index));
+        payer.settle(store, answer, today).await.unwrap()
+    };
+    assert_eq!(offer(0, Answer::Postponed).await, Fate::Replaced);
+    quorum.state.lock().queries.clear();
+    assert_eq!(offer(49, Answer::Postponed).await, Fate::Reserved, "postponing gains a gateway only one ticket");
+    assert_eq!(offer(49, Answer::Accepted).await, Fate::Released);
+    assert_eq!(offer(1, Answer::Spent).await, Fate::Replaced);
+    assert_eq!(offer(48, Answer::Accepted).await, Fate::Released);
+    assert!(quorum.state.lock().queries.is_empty(), "nothing that a gateway says causes a check");
+
+    quorum.state.lock().signing.clear();
+    list(&quorum, &ALL, [ticket(&book, 48), ticket(&book, 49)]).await;
+    assert_eq!(check_tickets(&buyer, today).await.unwrap().0.skipped, 28);
+    assert_eq!(store.tickets_left(TYPE, today).await.unwrap(), 18);
+    assert_eq!(offer(30, Answer::Postponed).await, Fate::Reserved);
+}
+
+#[tokio::test]
+async fn last_tickets_that_another_copy_has_spent_out_of_turn_do_not_cost_the_ones_before() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    // Each row is one day's payments.
+    for (spent, skipped) in [(vec![49], 0), (vec![0, 1, 48], 2), (vec![33, 40], 34), (vec![34], 50)] {
+        list(&quorum, &ALL, Vec::from_iter(spent.iter().map(|index| ticket(&book, *index)))).await;
+        assert_eq!(check(&quorum, &copy(&quorum, &book, 50).await).await, (skipped, true), "after {spent:?}");
+        quorum.pass_days(1).await;
+    }
+}
+
+#[tokio::test]
+async fn only_the_user_has_a_stamped_store_checked() {
     let (quorum, folder) = (Issuers::new(4).await, tempfile::tempdir().unwrap());
     let start = async || quorum.buyer(Store::open(&folder.path().join("tickets.db")).await.unwrap());
     let (book, today) = (start().await.issue(&user(1), TYPE, &mut |_| {}).await.unwrap(), quorum.day().await);
     // The stamp is intact, as after a rollback of the disk.
     list(&quorum, &ALL, [ticket(&book, 9)]).await;
-    let is_stopped = async |ticket_type, day| {
-        let buyer = start().await;
-        matches!(
-            prepare_payment(&buyer.store, Some(&buyer), (ticket_type, false), day).await,
-            Err(PaymentError::Stopped)
-        )
-    };
-    for answer in [Answer::Spent, Answer::Spent, Answer::Accepted, Answer::Spent, Answer::Spent, Answer::Spent] {
-        assert!(!is_stopped(TYPE, today).await);
-        assert!(record_answer(&start().await.store, TYPE, answer, today).await.unwrap());
+    let now = quorum.now().await;
+    for _ in 0..3 {
+        let (buyer, mut payer) = (start().await, payer());
+        payer.prepare(&buyer.store, Some(&buyer), true, today).await.unwrap();
+        payer.payment(&buyer.store, Some(&buyer), || now).await.unwrap();
+        payer.settle(&buyer.store, Answer::Spent, today).await.unwrap();
     }
-    assert!(is_stopped(TYPE, today).await);
-    assert!(!is_stopped(TicketType::V1WireguardExit, today).await);
-    assert!(!is_stopped(TYPE, today.plus_days(1).unwrap()).await);
-    assert!(quorum.state.lock().spent.positions.is_empty(), "nothing that a gateway says causes a check");
-
-    assert_eq!(check_tickets(&start().await, today).await.unwrap().0.skipped, 10);
-    assert!(!is_stopped(TYPE, today).await);
+    assert!(quorum.state.lock().spent.positions.is_empty());
+    assert_eq!(check_tickets(&start().await, today).await.unwrap().0.skipped, 7);
 }
 
 #[tokio::test]
@@ -262,11 +293,17 @@ async fn check(quorum: &Issuers, store: &Store) -> (u64, bool) {
     (check.skipped, check.is_complete)
 }
 
+fn payer() -> Payer {
+    Payer::new(TYPE, PROVIDER, [0; 32])
+}
+
 /// Returns the ticket's fingerprint.
 async fn pay(quorum: &Issuers, purse: &Purse) -> u64 {
     let buyer = quorum.buyer(purse.store().await.unwrap().clone());
-    let paid = purse.prepared_payment(Some(&buyer), (TYPE, &PROVIDER), quorum.now().await).await.unwrap();
-    purse.answered(TYPE, &PROVIDER).await.unwrap();
+    let (mut payer, now) = (payer(), quorum.now().await);
+    payer.prepare(&buyer.store, Some(&buyer), true, quorum.day().await).await.unwrap();
+    let paid = purse.prepared_payment(&mut payer, Some(&buyer), now).await.unwrap();
+    purse.settle(&mut payer, Answer::Accepted, now).await.unwrap();
     fingerprint(&CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers()[0])
 }
 

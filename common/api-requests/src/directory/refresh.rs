@@ -1,4 +1,4 @@
-//! A node's request to be asked now, because it has just started or says something new (`docs/protocol/data-plane.md` §5.4),
+//! A node's request to be asked now, because it has just started or says something new (`docs/protocol/nym-api.md` §2.7),
 //! and its request to have its ports tried.
 
 use std::net::SocketAddr;

@@ -10,6 +10,12 @@ pub(super) const UNDERSTOOD: u32 = u32::from_be_bytes(*b"SIG1");
 const PROBE: &[u8] = b"?";
 const ALIVE: &[u8] = b"!";
 
+/// Upstream's kind of frame for streams, and its types without data (2.6). Its clients before 1.22 drop them.
+const UPSTREAM_KIND: [u8; 2] = 3u16.to_le_bytes();
+const OPEN_ACK: u8 = 2;
+const PING: u8 = 3;
+const PONG: u8 = 4;
+
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Signal {
     /// Frames of so much weight have been read in all. The first one acknowledges the opening.
@@ -65,7 +71,23 @@ impl Signal {
     }
 }
 
-/// Upstream's OpenAck: a stream frame of type 2, with sequence 0 and no data. Its clients before 1.22 drop it.
+/// Upstream's OpenAck. Whoever sends it must answer Pings.
 pub(super) fn open_ack(stream: u64) -> Vec<u8> {
-    [3u16.to_le_bytes().as_slice(), &stream.to_be_bytes(), &[2, 0, 0, 0, 0, 0]].concat()
+    upstream_frame(stream, OPEN_ACK, 0)
+}
+
+/// The stream and the nonce of upstream's Ping.
+pub(super) fn parse_ping(bytes: &[u8]) -> Option<(u64, u32)> {
+    let (stream, rest) = bytes.strip_prefix(&UPSTREAM_KIND)?.split_first_chunk()?;
+    let (nonce, rest) = rest.strip_prefix(&[PING])?.split_first_chunk()?;
+    rest.starts_with(&[0]).then_some((u64::from_be_bytes(*stream), u32::from_be_bytes(*nonce)))
+}
+
+/// The answer to a Ping.
+pub(super) fn pong(stream: u64, nonce: u32) -> Vec<u8> {
+    upstream_frame(stream, PONG, nonce)
+}
+
+fn upstream_frame(stream: u64, kind: u8, sequence: u32) -> Vec<u8> {
+    [UPSTREAM_KIND.as_slice(), &stream.to_be_bytes(), &[kind], &sequence.to_be_bytes(), &[0]].concat()
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use nym_packets::{StreamFrame, StreamFrameKind};
 
 use super::ordered::{Ordered, weight};
-use super::signal::{Signal, UNDERSTOOD, open_ack};
+use super::signal::{Signal, UNDERSTOOD, open_ack, pong};
 use super::{Order, Peer, StreamError, StreamKey};
 use crate::{InputMessage, TransmissionLane};
 
@@ -23,6 +23,8 @@ const GAP_PATIENCE: Duration = Duration::from_secs(7 * 60);
 const CONFIRMATION: Duration = Duration::from_secs(30);
 /// For the answer and its repetition.
 const PROBE_REPLY_BLOCKS: u32 = 2;
+/// The least time between two Pongs. Upstream pings once a minute.
+const PONG_INTERVAL: Duration = Duration::from_secs(30);
 
 type Orders = VecDeque<Order>;
 
@@ -35,6 +37,8 @@ pub(super) struct Stream {
     /// The other end is known to understand signals.
     pub(super) has_signals: bool,
     answers_probes: bool,
+    /// When a Ping may be answered next. `None` without an OpenAck, which is what promises answers.
+    next_pong: Option<Duration>,
     /// Messages that have come from the other end.
     pub(super) heard: u64,
     pub(super) incoming: Ordered,
@@ -66,6 +70,7 @@ impl Stream {
             reply_blocks: 0,
             has_signals: false,
             answers_probes: false,
+            next_pong: None,
             heard: 0,
             incoming: Ordered::default(),
             gap: None,
@@ -93,6 +98,17 @@ impl Stream {
     pub(super) fn accept(&mut self, orders: &mut Orders) {
         if !self.has_signals && self.over.is_none() {
             orders.push_back(Order::Signal(self.message(open_ack(self.key.id), 0, TransmissionLane::General)));
+            self.next_pong = Some(Duration::ZERO);
+        }
+    }
+
+    /// A stream that is over stays silent, because an upstream opener has no other way to find that out.
+    pub(super) fn take_ping(&mut self, nonce: u32, now: Duration, orders: &mut Orders) {
+        if self.over.is_none() && self.next_pong.is_some_and(|next| now >= next) {
+            self.next_pong = Some(now + PONG_INTERVAL);
+            self.touched = now;
+            // In the stream's own lane it would wait behind data, and its loss would fail the stream.
+            orders.push_back(Order::Signal(self.message(pong(self.key.id, nonce), 0, TransmissionLane::General)));
         }
     }
 

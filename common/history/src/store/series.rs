@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
-use sqlx::Row as _;
 use sqlx::any::AnyRow;
+use sqlx::{AssertSqlSafe, Row as _};
 
 use super::{Store, rows};
 use crate::batch::ROLES;
@@ -83,8 +83,12 @@ impl Store {
         let query = format!(
             "SELECT * FROM {from} AND day BETWEEN COALESCE((SELECT MAX(day) FROM {from} AND day < $2), $2) AND $3"
         );
-        let stored =
-            sqlx::query(&query).bind(node_id.map_or(0, i64::from)).bind(first).bind(last).fetch_all(&mut *db).await?;
+        let stored = sqlx::query(AssertSqlSafe(query))
+            .bind(node_id.map_or(0, i64::from))
+            .bind(first)
+            .bind(last)
+            .fetch_all(&mut *db)
+            .await?;
         let stored = stored.iter().map(|row| Ok((row.try_get("day")?, row))).collect::<Result<BTreeMap<i64, _>>>()?;
         let (at, mut rows) = (|day: i64| stored.range(..=day).next_back().map(|(_, row)| *row), Vec::new());
         for day in days(first, last).filter(|day| !coverage.lacks(*day)) {
@@ -108,7 +112,10 @@ impl Store {
         let query = format!(
             "SELECT * FROM {from} AND (time, epoch) >= ($2, $3) AND time < $4 ORDER BY time, epoch LIMIT {limit}"
         );
-        let query = sqlx::query(&query).bind(node_id.map_or(0, i64::from)).bind(range.start.0).bind(range.start.1);
+        let query = sqlx::query(AssertSqlSafe(query))
+            .bind(node_id.map_or(0, i64::from))
+            .bind(range.start.0)
+            .bind(range.start.1);
         let stored = query.bind(range.until + DAY).fetch_all(&mut *db).await?;
         let next = match stored.get(MAX_EPOCHS) {
             Some(row) => Some(format!("{}.{}", row.try_get::<i64, _>("time")?, row.try_get::<i64, _>("epoch")?)),

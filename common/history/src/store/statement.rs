@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
 use sqlx::any::AnyRow;
-use sqlx::{AnyConnection, Row as _};
+use sqlx::{AnyConnection, AssertSqlSafe, Row as _};
 
 use super::rows::{self, integer};
 use super::{Store, stakes_at};
@@ -42,7 +42,11 @@ impl Store {
                 "SELECT * FROM movement WHERE account = $1 AND (time, id) >= ($2, $3) AND time < $4 ORDER BY time, id LIMIT {}",
                 MAX_MOVEMENTS + 1
             );
-            let query = sqlx::query(&query).bind(account).bind(range.start.0).bind(range.start.1).bind(last + DAY);
+            let query = sqlx::query(AssertSqlSafe(query))
+                .bind(account)
+                .bind(range.start.0)
+                .bind(range.start.1)
+                .bind(last + DAY);
             let (stored, mut next) = (query.fetch_all(&mut *db).await?, range.cursor_after(last));
             if let Some(row) = stored.get(MAX_MOVEMENTS) {
                 let (time, id): (i64, i64) = (row.try_get("time")?, row.try_get("id")?);

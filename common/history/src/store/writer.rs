@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
-use sqlx::{Any, Executor as _, Transaction};
+use sqlx::{Any, AssertSqlSafe, Executor as _, Transaction};
 
 use super::{Store, rows};
 use crate::batch::{Batch, CostRow, Row};
@@ -15,8 +15,9 @@ const MAX_ROWS: usize = 128;
 /// Differing balances that are read at once.
 const MAX_DIFFERENCES: usize = 20_000;
 
+#[derive(Debug)]
 pub(crate) struct Writer {
-    db: Transaction<'static, Any>,
+    pub(super) db: Transaction<'static, Any>,
     is_postgres: bool,
 }
 
@@ -65,12 +66,18 @@ impl Store {
 
 impl Writer {
     pub(crate) async fn commit(mut self, replay: &mut Replay) -> Result<()> {
+        self.save(replay).await?;
+        Ok(self.db.commit().await?)
+    }
+
+    /// Writes what was replayed, and leaves the transaction open.
+    pub(crate) async fn save(&mut self, replay: &mut Replay) -> Result<()> {
         self.write(replay.take_batch()).await?;
         let (state, coverage) =
             (serde_json::to_string(&replay.progress).map_err(rows::damaged)?, &replay.progress.coverage);
         let update = sqlx::query("UPDATE progress SET height = $1, time = $2, state = $3");
         update.bind(coverage.height).bind(coverage.time).bind(state).execute(&mut *self.db).await?;
-        Ok(self.db.commit().await?)
+        Ok(())
     }
 
     /// They go through a table, because anybody can create accounts.
@@ -88,7 +95,8 @@ impl Writer {
         );
         loop {
             self.write(replay.take_batch()).await?;
-            let differences: Vec<(String, i64)> = sqlx::query_as(&query).fetch_all(&mut *self.db).await?;
+            let differences: Vec<(String, i64)> =
+                sqlx::query_as(AssertSqlSafe(query.as_str())).fetch_all(&mut *self.db).await?;
             differences.iter().for_each(|(account, balance)| replay.adjust_balance(account, (*balance).into(), kind));
             if differences.len() < MAX_DIFFERENCES {
                 return Ok(self.db.execute("DELETE FROM chain_balance").await.map(drop)?);
@@ -110,7 +118,7 @@ impl Writer {
             if statement.0 != count {
                 statement = (count, self.statement(table, conflict, width, count));
             }
-            let mut query = sqlx::query(&statement.1);
+            let mut query = sqlx::query(AssertSqlSafe(statement.1.as_str()));
             for cell in rows.by_ref().take(count).flatten() {
                 let too_large = |_| HistoryError::Unusable("an amount on this chain needs more than 63 bits".into());
                 query = match cell {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
-use sqlx::AnyConnection;
+use sqlx::{AnyConnection, AssertSqlSafe};
 
 use super::{Store, rows};
 use crate::period::{DAY, day_of, days};
@@ -43,7 +43,7 @@ impl Store {
 
 async fn whole_days(db: &mut AnyConnection, coverage: &Coverage, since: i64, until: i64) -> Result<Vec<WholeDay>> {
     let query = format!("SELECT time / {DAY}, COUNT(*) FROM network_epoch WHERE time >= $1 GROUP BY 1");
-    let epochs: Vec<(i64, i64)> = sqlx::query_as(&query).bind(since).fetch_all(db).await?;
+    let epochs: Vec<(i64, i64)> = sqlx::query_as(AssertSqlSafe(query)).bind(since).fetch_all(db).await?;
     let epochs = BTreeMap::from_iter(epochs);
     let whole = days(since, until).filter(|day| !coverage.is_partial(*day));
     Ok(whole.map(|day| WholeDay { day, epochs: epochs.get(&(day / DAY)).copied().unwrap_or(0) }).collect())
@@ -62,21 +62,22 @@ async fn cost_changes(db: &mut AnyConnection, since: i64, until: i64) -> Result<
 /// With the row that holds at the start of `since`.
 async fn day_ends(db: &mut AnyConnection, node_id: i64, since: i64, until: i64) -> Result<Vec<DayEnd>> {
     let query = "SELECT day, pledged, delegations, unit_reward,
-                     mix_epochs + entry_epochs + exit_epochs + standby_epochs + unknown_epochs
+                     mix_epochs + entry_epochs + exit_epochs, standby_epochs + unknown_epochs
                  FROM node_day WHERE node_id = $1
                      AND day BETWEEN COALESCE((SELECT MAX(day) FROM node_day WHERE node_id = $1 AND day < $2), $2) AND $3
                  ORDER BY day";
-    let stored: Vec<(i64, i64, i64, String, i64)> =
+    let stored: Vec<(i64, i64, i64, String, i64, i64)> =
         sqlx::query_as(query).bind(node_id).bind(since).bind(until).fetch_all(db).await?;
     let mut ends = Vec::with_capacity(stored.len());
-    for (day, pledged, delegations, unit_reward, epochs_in_role) in stored {
+    for (day, pledged, delegations, unit_reward, active_epochs, other_epochs) in stored {
         let unit_reward = unit_reward.parse::<f64>().map_err(rows::damaged)?;
         ends.push(DayEnd {
             day,
             is_bonded: pledged > 0,
             has_delegations: delegations > 0,
             unit_reward,
-            epochs_in_role,
+            epochs_in_role: active_epochs + other_epochs,
+            active_epochs,
         });
     }
     Ok(ends)

@@ -69,7 +69,7 @@ impl Dispatch for AnyExecuteMsg {
 impl Dispatch for AnyQueryMsg {
     fn dispatch<'de, V: VariantAccess<'de>>(message: Named<'_, V>) -> Result<Self, V::Error> {
         match message.name {
-            "get_payout_restriction" => read(message).map(Self::Payout),
+            "get_payout_restriction" | "get_payout_limit" => read(message).map(Self::Payout),
             "get_shared_key" => read(message).map(Self::SharedKey),
             _ => read(message).map(Self::Base),
         }

@@ -69,7 +69,7 @@ pub enum PayoutMsg {
     },
 }
 
-/// Queries about who may be paid.
+/// Queries about who may be paid, and how much.
 #[cw_serde]
 #[derive(QueryResponses)]
 #[non_exhaustive]
@@ -77,6 +77,21 @@ pub enum PayoutQuery {
     /// Whether only owners of bonded nodes are paid.
     #[returns(PayoutRestrictionResponse)]
     GetPayoutRestriction {},
+    /// What the daily limit and a pause allow now.
+    #[returns(PayoutLimitResponse)]
+    GetPayoutLimit {},
+}
+
+/// The state of the daily limit. Times are Unix seconds.
+#[cw_serde]
+#[non_exhaustive]
+pub struct PayoutLimitResponse {
+    /// From when neither the limit nor a pause stops a batch of up to 10,000 tickets.
+    pub payable_from: u64,
+    /// Until when the limit last stopped payouts; 0 if it never did.
+    pub exhausted_until: u64,
+    /// How many tickets can be paid now without overdrawing the limit.
+    pub tickets: u64,
 }
 
 /// Who may be paid for tickets.

@@ -5,5 +5,6 @@ mod faults;
 mod limits;
 mod mixnet;
 mod policy;
+mod ports;
 mod rig;
 mod vectors;

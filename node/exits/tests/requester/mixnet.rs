@@ -29,10 +29,15 @@ use crate::rig::{Rig, bound, data, echo, endless, loopback, server, soon, until}
 
 /// Three mixnodes, a gateway for the client, and an exit in each country, which all count together.
 async fn network(countries: &[&str]) -> (TestMixnet, Counters) {
-    let (mut directory, exit) = (Directory::start().await, Exit::network_requester(loopback()));
-    let exits = countries.iter().map(|country| Config {
-        exits: vec![exit.clone()],
-        about: About { location: Some((*country).to_owned()), ..About::default() },
+    let exit = Exit::network_requester(loopback());
+    (network_of(countries.iter().map(|country| (*country, exit.clone()))).await, exit.counters)
+}
+
+pub async fn network_of(exits: impl IntoIterator<Item = (&str, Exit)>) -> TestMixnet {
+    let mut directory = Directory::start().await;
+    let exits = exits.into_iter().map(|(country, exit)| Config {
+        exits: vec![exit],
+        about: About { location: Some(country.to_owned()), ..About::default() },
         // The other nodes have no list of keys.
         encrypts_links: false,
         nym_apis: vec![directory.url.parse().unwrap()],
@@ -43,10 +48,10 @@ async fn network(countries: &[&str]) -> (TestMixnet, Counters) {
         nodes.push(Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap());
     }
     directory.describe(&nodes.iter().map(Node::http_address).collect::<Vec<_>>()).await;
-    (TestMixnet { nodes, directory }, exit.counters)
+    TestMixnet { nodes, directory }
 }
 
-async fn proxy(network: &TestMixnet, socks5: Socks5) -> Result<Socks5MixnetClient, Error> {
+pub async fn proxy(network: &TestMixnet, socks5: Socks5) -> Result<Socks5MixnetClient, Error> {
     let gateway = bs58::encode(network.nodes[3].identity()).into_string();
     let socks5 = Socks5 { bind_address: ([127, 0, 0, 1], 0).into(), ..socks5 };
     let builder = quiet().network_details(network.details().into()).request_gateway(gateway).socks5_config(socks5);
@@ -61,7 +66,7 @@ async fn say<const N: usize>(proxy: &Socks5MixnetClient, request: &[&[u8]]) -> (
 }
 
 /// By SOCKS 5; the error is its code.
-async fn connect(proxy: &Socks5MixnetClient, server: SocketAddr) -> Result<TcpStream, u8> {
+pub async fn connect(proxy: &Socks5MixnetClient, server: SocketAddr) -> Result<TcpStream, u8> {
     let SocketAddr::V4(server) = server else { panic!("{server}") };
     match say::<12>(proxy, &[&[5, 1, 0, 5, 1, 0, 1], &server.ip().octets(), &server.port().to_be_bytes()]).await {
         (socket, [5, 0, 5, 0, ..]) => Ok(socket),
@@ -69,7 +74,7 @@ async fn connect(proxy: &Socks5MixnetClient, server: SocketAddr) -> Result<TcpSt
     }
 }
 
-async fn echoes(mut socket: TcpStream, len: usize) {
+pub async fn echoes(mut socket: TcpStream, len: usize) {
     let (mut sent, mut received) = (vec![0; len], Vec::new());
     OsRng.fill_bytes(&mut sent);
     let (mut reader, mut writer) = socket.split();
@@ -78,7 +83,7 @@ async fn echoes(mut socket: TcpStream, len: usize) {
     assert!(sent == received);
 }
 
-async fn is_reset(mut socket: TcpStream) {
+pub async fn is_reset(mut socket: TcpStream) {
     assert_eq!(soon(socket.read_to_end(&mut Vec::new())).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
 }
 

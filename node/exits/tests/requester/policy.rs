@@ -1,5 +1,6 @@
 //! What is open and what is closed.
 
+use nym_exits::internals::open_ports;
 use nym_exits::policy::ExitPolicy;
 use nym_exits::{Policy, Refusal};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -67,7 +68,29 @@ async fn rules_from_elsewhere_are_awaited_and_open_nothing_local() {
     let policy = Policy::from_upstream(format!("http://me:secret@{upstream}/rules").parse().unwrap());
     assert_eq!(policy.upstream(), format!("http://{upstream}/rules"));
     assert_eq!(check(&policy, "8.8.8.8"), Err(Refusal::Rules));
+    assert_eq!(open_ports([&policy]), None);
     tokio::spawn(policy.clone().follow());
     until(|| policy.rules().0 != ExitPolicy::default()).await;
     assert_eq!([check(&policy, "8.8.8.8"), check(&policy, "10.0.0.1")], [Ok(()), Err(Refusal::Local)]);
+    assert_eq!(open_ports([&policy]), Some(vec![80..=80]));
+}
+
+#[test]
+fn the_stated_ports_are_those_that_the_policy_opens_on_the_internet() {
+    let cases = [
+        ("accept *:*", vec![1..=65535]),
+        ("reject *:25, accept *:*", vec![1..=24, 26..=65535]),
+        ("accept *:443, accept *4:53, accept *:444-450, reject *:*, accept *:80", vec![53..=53, 443..=450]),
+        ("reject *:65535, accept *:65000-65535, accept *:0", vec![65000..=65534]),
+        ("reject 9.9.9.9:*, reject6 *:*, reject *6:22, accept *:22, accept *:65535", vec![22..=22, 65535..=65535]),
+        ("accept 10.0.5.7:8545, accept6 *:80, accept *6:81", vec![]),
+    ];
+    for (rules, expected) in cases {
+        let policy = policy(&[rules]);
+        assert_eq!(open_ports([&policy]).unwrap(), expected, "{rules}");
+        let allowed = (0..=u16::MAX).filter(|port| policy.check([8; 4].into(), Some(*port)).is_ok());
+        assert!(allowed.eq(expected.into_iter().flatten()), "{rules}");
+    }
+    assert_eq!(open_ports(&[policy(&["accept *:20-80"]), policy(&["accept *:80-90"])]), Some(vec![80..=80]));
+    assert_eq!(open_ports([]), None);
 }

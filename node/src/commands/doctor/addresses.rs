@@ -1,14 +1,17 @@
 //! Whether the addresses that the node announces are this machine's, and whether its host name leads there.
 
 use std::net::{IpAddr, UdpSocket};
+use std::time::Duration;
 
 use nym_exits::policy::source_addresses;
 use nym_io::health::{Check, Verdict, observe};
 use tokio::net::lookup_host;
+use tokio::time::timeout;
 
-use super::Checks;
+use super::{Checks, Node};
 use crate::commands::run::is_public;
-use crate::commands::settings::Settings;
+
+const DNS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What the settings and the machine say.
 #[derive(Debug)]
@@ -23,39 +26,53 @@ struct Facts {
     is_testnet: bool,
 }
 
-/// Returns whether the node seems to announce an address that the machine has lost.
-pub(super) async fn report(settings: &Settings, checks: &mut Checks) -> bool {
-    let detected: Vec<IpAddr> = source_addresses().filter(|ip| is_public(*ip)).collect();
-    let given = &settings.host.public_ips;
-    let announced = if given.is_empty() { detected.clone() } else { given.clone() };
-    let absent = announced.iter().copied().filter(|ip| UdpSocket::bind((*ip, 0)).is_err()).collect();
-    let mut facts = Facts { announced, absent, detected, resolved: Vec::new(), is_testnet: settings.debug.testnet };
-    let mut hostname = None;
-    if let Some(name) = &settings.host.hostname {
-        hostname = Some(match lookup_host((name.as_str(), 0)).await {
-            Ok(found) => {
-                facts.resolved = found.map(|address| address.ip().to_canonical()).collect();
-                facts.judge_hostname(name)
-            }
-            Err(error) => Check::new("hostname", Verdict::Bad, format_args!("{name} has no address: {error}")),
-        });
-    }
-    [facts.judge()].into_iter().chain(hostname).for_each(|check| checks.add(check));
-    facts.replaced().is_some()
+pub(super) async fn check(node: &Node, checks: &mut Checks) {
+    checks.add(Facts::of(node).await.judge());
 }
 
-/// Connects to the announced `wss` port, if there is one.
-pub(super) async fn report_wss(settings: &Settings, is_stopped: bool, checks: &mut Checks) {
-    let port = settings.gateway_tasks.announce_wss_port;
-    match &settings.host.hostname {
-        _ if port == 0 || !settings.modes.entry => {}
+pub(super) async fn check_hostname(node: &Node, checks: &mut Checks) {
+    let name = node.settings.host.hostname.as_deref().unwrap_or_default();
+    match resolve(node).await {
+        Ok(_) => checks.add(Facts::of(node).await.judge_hostname(name)),
+        Err(reason) => checks.bad("hostname", format!("{name} has no address: {reason}")),
+    }
+}
+
+/// Connects to the announced `wss` port.
+pub(super) async fn check_wss(node: &Node, checks: &mut Checks) {
+    let port = node.settings.gateway_tasks.announce_wss_port;
+    match &node.settings.host.hostname {
         None => checks.bad("wss", format!("port {port} is announced, but TLS needs a host name: set host.hostname")),
-        Some(_) if is_stopped => checks.unknown("wss", super::STOPPED),
         Some(name) => checks.add(observe::wss(name, port).await.judge()),
     }
 }
 
+/// Whether the node seems to announce an address that the machine has lost.
+pub(super) async fn has_moved(node: &Node) -> bool {
+    Facts::of(node).await.replaced().is_some()
+}
+
+/// The addresses of the host name, if there is one.
+async fn resolve(node: &Node) -> &Result<Vec<IpAddr>, String> {
+    let look_up = async || {
+        let Some(name) = &node.settings.host.hostname else { return Ok(Vec::new()) };
+        let found =
+            timeout(DNS_TIMEOUT, lookup_host((name.as_str(), 0))).await.map_err(|_| "the DNS lookup timed out")?;
+        Ok(found.map_err(|error| error.to_string())?.map(|address| address.ip().to_canonical()).collect())
+    };
+    node.resolved.get_or_init(look_up).await
+}
+
 impl Facts {
+    async fn of(node: &Node) -> Self {
+        let detected: Vec<IpAddr> = source_addresses().filter(|ip| is_public(*ip)).collect();
+        let given = &node.settings.host.public_ips;
+        let announced = if given.is_empty() { detected.clone() } else { given.clone() };
+        let absent = announced.iter().copied().filter(|ip| UdpSocket::bind((*ip, 0)).is_err()).collect();
+        let resolved = resolve(node).await.clone().unwrap_or_default();
+        Self { announced, absent, detected, resolved, is_testnet: node.settings.debug.testnet }
+    }
+
     /// An announced address that the machine lacks, and the public one of that family which it has instead.
     fn replaced(&self) -> Option<(IpAddr, IpAddr)> {
         self.absent.iter().find_map(|old| {

@@ -1,14 +1,48 @@
 //! The checks of a gateway's tickets and accounts.
 
-use nym_node::Earnings;
+use std::time::Duration;
 
-use super::Checks;
-use crate::commands::earnings::{delay, in_nym};
+use anyhow::Context as _;
+use futures::future::join_all;
+use nym_api_requests::NymApiClient;
+use nym_api_requests::client::http_client;
+use nym_api_requests::quorum::KeyGeneration;
+use nym_io::health::Verdict;
+use nym_node::Earnings;
+use nym_program::internals::doctor;
+use nyxd_client::{QueryClient, QuorumContracts};
+
+use super::{Checks, Node};
+use crate::commands::earnings::{self, delay, in_nym};
 
 /// In base units. The alert in `deploy/prometheus` has the same limit.
 const LOW_BALANCE: u128 = 1_000_000;
+const SIGNER_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(super) fn report(earnings: &Earnings, checks: &mut Checks) {
+pub(super) async fn check(node: &Node, checks: &mut Checks) -> anyhow::Result<()> {
+    earnings::read(&node.settings).await.map(|earnings| report(&earnings, checks))
+}
+
+/// A quorum that cannot act is only a warning, because the gateway's operator cannot mend it.
+pub(super) async fn check_signers(node: &Node, checks: &mut Checks) -> anyhow::Result<()> {
+    let Some(network) = &node.network else { return Ok(()) };
+    let Ok(quorum) = QuorumContracts::of(network, QueryClient::from_network(network)?) else { return Ok(()) };
+    let generation = KeyGeneration::in_service(&quorum.dkg).await?.context("the quorum has no key yet")?;
+    let http = http_client(SIGNER_TIMEOUT)?;
+    let signers = generation.signers.iter().map(async |signer| {
+        let status = NymApiClient::over(http.clone(), signer.api.clone()).signer_status().await.ok();
+        let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);
+        (format!("{} ({})", signer.api, signer.owner), can_sign)
+    });
+    let mut check = doctor::check_signers(&join_all(signers).await, generation.threshold);
+    if check.result == Verdict::Bad {
+        check.result = Verdict::Doubtful;
+    }
+    checks.add(check);
+    Ok(())
+}
+
+fn report(earnings: &Earnings, checks: &mut Checks) {
     let Earnings { taken, waiting, paid, lost, account, payee, .. } = earnings;
     if account.is_empty() {
         return;
@@ -41,21 +75,20 @@ pub(super) fn report(earnings: &Earnings, checks: &mut Checks) {
 #[cfg(test)]
 mod tests {
     use cosmwasm_std::coin;
-    use nym_program::Format;
+    use nym_io::health::Verdict::{Bad, Doubtful, Good};
 
     use super::*;
 
     #[test]
     fn an_empty_account_fails_once_tickets_wait_and_so_do_old_tickets() {
         for (waiting, days, balance, expected) in
-            [(0, 0, 0, ["good", "doubtful"]), (5, 1, 0, ["good", "bad"]), (5, 3, LOW_BALANCE, ["bad", "good"])]
+            [(0, 0, 0, [Good, Doubtful]), (5, 1, 0, [Good, Bad]), (5, 3, LOW_BALANCE, [Bad, Good])]
         {
-            let (mut earnings, mut checks) =
-                (Earnings::default(), Checks { output: Format::Json, ..Checks::default() });
+            let (mut earnings, mut checks) = (Earnings::default(), Checks::default());
             (earnings.account, earnings.fee_balance) = ("n1own".to_owned(), Some(coin(balance, "unym")));
             (earnings.waiting, earnings.oldest_waiting_days) = (waiting, days);
             report(&earnings, &mut checks);
-            assert_eq!([0, 1].map(|line| checks.found[line]["result"].clone()), expected);
+            assert_eq!([0, 1].map(|line| checks.found[line].result), expected);
         }
     }
 }

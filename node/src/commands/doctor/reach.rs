@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
 use nym_io::health::{Cause, Check, Fact, Report, Verdict};
@@ -11,7 +10,7 @@ use nym_io::net::TcpStream;
 use nym_node::unix_time;
 use tokio::time::timeout;
 
-use super::Checks;
+use super::{Checks, Node, addresses};
 use crate::commands::settings::Settings;
 
 /// For a connection to this machine.
@@ -34,8 +33,11 @@ pub(super) fn judge_reachable(url: &str, asked: Option<Result<(), String>>, repo
     }
 }
 
-/// Tests the ports from outside, or else from here. `advice` is the remedy for one that is not reached.
-pub(super) async fn report_ports(settings: &Settings, key: &SigningKey, advice: &str, checks: &mut Checks) {
+/// Tests the ports from outside, or else from here.
+pub(super) async fn check_ports(node: &Node, checks: &mut Checks) {
+    let Node { settings, key, .. } = node;
+    let has_moved = addresses::has_moved(node).await;
+    let advice = if has_moved { "correct host.public_ips" } else { "open the port in the firewall and router" };
     let mut refusal = "no nym-api is configured".to_owned();
     // Upstream's nym-apis do not do this.
     for url in &settings.mixnet.nym_api_urls {
@@ -57,7 +59,7 @@ pub(super) async fn report_ports(settings: &Settings, key: &SigningKey, advice: 
     }
 }
 
-pub(super) async fn report_vpn(settings: &Settings, is_stopped: bool, checks: &mut Checks) {
+pub(super) async fn check_vpn(Node { settings, process, .. }: &Node, checks: &mut Checks) {
     let Settings { wireguard, lp, host, modes, .. } = settings;
     let role = if modes.exit { "entry and exit" } else { "entry" };
     let price = if wireguard.free { "free" } else { "paid with tickets" };
@@ -69,7 +71,7 @@ pub(super) async fn report_vpn(settings: &Settings, is_stopped: bool, checks: &m
         (Ok(_), None) => checks.doubtful("vpn", format!("{found}. Clients choose by country: set host.location")),
         (Ok(_), Some(_)) => checks.unknown("vpn", found),
     }
-    if !is_stopped {
+    if !process.is_stopped() {
         try_from_here(settings, "lp", announced(lp.announce_control_port, lp.control_bind_address), checks).await;
     }
 }

@@ -1,22 +1,20 @@
 //! The checks of a configuration, and for a folder of upstream's what `run` would do with it. They write nothing there.
 
-use nym_network::Network;
 use nym_node::{Import, NodeKeys};
 
-use super::{Checks, upstream};
+use super::{Checks, Node};
 use crate::commands::run::NO_TICKETS;
-use crate::commands::settings::Settings;
 
 const REWARDS_AT_RISK: &str = "on upstream's live network a switch can cost nearly all rewards: this program has never \
      been measured there, so watch the node's score and be ready to go back";
 
-pub(super) async fn report(settings: &Settings, network: Option<&Network>, checks: &mut Checks) {
+pub(super) async fn check_settings(Node { settings, .. }: &Node, checks: &mut Checks) {
     settings.review.obstacles.iter().for_each(|obstacle| checks.bad("settings", obstacle));
     settings.review.warnings.iter().for_each(|warning| checks.doubtful("settings", warning));
-    upstream::report_rules(settings, checks).await;
-    if !settings.review.is_upstream {
-        return;
-    }
+    settings.host.mistakes().for_each(|mistake| checks.doubtful("settings", mistake));
+}
+
+pub(super) async fn check(Node { settings, network, .. }: &Node, checks: &mut Checks) {
     checks.doubtful("switch", REWARDS_AT_RISK);
     match network {
         Some(network) => checks.good("network", &network.details.network_name),

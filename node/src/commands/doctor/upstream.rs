@@ -4,12 +4,11 @@ use anyhow::Context;
 use nym_exits::policy::source_addresses;
 use nym_io::health::observe::Process;
 use nym_io::health::{Check, Verdict};
-use nym_network::Network;
 use nym_node::directory::{CONTRACT_VARIABLE, Directory, Facts, Plan, plan};
 use nym_node::score_factors::{Factor, Inputs, Own, role_weight};
 use nym_node_requests::{Announcement, AuxiliaryDetails, Signed};
 
-use super::{Checks, ask_process, contract};
+use super::{Checks, Node, ask_process, chain};
 use crate::commands::exits::{Kind, ping_obstacle};
 use crate::commands::network::directory_contract;
 use crate::commands::payment::Accounts;
@@ -29,8 +28,9 @@ const NOT_ALWAYS_EXIT: &str = "upstream's VPN gateways give every peer the inter
 const NO_IPV6: &str = "upstream lists only exits that reach IPv6, and this machine has no route there";
 
 /// What upstream's monitors, probe and clients need, and what that exposes.
-pub(super) async fn report_rules(settings: &Settings, checks: &mut Checks) {
-    if !is_on_upstream(settings).await.unwrap_or(settings.review.is_upstream) {
+pub(super) async fn check_rules(node: &Node, checks: &mut Checks) {
+    let settings = &node.settings;
+    if !node.is_on_upstream().await.unwrap_or(settings.review.is_upstream) {
         return;
     }
     let Settings { mixnet, modes, wireguard, service_providers, .. } = settings;
@@ -53,26 +53,22 @@ pub(super) async fn report_rules(settings: &Settings, checks: &mut Checks) {
     }
 }
 
-/// `None` if the chain does not say.
-async fn is_on_upstream(settings: &Settings) -> Option<bool> {
-    contract(settings).ok()?.is_upstream().await.ok()
-}
-
-/// `own` has the identity and the announced version.
-pub(super) async fn report(
-    settings: &Settings,
-    network: Option<&Network>,
-    process: &Process,
-    mut own: Own,
-    checks: &mut Checks,
-) {
+/// The node's directory entries, and each factor of its score.
+pub(super) async fn check_entries(node: &Node, checks: &mut Checks) -> anyhow::Result<()> {
+    if node.is_on_upstream().await != Some(true) {
+        return Ok(());
+    }
+    let Node { settings, process, .. } = node;
+    let mut own = Own::default();
+    own.identity = node.identity();
+    own.version = chain::announced_version(node, &mut Checks::default()).await?;
     own.account = Accounts::of(settings, None).ok().and_then(|accounts| accounts.own);
     // The flag may be in the unit, which only the running node knows.
     let details = ask_process::<AuxiliaryDetails>(settings, process, "auxiliary-details").await;
     own.accepts_terms = details
         .map(|details| details.accepted_operator_terms_and_conditions)
         .or(settings.host.accepted_operator_terms_and_conditions.then_some(true));
-    match compare(settings, network, process, &own).await {
+    match compare(node, &own).await {
         Ok(Some(plan)) => {
             own.is_in_directory = Some(plan.is_listed);
             checks.add(judge_entries(&plan));
@@ -85,24 +81,20 @@ pub(super) async fn report(
         ),
         Err(error) => checks.unknown("directory", error),
     }
-    let read = async { anyhow::Ok(Inputs::read(&contract(settings)?, &settings.mixnet.nym_api_urls, own).await?) };
-    match read.await {
-        Ok(inputs) => judge_score(&inputs).into_iter().for_each(|check| checks.add(check)),
+    match Inputs::read(node.mixnet()?, &settings.mixnet.nym_api_urls, own).await {
+        Ok(inputs) => checks.extend(judge_score(&inputs)),
         Err(error) => checks.unknown("score", error),
     }
+    Ok(())
 }
 
 /// `None` if the node does not publish.
-async fn compare(
-    settings: &Settings,
-    network: Option<&Network>,
-    process: &Process,
-    own: &Own,
-) -> anyhow::Result<Option<Plan>> {
-    let Some(address) = directory_contract(settings, network)? else { return Ok(None) };
+async fn compare(node: &Node, own: &Own) -> anyhow::Result<Option<Plan>> {
+    let Node { settings, network, process, .. } = node;
+    let Some(address) = directory_contract(settings, network.as_ref())? else { return Ok(None) };
     let facts = facts(settings, process, own).await;
     let facts = facts.context("the entries are compared only while this program runs the node")?;
-    let mixnet = contract(settings)?;
+    let mixnet = node.mixnet()?;
     let node = mixnet.node_by_identity(&own.identity).await?.context("only a bonded node has entries")?;
     let published = Directory::new(mixnet.ledger().clone(), address).read(node.bond_information.node_id).await?;
     Ok(Some(plan(&facts, &published)))

@@ -7,15 +7,20 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use nym_input::Kind;
+use nym_io::relative_paths::RelativePaths;
 use nym_keyfiles::settings::{self, SettingsError};
-use nym_keyfiles::{folder_of, read_text, write_private};
+use nym_keyfiles::{folder_of, read_text, write_private, write_public};
 use nym_node::NodeFiles;
 use toml::{Table, Value};
 use toml_edit::{DocumentMut, Item, TableLike};
 use zeroize::Zeroizing;
 
 use super::Settings;
-use crate::commands::upstream::{CHAIN_KEYS, Review, leaves, lookup};
+use crate::commands::upstream::{CHAIN_KEYS, Review, leaves, lookup, path_keys};
+
+/// The settings that name a file or a folder, apart from those that only upstream's configuration has.
+const PATH_KEYS: [&str; 3] =
+    ["service_providers.exit_policy_file", "http.landing_page_assets_path", "bridge.client_params_file"];
 
 impl Settings {
     /// Reads the configuration of the node with this data folder. A misspelt key is an error.
@@ -27,7 +32,7 @@ impl Settings {
             add_missing(&mut written, Table::from_iter([("mixnet".to_owned(), Value::Table(mixnet))]));
         }
         if extra.exists() {
-            let (further, Review { warnings, .. }) = read(&extra, &mut NodeFiles::default())?;
+            let (further, Review { warnings, .. }) = read(&extra, &mut NodeFiles::new(data))?;
             review.warnings.extend(warnings.iter().map(|warning| format!("in {}, {warning}", extra.display())));
             add_missing(&mut written, further);
         }
@@ -44,6 +49,15 @@ impl Settings {
             follow_move(path, folder_of(data));
         }
         Ok(settings)
+    }
+
+    /// Records where the relative paths of a node's files lead.
+    pub(in crate::commands) fn record_paths(file: &Path, data: &Path) {
+        for file in [file, &extra_file(file)] {
+            if let Ok(mut written) = settings::read(file) {
+                resolve_paths(&mut written, data).record(write_public);
+            }
+        }
     }
 
     /// Writes a new file. Only its owner may read it, since it may hold the access token.
@@ -106,9 +120,26 @@ fn read(file: &Path, files: &mut NodeFiles) -> anyhow::Result<(Table, Review)> {
     if !misspelt.is_empty() {
         bail!(SettingsError::Syntax { path: file.to_owned(), reason: misspelt.join("; ") });
     }
-    let written = settings::read(file)?;
+    let mut written = settings::read(file)?;
+    resolve_paths(&mut written, files.folder()).warn(file);
     let review = Review::of(&written, &unknown, files);
     Ok((written, review))
+}
+
+/// Makes the paths in a file's content absolute.
+fn resolve_paths(written: &mut Table, data: &Path) -> RelativePaths {
+    let path_of = |key| Some((key, PathBuf::from(lookup(written, key)?.as_str()?)));
+    let mut paths: Vec<_> = PATH_KEYS.into_iter().chain(path_keys()).filter_map(path_of).collect();
+    let relative = RelativePaths::resolve(data, paths.iter_mut().map(|(_, path)| path));
+    for (key, path) in paths {
+        let mut parts = key.split('.');
+        let section = parts.next().and_then(|section| written.get_mut(section));
+        // A path that TOML cannot hold stays as it is written.
+        if let (Some(value), Some(path)) = (parts.fold(section, |value, part| value?.get_mut(part)), path.to_str()) {
+            *value = path.into();
+        }
+    }
+    relative
 }
 
 fn add_missing(table: &mut Table, further: Table) {
@@ -121,7 +152,7 @@ fn add_missing(table: &mut Table, further: Table) {
     }
 }
 
-fn edit(file: &Path, changes: &[(String, Value)]) -> anyhow::Result<()> {
+pub(in crate::commands) fn edit(file: &Path, changes: &[(String, Value)]) -> anyhow::Result<()> {
     if changes.is_empty() {
         return Ok(());
     }

@@ -18,7 +18,7 @@ const OLD_SIGNER_INTERVAL: i64 = 24 * HOUR + 600;
 /// and keep tickets for so many days.
 const OLD_SIGNER_DAYS: u32 = 8;
 
-/// The tickets of one payout. The contract allows an account one undecided proposal, so there is one batch at a time.
+/// The tickets of one payout. The contract allows an account one undecided proposal, so one batch at a time is proposed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Batch {
     /// In the order of the commitment, which is their hash.
@@ -57,7 +57,8 @@ impl Ledger {
         if self.has_passed(PAYOUT_INTERVAL, now) {
             self.totals.due_below = self.totals.next_number;
         }
-        self.waiting.len() >= MAX_BATCH || self.waiting.range(..self.totals.due_below).next().is_some()
+        self.waiting.len() >= self.requested() + MAX_BATCH
+            || self.unbatched(0).next().is_some_and(|(number, _)| *number < self.totals.due_below)
     }
 
     /// When the tickets that wait become due, in Unix seconds.
@@ -69,7 +70,7 @@ impl Ledger {
     /// signers' backlog is left.
     pub(crate) fn candidates(&self, from: u64) -> Option<Candidates> {
         let (committee, due_below) = (self.signers.in_service()?, self.totals.due_below);
-        let mut page: Vec<_> = self.waiting.range(from..).take(MAX_BATCH).collect();
+        let mut page: Vec<_> = self.unbatched(from).take(MAX_BATCH).collect();
         let (first, last) = (*page.first()?.0, *page.last()?.0);
         if first >= self.signers.recorded_below || (first >= due_below && page.len() < MAX_BATCH) {
             return None;
@@ -116,7 +117,7 @@ impl Ledger {
 
     /// Forms the batch from those of the tickets that still wait, unless there is one.
     pub(crate) fn begin_batch(&mut self, mut serials: Vec<SerialNumber>, now: i64) {
-        serials.retain(|serial| self.ticket(serial).and_then(Ticket::waiting).is_some());
+        serials.retain(|serial| self.is_unbatched(serial));
         if self.batch.is_none() && !serials.is_empty() {
             serials.iter().for_each(|serial| self.set_in_batch(*serial, true));
             self.set_batch(Some(Batch { serials: serials.into(), formed_at: now, proposal: None }));
@@ -126,36 +127,64 @@ impl Ledger {
     /// Applies what the chain says about the batch at its time `now`. Nothing else ends a batch. Returns whether it has ended.
     pub(crate) fn note_status(&mut self, status: &BatchStatus, now: i64) -> bool {
         let Some(batch) = &mut self.batch else { return true };
-        let (serials, formed_at) = (batch.serials.clone(), batch.formed_at);
-        let is_fresh = now < formed_at + PROPOSE_WITHIN;
-        match status {
-            BatchStatus::Open(proposal) | BatchStatus::Passed(proposal) => {
-                batch.proposal = Some(*proposal);
-                return false;
-            }
-            BatchStatus::NotRequested if is_fresh => return false,
-            // An earlier batch had the same tickets.
-            BatchStatus::Rejected(proposal) if is_fresh && batch.proposal != Some(*proposal) => return false,
-            BatchStatus::NotRequested | BatchStatus::Rejected(_) => {
-                for serial in serials.iter() {
-                    self.set_in_batch(*serial, false);
-                    self.review(*serial);
-                }
-            }
-            BatchStatus::Paid(payment) => {
-                serials.iter().for_each(|serial| self.finish(*serial, Stage::Paid));
-                self.totals.income = self.totals.income.saturating_add(payment.amount.amount.u128());
-                self.note_payout_time(formed_at);
-            }
+        if !batch.ends_with(status, now) {
+            return false;
+        }
+        let batch = batch.clone();
+        self.end(&batch, status);
+        if matches!(status, BatchStatus::Paid(_)) {
+            self.note_payout_time(batch.formed_at);
         }
         self.set_batch(None);
         true
     }
 
-    /// The chain refuses to execute the batch's proposal, so after a while it makes way for other tickets. Signers report its
-    /// own as claimed, and as paid if it is executed later.
-    pub(crate) fn note_failed_execution(&mut self, now: i64) {
-        self.note_status(&BatchStatus::NotRequested, now);
+    /// The batch has passed, but the chain does not pay it yet. It makes way for the next, and keeps its tickets.
+    pub(crate) fn defer_batch(&mut self) {
+        let Some(batch) = self.batch.clone() else { return };
+        self.note_payout_time(batch.formed_at);
+        self.deferred.push(batch);
+        self.set_batch(None);
+    }
+
+    pub(crate) fn deferred(&self) -> &[Batch] {
+        &self.deferred
+    }
+
+    /// As [`Self::note_status`], for the deferred batch with these tickets.
+    pub(crate) fn note_deferred_status(&mut self, serials: &[SerialNumber], status: &BatchStatus, now: i64) {
+        let index = self.deferred.iter().position(|batch| batch.serials.first() == serials.first());
+        if let Some(index) = index.filter(|index| self.deferred[*index].ends_with(status, now)) {
+            let batch = self.deferred.remove(index);
+            self.end(&batch, status);
+            self.touch_batches();
+        }
+    }
+
+    fn end(&mut self, batch: &Batch, status: &BatchStatus) {
+        if let BatchStatus::Paid(payment) = status {
+            batch.serials.iter().for_each(|serial| self.finish(*serial, Stage::Paid));
+            self.totals.income = self.totals.income.saturating_add(payment.amount.amount.u128());
+        } else {
+            for serial in batch.serials.iter() {
+                self.set_in_batch(*serial, false);
+                self.review(*serial);
+            }
+        }
+    }
+
+    /// The waiting tickets that are in no batch, from a number on.
+    fn unbatched(&self, from: u64) -> impl Iterator<Item = (&u64, &SerialNumber)> {
+        self.waiting.range(from..).filter(|(_, serial)| self.is_unbatched(serial))
+    }
+
+    fn is_unbatched(&self, serial: &SerialNumber) -> bool {
+        self.ticket(serial).and_then(Ticket::waiting).is_some_and(|waiting| !waiting.is_in_batch)
+    }
+
+    /// The tickets of all batches.
+    pub(super) fn requested(&self) -> usize {
+        self.batch.iter().chain(&self.deferred).map(|batch| batch.serials.len()).sum()
     }
 
     pub(crate) fn note_payout_time(&mut self, time: i64) {
@@ -171,6 +200,23 @@ impl Ledger {
         if let Some(waiting) = self.waiting_mut(&serial) {
             waiting.is_in_batch = is_in_batch;
             self.touch(serial);
+        }
+    }
+}
+
+impl Batch {
+    /// Notes the proposal that the chain names, and returns whether the status ends the batch.
+    fn ends_with(&mut self, status: &BatchStatus, now: i64) -> bool {
+        let is_stale = now >= self.formed_at + PROPOSE_WITHIN;
+        match status {
+            BatchStatus::Open(proposal) | BatchStatus::Passed(proposal) => {
+                self.proposal = Some(*proposal);
+                false
+            }
+            BatchStatus::NotRequested => is_stale,
+            // Another proposal is that of an earlier batch with the same tickets.
+            BatchStatus::Rejected(proposal) => is_stale || self.proposal == Some(*proposal),
+            BatchStatus::Paid(_) => true,
         }
     }
 }

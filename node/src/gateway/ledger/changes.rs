@@ -24,6 +24,7 @@ pub(crate) struct Changes {
     pub(crate) payments: Vec<(SerialNumber, Vec<u8>)>,
     pub(crate) is_batch_changed: bool,
     pub(crate) batch: Option<Batch>,
+    pub(crate) deferred: Vec<Batch>,
     pub(crate) document: Document,
 }
 
@@ -48,6 +49,11 @@ impl Ledger {
             unwritten: Some(Unwritten { document, ..Unwritten::default() }),
             ..Self::default()
         }
+    }
+
+    pub(crate) fn restore_deferred(&mut self, formed_at: i64, serials: &[SerialNumber]) {
+        let index = self.deferred.partition_point(|batch| batch.formed_at <= formed_at);
+        self.deferred.insert(index, Batch { serials: serials.into(), formed_at, proposal: None });
     }
 
     pub(crate) fn restore_ticket(&mut self, serial: SerialNumber, ticket: Ticket) {
@@ -78,6 +84,7 @@ impl Ledger {
             payments: self.payments.iter().map(|(serial, payment)| (*serial, payment.clone())).collect(),
             is_batch_changed,
             batch: self.batch.clone(),
+            deferred: self.deferred.clone(),
             document,
         })
     }
@@ -103,6 +110,10 @@ impl Ledger {
 
     pub(super) fn set_batch(&mut self, batch: Option<Batch>) {
         self.batch = batch;
+        self.touch_batches();
+    }
+
+    pub(super) fn touch_batches(&mut self) {
         if let Some(unwritten) = &mut self.unwritten {
             unwritten.is_batch_changed = true;
         }

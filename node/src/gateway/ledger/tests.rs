@@ -146,12 +146,21 @@ fn only_the_chain_ends_a_batch() {
 }
 
 #[test]
-fn a_proposal_that_cannot_be_executed_makes_way_for_others() {
-    let mut ledger = ledger(1, "abc");
-    ledger.begin_batch(vec![serial(0)], 0);
-    for (now, requested) in [(60, 1), (3600, 0)] {
-        ledger.note_failed_execution(now);
-        assert_eq!((counts(&ledger), ledger.earnings().requested), ([1, 0, 0, 0], requested));
+fn a_payout_that_waits_makes_way_for_others_and_is_followed_to_its_end() {
+    for (end, expected, income) in [(paid(), [0, 0, 2, 0], 30), (BatchStatus::Rejected(5), [0, 0, 1, 1], 15)] {
+        let mut ledger = ledger(1, "abc");
+        assert!(ledger.schedule(0));
+        ledger.begin_batch(vec![serial(0)], 0);
+        ledger.defer_batch();
+        take(&mut ledger, 1..2, "abc");
+        assert!(!ledger.schedule(3600), "the next tickets wait for their day");
+        assert_eq!(pay(&mut ledger, DAY), [serial(1)]);
+        assert!(!ledger.schedule(3 * DAY), "its tickets are offered only once");
+        ledger.advance_to(day(30));
+        ledger.note_deferred_status(&[serial(0)], &BatchStatus::Passed(5), 30 * DAY);
+        assert_eq!((counts(&ledger), ledger.earnings().requested), ([1, 0, 1, 0], 1));
+        ledger.note_deferred_status(&[serial(0)], &end, 30 * DAY);
+        assert_eq!((counts(&ledger), ledger.earnings().income, ledger.earnings().requested), (expected, income, 0));
     }
 }
 

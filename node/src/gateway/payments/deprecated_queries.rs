@@ -84,7 +84,7 @@ impl Payments {
     }
 
     /// Sends the batches. It never ends.
-    pub(super) async fn send_lookups(self: Arc<Self>) {
+    pub(crate) async fn send_lookups(self: Arc<Self>) {
         loop {
             self.lookups.added.notified().await;
             let batch = std::mem::take(&mut *self.lookups.batch.lock());

@@ -13,11 +13,11 @@ use nym_ecash::{EcashDay, SerialNumber};
 use nyxd_client::ecash::contract::types::PastPrice;
 use nyxd_client::internals::{Changes, TimeBounds};
 use nyxd_client::{ClientError, Ledger as Chain, QuorumContracts};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::Payments;
 use super::falls::offer;
-use crate::gateway::ledger::{Candidates, SignerId, Ticket, choose_of_equal_worth};
+use crate::gateway::ledger::{Batch, Candidates, SignerId, Ticket, choose_of_equal_worth};
 
 /// Steps without progress, about a minute in all, that confirmations and votes may take before the operator is told.
 const USUAL_STEPS: u32 = 8;
@@ -59,6 +59,8 @@ pub(super) enum Obstacle {
     Voting { proposal: u64, reasons: Vec<String> },
     #[error("proposal {0} has passed and is not executed yet")]
     NotExecuted(u64),
+    #[error("proposal {0} has passed, and is paid as soon as the chain allows it: {1}")]
+    Deferred(u64, String),
     #[error("the last payout request was not approved in time and will be made again")]
     Rejected,
 }
@@ -87,6 +89,9 @@ struct Task {
     /// The votes that signers have promised, by proposal.
     promised: BTreeSet<(u64, SignerId)>,
     reported_losses: u64,
+    follow_deferred_at: Instant,
+    /// Why the oldest deferred batch is not paid.
+    delay: Option<Obstacle>,
 }
 
 pub(super) async fn run(payments: Arc<Payments>) {
@@ -106,6 +111,8 @@ pub(super) async fn run(payments: Arc<Payments>) {
         last_proposal: None,
         promised,
         reported_losses,
+        follow_deferred_at: Instant::now(),
+        delay: None,
     };
     loop {
         news.mark_unchanged();
@@ -157,6 +164,14 @@ impl Task {
             keys.refresh().await?;
             if let Some(generation) = keys.in_service() {
                 self.refresh_payee(&generation).await?;
+            }
+        }
+        if !ledger.lock().deferred().is_empty() {
+            // The watcher does not report what the multisig closes, nor when the limit has refilled.
+            self.changes.retry();
+            if Instant::now() >= self.follow_deferred_at {
+                self.delay = follow_deferred(&payments, now).await?;
+                self.follow_deferred_at = Instant::now() + payments.pace.schedule;
             }
         }
         let batch = ledger.lock().batch().cloned();
@@ -290,10 +305,12 @@ impl Task {
                 if self.stalled >= USUAL_STEPS
                     && let Err(error) = provider.quorum().multisig.execute_proposal(proposal).await
                 {
-                    if matches!(error, ClientError::Chain { .. }) {
-                        ledger.lock().note_failed_execution(now);
+                    if !error.is_refusal() {
+                        return Err(Obstacle::Request(error));
                     }
-                    return Err(Obstacle::Request(error));
+                    ledger.lock().defer_batch();
+                    (self.was_rejected, self.refusals) = (false, 0);
+                    return Ok(Step::Progress);
                 }
                 Err(Obstacle::NotExecuted(proposal))
             }
@@ -393,7 +410,8 @@ impl Task {
                         | Obstacle::Rejected
                 )
         };
-        let (problem, mut ledger) = (obstacle.filter(is_problem).map(ToString::to_string), self.payments.ledger.lock());
+        let problem = obstacle.filter(is_problem).or(self.delay.as_ref()).map(ToString::to_string);
+        let mut ledger = self.payments.ledger.lock();
         if let Some(problem) = problem.as_ref().filter(|_| problem != ledger.account.problem) {
             tracing::warn!("ticket payouts are delayed: {problem}");
         }
@@ -404,6 +422,33 @@ impl Task {
             self.reported_losses = lost;
         }
     }
+}
+
+/// Follows each deferred batch until the chain has ended it. Returns why the oldest one is not paid.
+async fn follow_deferred(payments: &Payments, now: i64) -> Result<Option<Obstacle>, ClientError> {
+    let Payments { provider, ledger, .. } = payments;
+    let multisig = &provider.quorum().multisig;
+    let batches = ledger.lock().deferred().to_vec();
+    let mut delay = None;
+    for Batch { serials, .. } in batches {
+        let mut status = provider.batch_status(&serials).await?;
+        if let BatchStatus::Passed(proposal) = status {
+            // Signers do the same, but those who voted may be gone. The chain closes only a proposal that has lapsed.
+            if let Err(error) = multisig.execute_proposal(proposal).await
+                && !(error.is_refusal() && multisig.close_proposal(proposal).await.is_ok())
+            {
+                let words = error.chain_failure().and_then(|failure| failure.contract_words().map(str::to_owned));
+                delay = delay.or(Some(Obstacle::Deferred(proposal, words.unwrap_or_else(|| error.to_string()))));
+                continue;
+            }
+            status = provider.batch_status(&serials).await?;
+        }
+        if let BatchStatus::Paid(payment) = &status {
+            tracing::info!(tickets = serials.len(), amount = %payment.amount, "tickets redeemed");
+        }
+        ledger.lock().note_deferred_status(&serials, &status, now);
+    }
+    Ok(delay)
 }
 
 fn objection(verdict: TicketVerdict) -> Option<String> {

@@ -4,11 +4,12 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use nym_admission::internals::{MAX_TUNNELS_PER_SERVER, take_many};
-use nym_admission::{Peer, Places, RateLimit, Taken};
+use nym_admission::{Peer, RateLimit};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
 use super::MAX_TUNNELS;
+use super::places::{Holder, Places};
 use super::servers::Destination;
 
 /// New tunnels of an address. A purchase from 20 signers needs about 25.
@@ -33,7 +34,7 @@ impl Rate {
 }
 
 pub(super) struct Limits {
-    all: Places,
+    all: Mutex<Places>,
     /// Only allowed servers get an entry.
     by_server: Mutex<HashMap<Destination, Places>>,
     tunnels: RateLimit,
@@ -46,20 +47,22 @@ pub(super) struct Limits {
 pub(super) struct Allowance<'a> {
     limits: &'a Limits,
     peer: Peer,
-    places: Vec<Taken>,
+    holder: Holder,
 }
 
 impl Limits {
     pub(super) fn new() -> Self {
         let [tunnels, upload, download] = [TUNNELS, UPLOAD, DOWNLOAD].map(Rate::limit);
-        let (all, started) = (Places::new(MAX_TUNNELS), Instant::now());
-        Self { all, by_server: Mutex::default(), tunnels, upload, download, started }
+        let all = Mutex::new(Places::new(MAX_TUNNELS));
+        Self { all, by_server: Mutex::default(), tunnels, upload, download, started: Instant::now() }
     }
 
     /// `None` if the peer has too many tunnels, or opens them too quickly.
     pub(super) fn admit(&self, peer: Peer) -> Option<Allowance<'_>> {
         self.tunnels.take(peer, self.now()).ok()?;
-        Some(Allowance { limits: self, peer, places: vec![self.all.take(peer, 1)?] })
+        let holder = Holder::default();
+        self.all.lock().take(peer, &holder)?;
+        Some(Allowance { limits: self, peer, holder })
     }
 
     fn now(&self) -> u64 {
@@ -69,11 +72,15 @@ impl Limits {
 
 impl Allowance<'_> {
     /// Takes one of the places for tunnels to a server. `None` if the peer has its share of them.
-    pub(super) fn reserve(&mut self, server: &Destination) -> Option<()> {
+    pub(super) fn reserve(&self, server: &Destination) -> Option<()> {
         let mut by_server = self.limits.by_server.lock();
         let places = by_server.entry(server.clone()).or_insert_with(|| Places::new(MAX_TUNNELS_PER_SERVER));
-        self.places.push(places.take(self.peer, 1)?);
-        Some(())
+        places.take(self.peer, &self.holder)
+    }
+
+    /// Waits until another peer has taken one of its places.
+    pub(super) async fn evicted(&self) {
+        self.holder.notified().await;
     }
 
     /// Waits until the peer may send a message of this length.
@@ -115,7 +122,10 @@ mod tests {
         advance(Duration::from_secs(1)).await;
         assert_eq!(opened(peer(1)), 10);
         let held: Vec<_> = std::iter::from_fn(|| limits.admit(Peer::Proxy)).collect();
-        assert_eq!((held.len(), opened(peer(3))), (MAX_TUNNELS, 0));
+        assert_eq!(held.len(), MAX_TUNNELS);
+        assert!(limits.admit(peer(3)).is_some());
+        let evicted: Vec<_> = (0..MAX_TUNNELS).filter(|age| held[*age].evicted().now_or_never().is_some()).collect();
+        assert_eq!(evicted, [0]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -45,13 +45,6 @@ pub(crate) fn network_of(config: &Config) -> NymNetworkDetails {
     NymNetworkDetails { endpoints, nym_api_urls: Some(nym_apis), ..NymNetworkDetails::new("") }
 }
 
-/// A network's RPC endpoints, nym-apis and credential proxies.
-pub(super) fn listed(network: &NymNetworkDetails) -> Vec<Url> {
-    let endpoints = network.endpoints.iter().map(|endpoint| &endpoint.nyxd_url);
-    let proxies = network.nym_vpn_api_urls.iter().flatten().map(|api| &api.url).chain(&network.nym_vpn_api_url);
-    endpoints.chain(network.nym_apis()).chain(proxies).cloned().collect()
-}
-
 /// `None` unless the destination is one of the `servers` that clients may use.
 pub(super) fn decide<'a>(
     servers: impl IntoIterator<Item = &'a Url>,
@@ -80,6 +73,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
     use nym_exits::policy::ExitPolicy;
+    use nyxd_client::internals::listed_servers;
 
     use super::*;
 
@@ -104,7 +98,7 @@ mod tests {
             nym_vpn_api_urls: Some(vec![ApiUrl::plain(url("https://[2a00::1]"))]),
             ..NymNetworkDetails::new("test")
         };
-        let (servers, tls, plain) = (listed(&network), Some(Transport::Tls), Some(Transport::Plain));
+        let (tls, plain) = (Some(Transport::Tls), Some(Transport::Plain));
         for (to, on_public, on_local) in [
             ("rpc.example:443", tls, tls),
             ("RPC.example%3A443", tls, tls),
@@ -124,7 +118,7 @@ mod tests {
             ("localhost:26657", None, tls),
         ] {
             let destination = Destination::from_query(&format!("to={to}")).unwrap();
-            let decided = [false, true].map(|is_local| decide(&servers, is_local, &destination));
+            let decided = [false, true].map(|is_local| decide(listed_servers(&network), is_local, &destination));
             assert_eq!(decided, [on_public, on_local], "{to}");
         }
         for malformed in ["", "to=", "to=rpc.example", "to=rpc.example:65536", "to=::1:443", "to=a/b:1", "t=a:1"] {

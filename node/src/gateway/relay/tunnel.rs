@@ -44,7 +44,7 @@ enum Hello {
 
 impl Tunnel<'_> {
     /// Copies in both directions until either side closes, or a timeout passes. The client has got its upgrade response.
-    pub(super) async fn carry<C, S>(self, client: C, mut server: S)
+    pub(super) async fn carry<C, S>(&self, client: C, mut server: S)
     where
         C: AsyncRead + AsyncWrite + Unpin,
         S: AsyncRead + AsyncWrite + Unpin,

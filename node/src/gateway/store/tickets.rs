@@ -1,13 +1,13 @@
 //! The ledger's tables.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use nym_ecash::{EcashDay, PayInfo, SerialNumber};
 use redb::{Key, ReadOnlyTable, ReadTransaction, ReadableTable, TableDefinition, TableError, Value, WriteTransaction};
 use serde::Deserialize;
 
 use crate::gateway::ledger::{
-    Changes, Document, Ledger, Loss, Opinion, Receipt, Sale, SignerId, Stage, Ticket, Waiting,
+    Batch, Changes, Document, Ledger, Loss, Opinion, Receipt, Sale, SignerId, Stage, Ticket, Waiting,
 };
 
 /// By serial number: the [`Ticket`] in bincode.
@@ -16,6 +16,8 @@ pub(super) const LEDGER: TableDefinition<'_, &SerialNumber, &[u8]> = TableDefini
 pub(super) const PAYMENTS: TableDefinition<'_, &SerialNumber, &[u8]> = TableDefinition::new("payments");
 /// When the batch was formed, and its concatenated serial numbers, whose SHA-256 is the commitment.
 const BATCH: TableDefinition<'_, (), (i64, &[u8])> = TableDefinition::new("batch");
+/// The deferred batches in the same form, by their first serial number.
+const DEFERRED: TableDefinition<'_, &SerialNumber, (i64, &[u8])> = TableDefinition::new("deferred_batches");
 /// The ledger's [`Document`].
 const TOTALS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("totals");
 /// The quorum's key generations as JSON.
@@ -59,6 +61,13 @@ pub(super) fn read(transaction: &ReadTransaction) -> Result<Ledger, redb::Error>
     let batch = batches.as_ref().map(|table| table.get(())).transpose()?.flatten();
     let batch = batch.as_ref().map(|row| row.value()).map(|(formed_at, serials)| (formed_at, serials.as_chunks().0));
     let mut ledger = Ledger::restore(document, batch);
+    if let Some(table) = optional(transaction, DEFERRED)? {
+        for row in table.iter()? {
+            let (_, batch) = row?;
+            let (formed_at, serials) = batch.value();
+            ledger.restore_deferred(formed_at, serials.as_chunks().0);
+        }
+    }
     if let Some(table) = optional(transaction, LEDGER)? {
         for row in table.iter()? {
             let (serial, ticket) = row?;
@@ -100,9 +109,24 @@ pub(super) fn write(transaction: &WriteTransaction, changes: &Changes) -> Result
             Some(batch) => table.insert((), (batch.formed_at, batch.serials.as_flattened()))?,
             None => table.remove(())?,
         };
+        write_deferred(transaction, &changes.deferred)?;
     }
     let document = serde_json::to_vec(&changes.document).expect("the totals are plain data");
     transaction.open_table(TOTALS)?.insert((), document.as_slice())?;
+    Ok(())
+}
+
+/// A batch has up to 480 kB, so those that are stored are not written again.
+fn write_deferred(transaction: &WriteTransaction, batches: &[Batch]) -> Result<(), redb::Error> {
+    let mut missing: BTreeMap<&SerialNumber, (i64, &[u8])> = batches
+        .iter()
+        .filter_map(|batch| Some((batch.serials.first()?, (batch.formed_at, batch.serials.as_flattened()))))
+        .collect();
+    let mut table = transaction.open_table(DEFERRED)?;
+    table.retain(|first, stored| missing.get(first) == Some(&stored) && missing.remove(first).is_some())?;
+    for (first, batch) in missing {
+        table.insert(first, batch)?;
+    }
     Ok(())
 }
 

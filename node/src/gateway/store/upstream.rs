@@ -49,13 +49,15 @@ pub struct Import {
 struct Imported<'t>(Table<'t, &'static [u8; 32], Balance>);
 
 impl Import {
-    /// Counts what a start would import from `source`. It reads a copy in the system's temporary folder.
+    /// Counts what a start would import from `source`. It reads a copy in the system's temporary folder, or beside `source`
+    /// if that is read-only.
     ///
     /// # Errors
     /// [`NodeError::Clients`].
     pub async fn preview(source: &Path) -> Result<Self, NodeError> {
         let now = crate::unix_time();
-        let scratch = tempfile::tempdir().map_err(|error| unreadable(source, &error))?;
+        let scratch = tempfile::tempdir().or_else(|_| tempfile::tempdir_in(folder_of(source)));
+        let scratch = scratch.map_err(|error| unreadable(source, &error))?;
         Ok(Self::count(&read(source, scratch.path(), now).await?, now))
     }
 

@@ -2,28 +2,48 @@
 
 use std::path::PathBuf;
 
-use nym_api::config::{Config, Options};
+use nym_api::dkg::Store;
 use nym_api::{QuorumKind, health};
 use nym_api_requests::memory::MemoryStatus;
-use nym_api_requests::quorum::Signer;
-use nym_io::health::observe::{self, Process};
 use nym_io::health::{Check, Fact, Verdict};
+use nym_program::internals::doctor::Checks;
 
-use super::TIMEOUT;
+use super::Api;
 
-const PAGES_MISSING: &str = "nym_api_memory_pages_missing ";
-const MAX_METRICS: usize = 4 << 20;
-
-/// The share in the folder, and its copy in the share backup.
-pub(super) fn check_share(config: &Config, epoch: u64, own: &Signer) -> Vec<Check> {
+/// The share in the folder, its copy in the share backup, and the record of its ceremony.
+pub(super) async fn check_share(api: &Api, checks: &mut Checks) {
+    let keys = match api.keys_in_service().await {
+        Ok(Some(keys)) => keys,
+        Ok(None) => return checks.unknown("share", "no key is in service"),
+        Err(error) => return checks.unknown("share", format!("cannot read the key in service: {error}")),
+    };
+    let Some(own) = api.among(keys) else {
+        return checks.doubtful("share", "the key in service has none for this signer: see `nym-api dkg status`");
+    };
     let look = |file: PathBuf| {
-        let is_held = health::holds_share(config, &file, epoch, own).map_err(|error| error.to_string());
+        let is_held = health::holds_share(&api.config, &file, keys.epoch_id, own).map_err(|error| error.to_string());
         ShareFile { file, is_held }
     };
-    let file = &config.ecash_signer.storage_paths.ecash_key_path;
-    let folder = Options::load(config).ok().and_then(|options| options.share_backup.folder);
+    let file = &api.config.ecash_signer.storage_paths.ecash_key_path;
+    let folder = api.options.share_backup.folder.as_ref().filter(|folder| !folder.as_os_str().is_empty());
     let copy = folder.zip(file.file_name()).map(|(folder, name)| look(folder.join(name)));
-    judge_share(look(file.clone()), copy, epoch, QuorumKind::of(config) == QuorumKind::Own).into()
+    checks.extend(judge_share(look(file.clone()), copy, keys.epoch_id, api.kind == QuorumKind::Own));
+    // Without it the signer sends no transaction to the DKG contract, not even a new address.
+    if let Err(error) = Store::at(&api.config.dkg_folder()).record(keys.epoch_id) {
+        checks.bad("dkg record", error);
+    }
+}
+
+pub(super) async fn check_records(api: &Api, checks: &mut Checks) {
+    if api.keys_in_service().await.ok().flatten().and_then(|keys| api.among(keys)).is_none() {
+        return;
+    }
+    if api.process.report.is_none() {
+        return checks.add(judge_records(None, None));
+    }
+    let (status, missing) =
+        tokio::join!(api.ask::<MemoryStatus>("v1/ecash/memory"), api.metric("nym_api_memory_pages_missing"));
+    checks.add(judge_records(status.map(|status| status.is_confirmed), missing));
 }
 
 struct ShareFile {
@@ -51,6 +71,10 @@ fn judge_share(own: ShareFile, copy: Option<ShareFile>, epoch: u64, can_reshare:
     }
     let (result, detail) = match copy {
         None => (Verdict::Doubtful, "none is set, so a lost disk loses the share: pass --share-backup to `run`".into()),
+        Some(ShareFile { file, .. }) if file.is_relative() => {
+            let advice = "pass an absolute path as --share-backup to `run`";
+            (Verdict::Doubtful, format!("{} depends on the working directory: {advice}", file.display()))
+        }
         Some(ShareFile { file, is_held: Ok(true) }) => {
             (Verdict::Good, format!("{} holds the share of DKG epoch {epoch}", file.display()))
         }
@@ -67,30 +91,13 @@ fn judge_share(own: ShareFile, copy: Option<ShareFile>, epoch: u64, can_reshare:
     [share, Check::new("share backup", result, detail)]
 }
 
-pub(super) async fn check_records(config: &Config, process: &Process) -> Check {
-    if process.report.is_none() {
-        return judge_records(None, "");
-    }
-    let url = format!("{}v1/ecash/memory", observe::local_url(config.base.bind_address));
-    let status: Option<MemoryStatus> = observe::json(&url).await;
-    judge_records(status.map(|status| status.is_confirmed), &metrics(config).await.unwrap_or_default())
-}
-
-async fn metrics(config: &Config) -> Option<String> {
-    let url = format!("{}metrics", observe::local_url(config.base.metrics_address.unwrap_or(config.base.bind_address)));
-    let client = nym_io::http::builder().no_proxy().timeout(TIMEOUT).build().ok()?;
-    let response = nym_io::http::send(client.get(url)).await.ok()?;
-    Some(String::from_utf8_lossy(&nym_io::http::read_body(response, MAX_METRICS).await.ok()?).into_owned())
-}
-
 /// A database also counts as confirmed once the signer has noted that it is outdated. Only the metrics tell what it lacks.
-fn judge_records(is_confirmed: Option<bool>, metrics: &str) -> Check {
-    let missing = metrics.lines().find_map(|line| line.strip_prefix(PAGES_MISSING)?.parse::<u64>().ok());
+fn judge_records(is_confirmed: Option<bool>, missing: Option<u64>) -> Check {
     let (result, detail) = match (is_confirmed, missing) {
         (None, _) => (Verdict::Unknown, "only the running signer knows whether its database is the latest"),
         (Some(false), _) => (
             Verdict::Doubtful,
-            "it neither signs nor votes until other signers have confirmed its database: check that it reaches them",
+            "it neither signs, accepts tickets nor votes until others have confirmed its database: check that it reaches them",
         ),
         (Some(true), None) => (
             Verdict::Unknown,
@@ -114,18 +121,22 @@ mod tests {
 
     #[test]
     fn a_confirmed_database_is_good_only_if_it_lacks_no_deposits() {
-        for (metrics, result) in [
-            ("# TYPE nym_api_memory_pages_missing gauge\nnym_api_memory_pages_missing 0\n", Verdict::Good),
-            ("nym_api_memory_pages_missing 1\n", Verdict::Doubtful),
-            ("", Verdict::Unknown),
-        ] {
-            assert_eq!(judge_records(Some(true), metrics).result, result, "{metrics}");
+        for (missing, result) in [(Some(0), Verdict::Good), (Some(1), Verdict::Doubtful), (None, Verdict::Unknown)] {
+            assert_eq!(judge_records(Some(true), missing).result, result, "{missing:?}");
+        }
+    }
+
+    #[test]
+    fn a_share_backup_is_good_only_at_an_absolute_path() {
+        let file = |path: &str| ShareFile { file: path.into(), is_held: Ok(true) };
+        for (copy, result) in [("/shares/coconut.pem", Verdict::Good), ("~/shares/coconut.pem", Verdict::Doubtful)] {
+            assert_eq!(judge_share(file("/data/coconut.pem"), Some(file(copy)), 3, true)[1].result, result);
         }
     }
 
     #[test]
     fn the_share_backup_is_advised_only_if_it_has_the_share() {
-        let file = |is_held| ShareFile { file: "coconut.pem".into(), is_held: Ok(is_held) };
+        let file = |is_held| ShareFile { file: "/coconut.pem".into(), is_held: Ok(is_held) };
         for has_copy in [false, true] {
             let [share, backup] = judge_share(file(false), Some(file(has_copy)), 3, true);
             assert_eq!(share.result, Verdict::Bad);

@@ -3,8 +3,10 @@
 use nym_api_requests::memory::DepositMemory;
 use stateright::{Model, Property};
 
+use super::{INTACT, poll, restored};
 use crate::memory::inheritance::{Presented, Witnesses, judge};
-use crate::storage::list_entry;
+use crate::memory::trust::{Event, Trust};
+use crate::storage::{StoredRequest, list_entry};
 
 const LIES: [DepositMemory; 5] = [
     DepositMemory::Unused,
@@ -22,12 +24,14 @@ struct Records {
     request: Option<Option<u8>>,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Signer {
     records: Records,
     /// As of the generation before. A newcomer's are those of the member that it has replaced.
     former: Records,
+    /// Under the keys in service, whether it has noticed or not.
     is_restored: bool,
+    trust: Trust,
     /// The requests for which the buyer has its share under the keys in service.
     signed: [bool; 2],
 }
@@ -54,6 +58,11 @@ enum Action {
         signer: usize,
         keeps_request: bool,
     },
+    /// A loss that it shows is stored at once. The model of payouts has the steps between.
+    Poll {
+        signer: usize,
+        answers: usize,
+    },
     Reshare {
         replaced: Option<usize>,
     },
@@ -75,8 +84,12 @@ struct Deposits {
 }
 
 impl Records {
+    fn stored(self) -> Option<StoredRequest> {
+        self.request.map(|request| StoredRequest { request: request.map(|request| [request; 32]), answer: None })
+    }
+
     fn entry(self) -> DepositMemory {
-        list_entry(self.is_covered, self.request.map(|request| request.map(|request| [request; 32])))
+        list_entry(self.is_covered, self.stored().map(|stored| stored.request))
     }
 }
 
@@ -85,12 +98,20 @@ impl Deposits {
         (2 * self.members).div_ceil(3)
     }
 
+    fn lies(&self) -> &'static [DepositMemory] {
+        if self.dishonest == 0 { &LIES[..1] } else { &LIES }
+    }
+
+    fn witnesses(&self) -> Witnesses {
+        Witnesses::of(self.members, self.threshold(), false)
+    }
+
     fn apply(&self, state: &mut State, action: Action) -> Option<()> {
         match action {
             Action::Sign { signer, request } => {
-                let Signer { records, signed, .. } = &mut state.honest[signer];
-                let is_free = records.is_covered && records.request.is_none_or(|held| held == Some(request));
-                (is_free && !(request == 0 && state.has_first_expired)).then_some(())?;
+                let Signer { records, signed, trust, .. } = &mut state.honest[signer];
+                let is_free = records.is_covered && records.stored().is_none_or(|stored| stored.admits([request; 32]));
+                (trust.is_confirmed() && is_free && !(request == 0 && state.has_first_expired)).then_some(())?;
                 (records.request, signed[usize::from(request)], state.was_requested[usize::from(request)]) =
                     (Some(Some(request)), true, true);
                 let shares = state.honest.iter().filter(|signer| signer.signed[usize::from(request)]).count();
@@ -104,39 +125,63 @@ impl Deposits {
             }
             Action::Restore { signer, keeps_request } => {
                 let signer = &mut state.honest[signer];
-                signer.records =
-                    Records { is_covered: false, request: signer.records.request.filter(|_| keeps_request) };
-                (signer.former, signer.is_restored) = (Records::default(), true);
+                // Until it notices, the backup passes for its latest records.
+                let backup = Records { is_covered: true, request: signer.records.request.filter(|_| keeps_request) };
+                *signer = Signer { records: backup, former: backup, is_restored: true, trust: restored(), ..*signer };
                 let count = |lacks: fn(&&Signer) -> bool| state.honest.iter().filter(lacks).count();
                 (count(|signer| signer.is_restored || !signer.former.is_covered) <= self.losses).then_some(())?;
             }
+            Action::Poll { signer, answers } => {
+                let unaware =
+                    self.dishonest + state.honest.iter().filter(|other| other.is_restored).count().saturating_sub(1);
+                let signer = &mut state.honest[signer];
+                signer.trust = poll(signer.trust, self.witnesses(), answers, unaware, 0);
+                if matches!(signer.trust, Trust::Outdated(_)) {
+                    signer.trust = signer.trust.next(Event::Stored(0));
+                    signer.records.is_covered = false;
+                    signer.former = Records::default();
+                }
+            }
             Action::Reshare { replaced } => {
-                state.was_rushed |=
-                    state.honest.iter().filter(|signer| !signer.records.is_covered).count() > self.losses;
+                replaced.is_none_or(|place| state.honest[place].trust.is_confirmed()).then_some(())?;
+                let lacking = state.honest.iter().filter(|signer| !signer.records.is_covered || signer.is_restored);
+                state.was_rushed |= lacking.count() > self.losses;
                 for (place, signer) in state.honest.iter_mut().enumerate() {
                     let request = signer.records.request.filter(|_| replaced != Some(place));
-                    *signer = Signer {
-                        records: Records { is_covered: false, request },
-                        former: signer.records,
-                        ..Signer::default()
+                    let records = Records { is_covered: false, request };
+                    *signer = if signer.trust.is_confirmed() {
+                        // The time of a loss does not matter for deposits under new keys.
+                        Signer {
+                            records,
+                            former: signer.records,
+                            is_restored: false,
+                            trust: INTACT,
+                            signed: [false; 2],
+                        }
+                    } else {
+                        Signer { signed: [false; 2], ..*signer }
                     };
                 }
             }
             Action::Inherit { signer, answering, is_reversed, lie, presented } => {
                 (!state.honest[signer].records.is_covered && !state.honest[signer].is_restored).then_some(())?;
-                let mut lists: Vec<_> = state.honest.iter().map(|signer| vec![signer.former.entry()]).collect();
+                let confirmed = state.honest.iter().filter(|signer| signer.trust.is_confirmed());
+                let mut lists: Vec<_> = confirmed.map(|signer| vec![signer.former.entry()]).collect();
                 if is_reversed {
                     lists.reverse();
                 }
                 lists.truncate(answering);
                 lists.extend(vec![vec![lie]; self.dishonest]);
+                // Any silent ones may have been removed, but beside a liar only as many as the threshold spares.
+                let removed = if self.dishonest == 0 { self.members } else { self.members - self.threshold() };
+                let unsure = self.witnesses().unsure_among(removed.min(self.members - lists.len()));
+                lists.resize(lists.len() + unsure, Vec::new());
                 if let Some(request) = presented {
                     (!(request == 0 && state.has_first_expired)).then_some(())?;
                     state.was_requested[usize::from(request)] = true;
                 }
                 let presented = presented.map(|request| Presented { deposit: 0, request: [request; 32] });
-                let inheritance =
-                    judge(&lists, 0, 1, Witnesses::of(self.members, self.threshold(), false), true, presented);
+                let inheritance = judge(&lists, 0, 1, self.witnesses(), true, presented);
                 let records = &mut state.honest[signer].records;
                 records.is_covered = inheritance.undecided.is_empty();
                 records.request =
@@ -156,6 +201,11 @@ impl Deposits {
                 );
             }
         });
+        for signer in 0..all {
+            if !state.honest[signer].trust.is_confirmed() {
+                self.apply(&mut state, Action::Poll { signer, answers: self.members - 1 });
+            }
+        }
         inherit(&mut state);
         self.apply(&mut state, Action::Reshare { replaced: None });
         inherit(&mut state);
@@ -169,7 +219,8 @@ impl Model for Deposits {
 
     fn init_states(&self) -> Vec<State> {
         let records = Records { is_covered: true, request: None };
-        let honest = vec![Signer { records, former: records, ..Signer::default() }; self.members - self.dishonest];
+        let signer = Signer { records, former: records, is_restored: false, trust: INTACT, signed: [false; 2] };
+        let honest = vec![signer; self.members - self.dishonest];
         vec![State {
             honest,
             books: [false; 2],
@@ -187,11 +238,18 @@ impl Model for Deposits {
             actions.extend([0, 1].map(|request| Action::Sign { signer, request }));
             actions.extend([false, true].map(|keeps_request| Action::Restore { signer, keeps_request }));
             actions.push(Action::Reshare { replaced: Some(signer) });
+            if !state.honest[signer].trust.is_confirmed() {
+                actions.extend((0..self.members).map(|answers| Action::Poll { signer, answers }));
+            }
+            if state.honest[signer].records.is_covered || state.honest[signer].is_restored {
+                continue;
+            }
             for answering in self.threshold() - self.dishonest - 1..=state.honest.len() {
-                for lie in LIES.into_iter().take(if self.dishonest == 0 { 1 } else { LIES.len() }) {
+                for &lie in self.lies() {
                     for presented in [None, Some(0), Some(1)] {
                         let inherit = |is_reversed| Action::Inherit { signer, answering, is_reversed, lie, presented };
-                        actions.extend([false, true].map(inherit));
+                        actions.push(inherit(false));
+                        actions.extend((answering < state.honest.len()).then(|| inherit(true)));
                     }
                 }
             }
@@ -211,7 +269,7 @@ impl Model for Deposits {
             Property::always("a deposit's only request is signed after the faults", |model: &Self, state: &State| {
                 state.was_requested[0]
                     || state.was_rushed
-                    || LIES.into_iter().all(|lie| model.recovers(state.clone(), lie))
+                    || model.lies().iter().all(|lie| model.recovers(state.clone(), *lie))
             }),
             Property::always("no honest signer takes an unused deposit for used", |_, state: &State| {
                 state.was_requested != [false; 2] || state.honest.iter().all(|signer| signer.records.request.is_none())

@@ -7,19 +7,20 @@ use std::time::Duration;
 
 use cosmwasm_std::coin;
 use nym_founding::{Finding, Verdict, addresses_of};
+use nym_governance::TOKEN;
 use nym_history::{LOWEST_STAKE_DAYS, LowestStakes, date_of};
 use nym_input::shell_word;
+use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_network::{ListedGateway, Network, variable};
 use nym_topology::internals::{
-    Floors, GroupStake, HopKind, HopReport, HopsReport, Service, StakedTopology, read_staked, report_hops,
+    Floors, GroupStake, HopKind, HopReport, HopsReport, Service, StakeTable, StakedTopology, read_staked, report_hops,
 };
 use nym_topology::{Follower, Node, NodeId, Settings, Sources};
-use nyxd_client::mixnet::Mixnet;
+use nyxd_client::Ledger;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use url::{Host, Url};
 
-use crate::mixnet::floors::{TOKEN, read_table};
 use crate::mixnet::realised::from_best_history;
 use crate::output::{for_people, table};
 use crate::session::connect;
@@ -55,11 +56,11 @@ pub(super) async fn check(network: &Network, file: Option<&Path>) -> (Vec<Row>, 
 }
 
 impl Row {
-    fn ok(check: &'static str, detail: String) -> Self {
+    pub(super) fn ok(check: &'static str, detail: String) -> Self {
         Self { check, verdict: Verdict::Ok, detail, figures: Map::new() }
     }
 
-    fn warning(check: &'static str, detail: String) -> Self {
+    pub(super) fn warning(check: &'static str, detail: String) -> Self {
         Self { verdict: Verdict::Warning, ..Self::ok(check, detail) }
     }
 
@@ -79,7 +80,7 @@ impl From<Finding> for Row {
 async fn read(network: &Network) -> Result<(Floors, StakedTopology), String> {
     let reading = async || -> Result<Option<StakedTopology>, Box<dyn std::error::Error>> {
         let address = addresses_of(network)?.remove("mixnet").ok_or("the network has no mixnet contract")?;
-        if read_table(&Mixnet::new(connect(network)?, address)).await?.is_none() {
+        if StakeTable::new(connect(network)?.stored(&address, STAKES_KEY).await?).is_none() {
             return Ok(None);
         }
         let sources = Sources::of(&network.details)?;

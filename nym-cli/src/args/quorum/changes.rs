@@ -2,18 +2,27 @@
 
 use std::time::Duration;
 
-use clap::builder::PossibleValuesParser;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand, ValueEnum};
 use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
+use cw_utils::Threshold;
 use futures::TryStreamExt;
+use nym_contracts_common::Percent;
 use nym_founding::internals::{advice, duration, longest_epoch, share};
-use nym_founding::{Addresses, CONTRACTS, addresses_of, migrate_message, objection_to_threshold};
+use nym_founding::{Addresses, addresses_of, migrate_message, objection_to_threshold};
+use nym_governance::{ContractKind, Message, Scheduled};
+use nym_mixnet_contract::msg::{self as mixnet, StakeMsg};
+use nym_mixnet_contract::types::{
+    ContractStateParamsUpdate, IntervalRewardingParamsUpdate, OperatorsParamsUpdate, RewardedSetParams,
+};
+use nym_multisig_contract::msg::AnyExecuteMsg as MultisigMsg;
+use nyxd_client::dkg::contract::msg::ExecuteMsg as DkgMsg;
 use nyxd_client::dkg::contract::types::EpochState;
+use nyxd_client::ecash::contract::msg::{self as ecash, PayoutMsg, SharedKeyMsg};
+use nyxd_client::group::contract::msg as group;
 use nyxd_client::{AccountId, Code, Config, QueryClient, QuorumContracts};
-use serde_json::{Value, json};
 use url::Url;
 
-use super::effects::Scheduled;
 use super::governance::governance_key;
 use crate::args::network::Contracts;
 use crate::output::progress;
@@ -96,7 +105,7 @@ pub(in crate::args) enum Change {
     Migrate {
         /// The contract
         #[arg(value_parser = contract_names())]
-        contract: String,
+        contract: ContractKind,
         /// Code that is uploaded already
         #[arg(long, value_name = "ID", conflicts_with = "contracts")]
         code_id: Option<u64>,
@@ -141,13 +150,13 @@ pub(in crate::args) enum Change {
     AcceptAdmin {
         /// The contracts
         #[arg(required = true, value_parser = contract_names())]
-        contracts: Vec<String>,
+        contracts: Vec<ContractKind>,
     },
     /// Propose to offer a contract's administration to an account; nothing changes until that accepts
     OfferAdmin {
         /// The contract
         #[arg(value_parser = contract_names())]
-        contract: String,
+        contract: ContractKind,
         /// The account; omit to withdraw the offer
         address: Option<String>,
     },
@@ -167,7 +176,7 @@ pub(in crate::args) enum Change {
     Message {
         /// The contract
         #[arg(value_parser = contract_names())]
-        contract: String,
+        contract: ContractKind,
         /// JSON, or @FILE
         message: String,
     },
@@ -177,7 +186,7 @@ pub(in crate::args) enum Change {
 pub(in crate::args) enum Ceremony {
     /// New shares of the same key, for today's members
     Reshare,
-    /// A new key
+    /// A new key, in place of any ceremony that is running
     NewKey,
     /// End the running ceremony
     Cancel,
@@ -234,8 +243,9 @@ pub(in crate::args) struct Parameters {
     emission: Option<Decimal>,
 }
 
-fn contract_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(CONTRACTS.iter().map(|contract| contract.name))
+fn contract_names() -> impl TypedValueParser<Value = ContractKind> {
+    let names = PossibleValuesParser::new(ContractKind::ALL.map(ContractKind::name));
+    names.try_map(|name| ContractKind::named(&name).ok_or("there is no such contract"))
 }
 
 type Messages = Result<Vec<CosmosMsg>, CliError>;
@@ -252,7 +262,7 @@ impl Change {
         let (network, chain) = (session.network()?, session.queries()?);
         let quorum = QuorumContracts::of(&network, chain.clone())?;
         let builder = Builder { session, chain, quorum, addresses: addresses_of(&network)? };
-        let one = |contract: &str, message: Value| Ok(vec![builder.execute(contract, &message)?]);
+        let one = |message: Message| Ok(vec![builder.execute(message)?]);
         let account = |address: &str| session.address_or_own(Some(address));
         match self {
             Self::AddMember { address, governance_key } => {
@@ -268,18 +278,19 @@ impl Change {
                 Ok(vec![builder.key_of(&member, &key, None).await?])
             }
             Self::PausePayouts { duration } => {
-                one("ecash", json!({"pause_payouts": {"duration_secs": duration.as_secs()}}))
+                one(PayoutMsg::PausePayouts { duration_secs: duration.as_secs() }.into())
             }
-            Self::RevokeKey { epoch } => one("dkg", json!({"end_key_generation": {"epoch_id": epoch}})),
+            Self::RevokeKey { epoch } => one(DkgMsg::EndKeyGeneration { epoch_id: epoch }.into()),
             Self::Endpoints { urls } => {
                 builder.try_endpoints(&urls).await?;
-                one("multisig", json!({"set_rpc_endpoints": {"urls": urls}}))
+                one(MultisigMsg::SetRpcEndpoints { urls: urls.into_iter().map(String::from).collect() }.into())
             }
             Self::Threshold { share } => {
                 if let Some(reason) = objection_to_threshold(share, builder.quorum.group.total_weight().await?) {
                     return Err(CliError::value("the threshold", share, reason));
                 }
-                one("multisig", json!({"update_rules": {"threshold": {"absolute_percentage": {"percentage": share}}}}))
+                let threshold = Some(Threshold::AbsolutePercentage { percentage: share });
+                one(MultisigMsg::UpdateRules { voting_period_secs: None, delay_secs: None, threshold }.into())
             }
             Self::Periods { voting_period, delay } => {
                 let least = longest_epoch(&session.mixnet()?).await?.saturating_mul(2);
@@ -288,32 +299,24 @@ impl Change {
                         format!("stakers need two epochs to leave, which is {}", humantime::format_duration(least));
                     return Err(CliError::value("the delay", humantime::format_duration(delay), reason));
                 }
-                let [voting, delay] = [voting_period, delay].map(|period| period.map(|period| period.as_secs()));
-                one("multisig", json!({"update_rules": {"voting_period_secs": voting, "delay_secs": delay}}))
+                let [voting_period_secs, delay_secs] =
+                    [voting_period, delay].map(|period| period.map(|period| period.as_secs()));
+                one(MultisigMsg::UpdateRules { voting_period_secs, delay_secs, threshold: None }.into())
             }
-            Self::Ceremony { kind } => {
-                let is_first = builder.quorum.dkg.current_epoch().await?.state == EpochState::WaitingInitialisation;
-                let name = match kind {
-                    Ceremony::Cancel => "cancel_ceremony",
-                    _ if is_first => "initiate_dkg",
-                    Ceremony::Reshare => "trigger_resharing",
-                    Ceremony::NewKey => "trigger_reset",
-                };
-                one("dkg", json!({name: {}}))
-            }
-            Self::Migrate { contract, code_id, contracts } => builder.migration(&contract, code_id, contracts).await,
+            Self::Ceremony { kind } => builder.ceremony(kind).await,
+            Self::Migrate { contract, code_id, contracts } => builder.migration(contract, code_id, contracts).await,
             Self::Price { amount } => {
-                one("ecash", json!({"update_default_deposit_value": {"new_deposit": session.coin(&amount)?}}))
+                one(ecash::ExecuteMsg::UpdateDefaultDepositValue { new_deposit: session.coin(&amount)? }.into())
             }
             Self::Payouts { to } => {
-                let mixnet = matches!(to, Payees::Bonded).then(|| builder.address("mixnet")).transpose()?;
-                one("ecash", json!({"restrict_payouts": {"mixnet_contract": mixnet}}))
+                let mixnet = matches!(to, Payees::Bonded).then(|| builder.address(ContractKind::Mixnet)).transpose()?;
+                one(PayoutMsg::RestrictPayouts { mixnet_contract: mixnet.map(ToString::to_string) }.into())
             }
             Self::SharedKey => {
                 if builder.quorum.ecash.is_shared_key_adopted().await? {
                     return Err(CliError::Refused("the shared key is already adopted".to_owned()));
                 }
-                one("ecash", json!({"adopt_shared_key": {}}))
+                one(SharedKeyMsg::AdoptSharedKey {}.into())
             }
             Self::Places(Places { entry_gateways, exit_gateways, mixnodes, standby, immediately }) => {
                 let mixnet = session.mixnet()?;
@@ -322,53 +325,60 @@ impl Change {
                 } else {
                     Scheduled::read(&mixnet).await?.places()
                 };
-                let places = json!({"rewarded_set_params": {
-                    "entry_gateways": entry_gateways.unwrap_or(now.entry_gateways),
-                    "exit_gateways": exit_gateways.unwrap_or(now.exit_gateways),
-                    "mixnodes": mixnodes.unwrap_or(now.mixnodes),
-                    "standby": standby.unwrap_or(now.standby),
-                }});
-                one(
-                    "mixnet",
-                    json!({"update_rewarding_params": {"updated_params": places, "force_immediately": immediately}}),
-                )
+                let rewarded_set_params = Some(RewardedSetParams {
+                    entry_gateways: entry_gateways.unwrap_or(now.entry_gateways),
+                    exit_gateways: exit_gateways.unwrap_or(now.exit_gateways),
+                    mixnodes: mixnodes.unwrap_or(now.mixnodes),
+                    standby: standby.unwrap_or(now.standby),
+                });
+                let updated_params = IntervalRewardingParamsUpdate { rewarded_set_params, ..Default::default() };
+                one(mixnet::ExecuteMsg::UpdateRewardingParams { updated_params, force_immediately: immediately }.into())
             }
             Self::Floors { layer, entry, exit } => {
-                let units = |amount: Amount| session.stake(&amount).map(|units| units.to_string());
-                let floors = json!({"layer": units(layer)?, "entry": units(entry)?, "exit": units(exit)?});
-                one("mixnet", json!({"update_stake_floors": floors}))
+                let units = |amount: Amount| session.stake(&amount).map(cosmwasm_std::Uint128::new);
+                one(StakeMsg::UpdateStakeFloors { layer: units(layer)?, entry: units(entry)?, exit: units(exit)? }
+                    .into())
             }
             Self::NodeVersion { version } => {
-                one("mixnet", json!({"update_current_nym_node_semver": {"current_version": version.to_string()}}))
+                one(mixnet::ExecuteMsg::UpdateCurrentNymNodeSemver { current_version: version.to_string() }.into())
             }
             Self::Parameters(parameters) => builder.parameters(parameters).await,
             Self::AcceptAdmin { contracts } => {
-                contracts.iter().map(|contract| builder.execute(contract, &json!({"accept_admin": {}}))).collect()
+                let accept = |contract| builder.execute(Message::accept_admin(contract).ok_or_else(no_admin)?);
+                contracts.into_iter().map(accept).collect()
             }
             Self::OfferAdmin { contract, address } => {
-                one(&contract, json!({"offer_admin": {"admin": address.as_deref().map(account).transpose()?}}))
+                let admin = address.as_deref().map(account).transpose()?;
+                one(Message::offer_admin(contract, admin.as_ref()).ok_or_else(no_admin)?)
             }
             Self::Send { address, amount } => Ok(vec![
                 BankMsg::Send { to_address: account(&address)?.to_string(), amount: vec![session.coin(&amount)?] }
                     .into(),
             ]),
-            Self::Cancel { proposal } => one("multisig", json!({"cancel": {"proposal_id": proposal}})),
-            Self::Message { contract, message } => Ok(vec![builder.execute(&contract, &message::read(&message)?)?]),
+            Self::Cancel { proposal } => one(MultisigMsg::Cancel { proposal_id: proposal }.into()),
+            Self::Message { contract, message } => {
+                let msg = Binary::from(message::read(&message)?.get().as_bytes());
+                let contract_addr = builder.address(contract)?.to_string();
+                Ok(vec![WasmMsg::Execute { contract_addr, msg, funds: vec![] }.into()])
+            }
         }
     }
 }
 
+fn no_admin() -> CliError {
+    CliError::Refused("the multisig has no admin besides its wasm admin".to_owned())
+}
+
 impl Builder<'_> {
-    fn address(&self, contract: &str) -> Result<&AccountId, CliError> {
+    fn address(&self, contract: ContractKind) -> Result<&AccountId, CliError> {
         self.addresses
-            .get(contract)
+            .get(contract.name())
             .ok_or_else(|| CliError::value("the contract", contract, "the env file has no address for it"))
     }
 
-    fn execute(&self, contract: &str, message: &impl ToString) -> Result<CosmosMsg, CliError> {
-        let (contract_addr, msg) =
-            (self.address(contract)?.to_string(), Binary::from(message.to_string().into_bytes()));
-        Ok(WasmMsg::Execute { contract_addr, msg, funds: vec![] }.into())
+    fn execute(&self, message: impl Into<Message>) -> Result<CosmosMsg, CliError> {
+        let message = message.into();
+        Ok(message.proposed(self.address(message.contract())?))
     }
 
     /// Only the proposer contacts them, so that a proposal does not learn the addresses of those who read it.
@@ -402,7 +412,7 @@ impl Builder<'_> {
         {
             return Err(CliError::value("the key", key, format!("it is that of the member {owner}")));
         }
-        self.execute("multisig", &json!({"set_governance_key": {"member": member, "key": key}}))
+        self.execute(MultisigMsg::SetGovernanceKey { member: member.to_string(), key: Some(key.to_string()) })
     }
 
     async fn members(&self, leaving: Option<AccountId>, joining: Option<AccountId>, key: Option<String>) -> Messages {
@@ -425,37 +435,51 @@ impl Builder<'_> {
                 ));
             }
         }
-        let add: Vec<_> = joining.iter().map(|address| json!({"addr": address, "weight": 1})).collect();
-        let mut messages =
-            vec![self.execute("group", &json!({"update_members": {"remove": leaving.as_slice(), "add": add}}))?];
-        match joining.zip(key.as_deref()) {
-            Some((member, key)) => messages.push(self.key_of(&member, key, leaving.as_ref()).await?),
-            None if !add.is_empty() => {
+        let add = joining.iter().map(|address| cw4::Member { addr: address.to_string(), weight: 1 }).collect();
+        let remove = leaving.iter().map(ToString::to_string).collect();
+        let mut messages = vec![self.execute(group::ExecuteMsg::UpdateMembers { remove, add })?];
+        match joining.as_ref().zip(key.as_deref()) {
+            Some((member, key)) => messages.push(self.key_of(member, key, leaving.as_ref()).await?),
+            None if joining.is_some() => {
                 progress("note: without --governance-key, the key on the new member's server will govern")
             }
             None => {}
         }
         let keys = dkg.key_generations().await?;
         if keys.in_service.is_some() && keys.ceremony.is_none() {
-            messages.push(self.execute("dkg", &json!({"trigger_resharing": {}}))?);
+            messages.push(self.execute(DkgMsg::TriggerResharing {})?);
         } else {
             progress("note: the key cannot be reshared now; afterwards run `nym-cli quorum propose ceremony`");
         }
         Ok(messages)
     }
 
-    async fn migration(&self, name: &str, code_id: Option<u64>, folder: Contracts) -> Messages {
-        let address = self.address(name)?;
+    async fn ceremony(&self, kind: Ceremony) -> Messages {
+        let is_first = self.quorum.dkg.current_epoch().await?.state == EpochState::WaitingInitialisation;
+        let keys = self.quorum.dkg.key_generations().await?;
+        let is_busy = keys.in_service.is_some() && (keys.ceremony.is_some() || keys.retry.is_some());
+        let messages = match kind {
+            Ceremony::Cancel => vec![DkgMsg::CancelCeremony {}],
+            _ if is_first => vec![DkgMsg::InitiateDkg {}],
+            Ceremony::Reshare => vec![DkgMsg::TriggerResharing {}],
+            // The contract begins no ceremony during another, and each change of members begins one.
+            Ceremony::NewKey if is_busy => vec![DkgMsg::CancelCeremony {}, DkgMsg::TriggerReset {}],
+            Ceremony::NewKey => vec![DkgMsg::TriggerReset {}],
+        };
+        messages.into_iter().map(|message| self.execute(message)).collect()
+    }
+
+    async fn migration(&self, kind: ContractKind, code_id: Option<u64>, folder: Contracts) -> Messages {
+        let address = self.address(kind)?;
         let current = self.chain.contract_info(address).await?;
         // Before the upload, which costs a fee.
-        if current.admin.as_ref() != Some(self.address("multisig")?) {
-            return Err(CliError::Refused(format!("the multisig is not the wasm admin of the {name} contract")));
+        if current.admin.as_ref() != Some(self.address(ContractKind::Multisig)?) {
+            return Err(CliError::Refused(format!("the multisig is not the wasm admin of the {kind} contract")));
         }
         let new_code_id = match code_id {
             Some(code_id) => code_id,
             None => {
-                let contract =
-                    CONTRACTS.iter().find(|contract| contract.name == name).expect("clap has checked the name");
+                let contract = kind.contract();
                 let (wasm, stored) = (folder.read(contract)?, self.chain.codes().try_collect::<Vec<Code>>().await?);
                 match stored.iter().find(|code| code.checksum == wasm.checksum) {
                     Some(code) => code.id,
@@ -474,43 +498,53 @@ impl Builder<'_> {
             }
         };
         // Only a migration links these two to other contracts, so theirs can be useful with the same code.
-        if !["mixnet", "multisig"].contains(&name) && current.code_id == new_code_id {
-            return Err(CliError::Refused(format!("the {name} contract runs this code already")));
+        if !matches!(kind, ContractKind::Mixnet | ContractKind::Multisig) && current.code_id == new_code_id {
+            return Err(CliError::Refused(format!("the {kind} contract runs this code already")));
         }
-        let msg = Binary::from(migrate_message(name, &self.addresses).to_string().into_bytes());
+        let msg = Binary::from(migrate_message(kind.name(), &self.addresses).to_string().into_bytes());
         Ok(vec![WasmMsg::Migrate { contract_addr: address.to_string(), new_code_id, msg }.into()])
     }
 
     async fn parameters(&self, given: Parameters) -> Messages {
         let (session, mut messages) = (self.session, Vec::new());
         if let Some(epoch) = given.epoch {
-            let epochs = Scheduled::read(&session.mixnet()?).await?.epochs_in_interval();
-            let config = json!({"epochs_in_interval": epochs, "epoch_duration_secs": epoch.as_secs(), "force_immediately": false});
-            messages.push(json!({"update_interval_config": config}));
+            let epochs_in_interval = Scheduled::read(&session.mixnet()?).await?.epochs_in_interval();
+            messages.push(mixnet::ExecuteMsg::UpdateIntervalConfig {
+                epochs_in_interval,
+                epoch_duration_secs: epoch.as_secs(),
+                force_immediately: false,
+            });
         }
-        messages.extend(given.key_validity.map(|epochs| json!({"update_key_validity": {"epochs": epochs}})));
+        messages.extend(given.key_validity.map(|epochs| mixnet::ExecuteMsg::UpdateKeyValidity { epochs }));
         if let Some(pledge) = &given.minimum_pledge {
-            let update = json!({"operators_params": {"minimum_pledge": session.coin(pledge)?}});
-            messages.push(json!({"update_contract_state_params": {"update": update}}));
+            let operators_params =
+                Some(OperatorsParamsUpdate { minimum_pledge: Some(session.coin(pledge)?), ..Default::default() });
+            let update = ContractStateParamsUpdate { operators_params, ..Default::default() };
+            messages.push(mixnet::ExecuteMsg::UpdateContractStateParams { update });
         }
         if let Some(pool) = &given.reward_pool {
             let missing = session.stake(pool)?.saturating_sub(session.mixnet()?.solvency().await?.available());
             if missing > 0 {
-                let (denom, contract) = (self.chain.mix_denom(), self.address("mixnet")?);
+                let (denom, contract) = (self.chain.mix_denom(), self.address(ContractKind::Mixnet)?);
                 return Err(CliError::Refused(format!(
                     "this pool is not funded: first send {missing}{denom} to {contract}"
                 )));
             }
         }
-        let units = |amount: Option<Amount>| {
-            amount.map(|amount| session.stake(&amount).map(|units| units.to_string())).transpose()
+        let units = |amount: Amount| {
+            let units = session.stake(&amount)?;
+            Decimal::from_atomics(units, 0).map_err(|_| CliError::value("the amount", units, "it is too large"))
         };
-        let (pool, supply) = (units(given.reward_pool)?, units(given.staking_supply)?);
-        if pool.is_some() || supply.is_some() || given.emission.is_some() {
-            let update =
-                json!({"reward_pool": pool, "staking_supply": supply, "interval_pool_emission": given.emission});
-            messages.push(json!({"update_rewarding_params": {"updated_params": update, "force_immediately": false}}));
+        let percent = |share| Percent::new(share).map_err(|reason| CliError::value("the emission", share, reason));
+        let updated_params = IntervalRewardingParamsUpdate {
+            reward_pool: given.reward_pool.map(units).transpose()?,
+            staking_supply: given.staking_supply.map(units).transpose()?,
+            interval_pool_emission: given.emission.map(percent).transpose()?,
+            ..Default::default()
+        };
+        if updated_params != IntervalRewardingParamsUpdate::default() {
+            messages.push(mixnet::ExecuteMsg::UpdateRewardingParams { updated_params, force_immediately: false });
         }
-        messages.iter().map(|message| self.execute("mixnet", message)).collect()
+        messages.into_iter().map(|message| self.execute(message)).collect()
     }
 }

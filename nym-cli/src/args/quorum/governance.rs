@@ -1,11 +1,8 @@
-//! Making and listing governance proposals.
+//! Making governance proposals.
 
 use cosmwasm_std::{BankMsg, CosmosMsg, WasmMsg};
-use cw_utils::Expiration;
-use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
-use nym_contracts_common::quorum::is_alive;
+use nym_governance::{Governance, standing, with_dates};
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
-use nyxd_client::multisig::contract::state::{Rules, Schedule};
 use nyxd_client::multisig::{Multisig, Proposal};
 use nyxd_client::{
     AccountId, Any, ClientError, QueryClient, QuorumContracts, SigningClient, bank_send, execute_contract, migrate,
@@ -14,8 +11,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
 use super::changes::{ACCOUNT_BYTES, Change};
-use super::effects::Effects;
-use super::explanation::{actions, standing, stored_code};
+use super::{governance_of, refusals};
 use crate::args::Ran;
 use crate::invocation::Mode;
 use crate::keys::address_or_key;
@@ -28,15 +24,16 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
     member_of(&multisig).await?;
     let is_raw = matches!(change, Change::Message { .. });
     let messages = change.messages(session).await?;
-    simulate(session, multisig.address(), &messages).await?;
-    let effects = Effects::of(session, &messages).await?;
+    let governance = governance_of(session)?;
+    simulate(session, &governance, multisig.address(), &messages).await?;
+    let effects = governance.effects(&messages, super::decode_stakes).await?;
     if let Some(harm) = effects.harms.first().filter(|_| !is_raw) {
         return Err(CliError::Refused(format!("{harm}; if that is intended, use `quorum propose message`")));
     }
     // Before it is sent, so that a dry run shows them too.
     effects.lines().iter().for_each(|line| progress(line));
-    warn_of_rivals(session, &messages).await?;
-    let actions = actions(session, &messages).await?;
+    warn_of_rivals(session, &governance, &messages).await?;
+    let actions = governance.actions(&messages).await?;
     let (id, sent) = multisig.propose_governance(reason, messages).await?;
 
     let read = async {
@@ -92,7 +89,12 @@ async fn member_of(multisig: &Multisig<SigningClient>) -> Result<AccountId, CliE
 }
 
 /// Runs the messages in the multisig's name, so that a mistake shows now and not after the vote and the delay.
-async fn simulate(session: &Session, multisig: &AccountId, messages: &[CosmosMsg]) -> Result<(), CliError> {
+async fn simulate(
+    session: &Session,
+    governance: &Governance,
+    multisig: &AccountId,
+    messages: &[CosmosMsg],
+) -> Result<(), CliError> {
     let chain = session.queries()?;
     let json = |bytes: &[u8]| {
         serde_json::from_slice::<Box<RawValue>>(bytes).map_err(|reason| CliError::value("the message", "", reason))
@@ -113,59 +115,27 @@ async fn simulate(session: &Session, multisig: &AccountId, messages: &[CosmosMsg
         });
     }
     sent.push(execute_contract(multisig, multisig, &AnyExecuteMsg::EnsureGovernable {}, &[])?);
-    let Err(error) = SigningClient::previewing(chain, multisig.clone(), None, drop)?.simulate(sent, "").await else {
+    let Err(error) = SigningClient::previewing(chain.clone(), multisig.clone(), None, drop)?.simulate(sent, "").await
+    else {
         return Ok(());
     };
-    Err(match error.chain_failure() {
-        Some(failure) => {
-            let words = failure.contract_words().unwrap_or_else(|| crate::error::unwrapped(&failure.log));
-            CliError::Refused(format!("the multisig could not execute this proposal now: {words}"))
-        }
-        None => error.into(),
-    })
-}
-
-/// Every governance proposal that is open or can still be executed at the chain's time `now`, and the latest `finished` others.
-async fn read(session: &Session, now: u64, mut finished: usize) -> Result<Vec<(Proposal, Schedule, bool)>, CliError> {
-    let multisig = QuorumContracts::of(&session.network()?, session.queries()?)?.multisig;
-    let mut found = Vec::new();
-    let mut next = multisig.last_governance_proposal().await?;
-    while let Some(id) = next {
-        let (proposal, Some(schedule)) = (multisig.proposal(id).await?, multisig.schedule(id).await?) else { break };
-        let is_pending = is_alive(proposal.status) && schedule.window().is_none_or(|(_, until)| now <= until);
-        // An earlier one may have had the longest voting period, and the longest delay after it.
-        let is_old = matches!(proposal.expires, Expiration::AtTime(end)
-            if end.seconds() + 2 * Rules::LONGEST_SECS + ADMIN_ACTION_SECS < now);
-        next = schedule.previous.filter(|previous| *previous < id && (finished > 0 || !is_old));
-        if is_pending || finished > 0 {
-            finished -= usize::from(!is_pending);
-            found.push((proposal, schedule, is_pending));
-        }
+    let Some(failure) = error.chain_failure() else { return Err(error.into()) };
+    let mut words = with_dates(failure.contract_words().unwrap_or_else(|| crate::error::unwrapped(&failure.log)));
+    let index = failure.log.split_once("message index: ").and_then(|(_, rest)| rest.split_once(':')?.0.parse().ok());
+    if refusals::is_about_sender(&error)
+        && let Some(CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, .. })) =
+            index.and_then(|index: usize| messages.get(index))
+        && let Some(kind) = governance.kind_of(contract_addr)
+        && let Some(advice) =
+            refusals::on_admin(&chain, (kind, &chain.address(contract_addr)?), multisig, Some(multisig)).await
+    {
+        words = format!("{words}: {advice}");
     }
-    Ok(found)
-}
-
-/// No number of later proposals hides one that is pending.
-pub(super) async fn list(session: &Session, finished: usize) -> Ran {
-    let (mut found, mut lines) = (Vec::<Value>::new(), Vec::new());
-    let now = session.queries()?.latest_block().await?.time;
-    for (proposal, schedule, is_pending) in read(session, now, finished).await? {
-        let actions = actions(session, &proposal.msgs).await?;
-        lines.push(format!(
-            "proposal {}: {}\n  {}",
-            proposal.id,
-            standing(&proposal, Some(&schedule), now),
-            actions.join("\n  ")
-        ));
-        let mut entry = json!(proposal);
-        (entry["actions"], entry["schedule"], entry["pending"]) = (actions.into(), json!(schedule), is_pending.into());
-        found.push(entry);
-    }
-    Output::list(&found, if lines.is_empty() { "No governance proposals".to_owned() } else { lines.join("\n") })
+    Err(CliError::Refused(format!("the multisig could not execute this proposal now: {words}")))
 }
 
 /// Anybody can execute what has passed, in any order, so a correction has to cancel what it corrects.
-async fn warn_of_rivals(session: &Session, messages: &[CosmosMsg]) -> Result<(), CliError> {
+async fn warn_of_rivals(session: &Session, governance: &Governance, messages: &[CosmosMsg]) -> Result<(), CliError> {
     let subject = |message: &CosmosMsg| match message {
         CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, .. }) => {
             let name =
@@ -178,7 +148,7 @@ async fn warn_of_rivals(session: &Session, messages: &[CosmosMsg]) -> Result<(),
     };
     let subjects: Vec<_> = messages.iter().filter_map(subject).collect();
     let now = session.queries()?.latest_block().await?.time;
-    for (Proposal { id, msgs, .. }, ..) in read(session, now, 0).await? {
+    for (Proposal { id, msgs, .. }, ..) in governance.proposals(now, 0).await? {
         if msgs.iter().filter_map(subject).any(|other| subjects.contains(&other)) {
             say(&format!(
                 "warning: proposal {id} is about the same and can still take effect; to withdraw it: nym-cli quorum propose \
@@ -190,10 +160,10 @@ async fn warn_of_rivals(session: &Session, messages: &[CosmosMsg]) -> Result<(),
 }
 
 /// Whoever uploads next would choose the code.
-pub(super) async fn require_code(session: &Session, messages: &[CosmosMsg]) -> Result<(), CliError> {
+pub(super) async fn require_code(governance: &Governance, messages: &[CosmosMsg]) -> Result<(), CliError> {
     for message in messages {
         if let CosmosMsg::Wasm(WasmMsg::Migrate { new_code_id, .. }) = message
-            && stored_code(&session.queries()?, *new_code_id).await?.is_none()
+            && !governance.has_code(*new_code_id).await?
         {
             return Err(CliError::Refused(format!("it migrates to code {new_code_id}, which does not exist yet")));
         }

@@ -1,5 +1,7 @@
 //! The days of a statement, in the user's time zone.
 
+use jiff::Timestamp;
+use jiff::tz::{Offset, TimeZone, TimeZoneDatabase};
 use nym_history::{Movement, Statement, date_of};
 use nym_io::clock::SECONDS_PER_DAY;
 use serde::{Serialize, Serializer};
@@ -18,32 +20,37 @@ pub(super) struct Span {
     pub(super) to: i64,
 }
 
-/// The first and the last date as [`nym_history::parse_date`] returns them, and the zone's seconds east of UTC.
-#[derive(Clone, Copy, Debug)]
+/// The first and the last date as [`nym_history::parse_date`] returns them, and their zone.
+#[derive(Clone, Debug)]
 pub(super) struct Days {
     pub(super) since: Option<i64>,
     pub(super) until: Option<i64>,
-    pub(super) offset: i64,
+    pub(super) zone: TimeZone,
 }
 
 pub(super) fn day_of(time: i64) -> i64 {
     time.saturating_sub(time.rem_euclid(DAY))
 }
 
-/// Reads `+13:00`, `-5` or `UTC` as seconds east of UTC.
-pub(super) fn parse_offset(text: &str) -> Result<i64, &'static str> {
-    let read = || {
-        let text = text.strip_prefix("UTC").unwrap_or(text);
-        if text.is_empty() {
-            return Some(0);
-        }
-        let (sign, rest) =
-            text.strip_prefix('+').map(|rest| (1, rest)).or(text.strip_prefix('-').map(|rest| (-1, rest)))?;
-        let (hours, minutes) = rest.split_once(':').unwrap_or((rest, "0"));
-        let (hours, minutes) = (i64::from(hours.parse::<u8>().ok()?), i64::from(minutes.parse::<u8>().ok()?));
-        (hours <= 14 && minutes < 60).then_some(sign * (hours * 3600 + minutes * 60))
-    };
-    read().ok_or("write the zone's offset from UTC on the first day, like +01:00 or -05:00")
+/// Reads a name like `Europe/Berlin`, or an offset. The system's database comes first, since it gets updates.
+pub(super) fn parse_zone(text: &str) -> Result<TimeZone, &'static str> {
+    // Some systems leave out former names like `Asia/Calcutta`, which browsers still report.
+    let named = || jiff::tz::db().get(text).or_else(|_| TimeZoneDatabase::bundled().get(text)).ok();
+    let zone = parse_offset(text).map(TimeZone::fixed).or_else(named).filter(|zone| !zone.is_unknown());
+    zone.ok_or("write a zone's name like Europe/Berlin or America/New_York, or an offset from UTC like +01:00")
+}
+
+/// Reads `+13:00`, `-5` or `UTC`.
+fn parse_offset(text: &str) -> Option<Offset> {
+    let text = text.strip_prefix("UTC").unwrap_or(text);
+    if text.is_empty() {
+        return Some(Offset::UTC);
+    }
+    let (sign, rest) =
+        text.strip_prefix('+').map(|rest| (1, rest)).or(text.strip_prefix('-').map(|rest| (-1, rest)))?;
+    let (hours, minutes) = rest.split_once(':').unwrap_or((rest, "0"));
+    let (hours, minutes) = (i32::from(hours.parse::<u8>().ok()?), i32::from(minutes.parse::<u8>().ok()?));
+    Offset::from_seconds(sign * (hours * 3600 + minutes * 60)).ok().filter(|_| hours <= 14 && minutes < 60)
 }
 
 impl Span {
@@ -62,15 +69,17 @@ impl Span {
 
 impl Days {
     /// The time that the rows depend on. Earnings are known only by UTC day, so it covers the dates in both zones.
-    pub(super) fn span(self) -> Span {
-        Span { from: self.in_zone(self.offset.max(0)).from, to: self.in_zone(self.offset.min(0)).to }
+    pub(super) fn span(&self) -> Span {
+        let (local, utc) = (self.in_zone(&self.zone), self.in_zone(&TimeZone::UTC));
+        Span { from: local.from.min(utc.from), to: local.to.max(utc.to) }
     }
 
     /// Reduces a statement of whole UTC days to these days. Earnings belong to their UTC date in every zone.
-    pub(super) fn cut(self, statement: &mut Statement) {
+    pub(super) fn cut(&self, statement: &mut Statement) {
+        let (local, utc) = (self.in_zone(&self.zone), self.in_zone(&TimeZone::UTC));
         let mut opening = statement.opening;
         statement.rows.retain(|row| {
-            let Span { from, to } = self.in_zone(if row.kind.is_earning() { 0 } else { self.offset });
+            let Span { from, to } = if row.kind.is_earning() { utc } else { local };
             if row.time < from {
                 opening = opening + row.change;
             }
@@ -79,7 +88,7 @@ impl Days {
         statement.opening = opening;
         statement.closing = statement.rows.iter().fold(opening, |sum, row| sum + row.change);
         // The server's dates are in UTC, and the history's first or last block may have another date in this zone.
-        let local_date = |time: i64| date_of(time.saturating_add(self.offset).clamp(0, MAX_TIME));
+        let local_date = |time: i64| date_of(time.saturating_add(offset_at(&self.zone, time)).clamp(0, MAX_TIME));
         statement.since = local_date(statement.coverage.first_time).min(statement.since.clone());
         statement.until = local_date(statement.coverage.time).max(statement.until.clone());
         if let Some(since) = self.since.map(date_of).filter(|since| *since > statement.since) {
@@ -91,9 +100,9 @@ impl Days {
     }
 
     /// Explains the totals of a statement that was cut at one time for earnings and at another for payouts.
-    pub(super) fn note(self, statement: &Statement) -> Option<&'static str> {
+    pub(super) fn note(&self, statement: &Statement) -> Option<&'static str> {
         let has_rewards = statement.opening.rewards != 0 || statement.rows.iter().any(|row| row.change.rewards != 0);
-        (self.offset != 0 && self.since.or(self.until).is_some() && has_rewards).then_some(
+        (self.in_zone(&self.zone) != self.in_zone(&TimeZone::UTC) && has_rewards).then_some(
             "unpaid rewards and the total count earnings by UTC date and payouts by local date, so they are not those of one \
              moment. Unpaid rewards are negative if a payout includes earnings of the next UTC date, which the following \
              days' statement counts. Omit --time-zone for the totals at midnight UTC",
@@ -101,9 +110,9 @@ impl Days {
     }
 
     /// A row's time in RFC 3339. Outside UTC, earnings have only their date.
-    pub(super) fn time_of(self, row: &Movement) -> String {
-        match self.offset {
-            0 => moment(row.time),
+    pub(super) fn time_of(&self, row: &Movement) -> String {
+        match offset_at(&self.zone, row.time) {
+            _ if self.zone.to_fixed_offset().is_ok_and(Offset::is_zero) => moment(row.time),
             _ if row.kind.is_earning() => date_of(row.time),
             offset => {
                 let (sign, minutes) = (if offset < 0 { '-' } else { '+' }, offset.abs() / 60);
@@ -113,12 +122,25 @@ impl Days {
         }
     }
 
-    fn in_zone(self, offset: i64) -> Span {
+    /// It ends where the next day starts, so adjacent periods neither overlap nor leave a gap.
+    fn in_zone(&self, zone: &TimeZone) -> Span {
         Span {
-            from: self.since.map_or(i64::MIN, |day| day - offset),
-            to: self.until.map_or(i64::MAX, |day| day + DAY - 1 - offset),
+            from: self.since.map_or(i64::MIN, |day| start_of(day, zone)),
+            to: self.until.map_or(i64::MAX, |day| start_of(day + DAY, zone) - 1),
         }
     }
+}
+
+/// When a date begins in a zone: at the first of two midnights, and at the change of the clocks if that skips midnight.
+fn start_of(day: i64, zone: &TimeZone) -> i64 {
+    let start = Timestamp::from_second(day).and_then(|midnight| zone.to_timestamp(Offset::UTC.to_datetime(midnight)));
+    // The library's times end a day before ours.
+    start.map_or_else(|_| day - offset_at(zone, day), Timestamp::as_second)
+}
+
+/// In seconds east of UTC.
+fn offset_at(zone: &TimeZone, time: i64) -> i64 {
+    zone.to_offset(Timestamp::from_second(time).unwrap_or(Timestamp::MAX)).seconds().into()
 }
 
 fn closed(end: i64) -> Option<i64> {

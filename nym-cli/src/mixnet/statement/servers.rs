@@ -48,7 +48,7 @@ impl Servers {
     }
 
     /// After a server's failure it plans again without that one.
-    pub(super) async fn report(&mut self, account: &str, days: Days) -> Result<Report, CliError> {
+    pub(super) async fn report(&mut self, account: &str, days: &Days) -> Result<Report, CliError> {
         let wanted = days.span();
         'planning: while !self.usable.is_empty() {
             let pieces = plan(&Vec::from_iter(self.usable.iter().map(|(_, known)| known)), wanted, self.now);
@@ -75,7 +75,7 @@ impl Servers {
                     .for_each(|failure| say(&format!("warning: a history server failed: {failure}")));
             }
             let note = days.note(&statement);
-            return Ok(Report { statement, complete: missing.is_empty(), missing, servers, note });
+            return Ok(Report { statement, complete: missing.is_empty(), missing, servers, note, values: None });
         }
         let is_fault = |error: &ClientError| error.server().is_none_or(|refusal| refusal.status != 404);
         if let Some(at) = self.failures.iter().position(is_fault) {

@@ -1,9 +1,10 @@
 //! A statement as a CSV file in Koinly's universal format (`docs/history.md`).
 //!
 //! The importer skips a record only if it equals an earlier one, and ignores a fee in the record's own currency. So a record
-//! never changes between exports, has an identity of its own, and has one amount.
+//! never changes between exports, differs from all others in its date, amount or hash, and has one amount. It merges a
+//! withdrawal with a deposit in another file only if both have the same hash, and the withdrawal is not later.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
 use nym_history::{Movement, MovementKind, Statement, date_of};
@@ -20,6 +21,8 @@ const VALUE: [&str; 2] = ["Net Worth Amount", "Net Worth Currency"];
 const TEXTS: [&str; 3] = ["Label", "Description", "TxHash"];
 /// At 10:00 UTC, all zones from -10:00 to +13:45 have the same date.
 const EARNINGS_TIME: i64 = 36_000;
+/// The most seconds by which a transfer is moved to tell it from equal ones. More could put it before its funding.
+const MAX_SHIFT: i64 = 59;
 
 /// When rewards count as income. A file with both would count them twice.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -34,16 +37,46 @@ pub(crate) enum Basis {
 /// A line of the file. A negative amount is sent.
 pub(super) struct Record {
     pub(super) time: i64,
+    /// The time in the file.
+    dated: i64,
     pub(super) amount: i128,
     label: &'static str,
     description: String,
     id: String,
 }
 
+/// Gives records their times in the file and their hashes.
+#[derive(Default)]
+struct Identities<'a> {
+    records: BTreeMap<String, u32>,
+    /// By hash, other account and direction, which both sides count alike.
+    transfers: BTreeMap<(String, &'a str, bool), u32>,
+    taken: BTreeSet<(i64, i128, String)>,
+}
+
+impl<'a> Identities<'a> {
+    /// The other side of a transfer does not see the rest of the transaction, and an exchange reports the bare hash. So
+    /// equal transfers with different accounts keep their hash, and differ by seconds.
+    fn next(&mut self, name: &str, time: i64, amount: i128, other_side: Option<&'a str>) -> (i64, String) {
+        let numbered = |count: &mut u32| {
+            *count += 1;
+            if *count == 1 { name.to_owned() } else { format!("{name}-{count}") }
+        };
+        let own = numbered(self.records.entry(name.to_owned()).or_default());
+        let shared = other_side.and_then(|account| {
+            let id = numbered(self.transfers.entry((name.to_owned(), account, amount < 0)).or_default());
+            let mut times = (0..=MAX_SHIFT).map(|shift| time.saturating_add(if amount < 0 { -shift } else { shift }));
+            Some((times.find(|time| !self.taken.contains(&(*time, amount, id.clone())))?, id))
+        });
+        let (time, id) = shared.unwrap_or((time, own));
+        self.taken.insert((time, amount, id.clone()));
+        (time, id)
+    }
+}
+
 /// A marker for each missing time comes first. It has the amount 0, for which the importer skips it.
 pub(super) fn records(statement: &Statement, missing: &[Span], basis: Basis) -> Vec<Record> {
-    let (mut records, mut counts) =
-        (Vec::from_iter(missing.iter().copied().map(marker)), BTreeMap::<String, u32>::new());
+    let (mut records, mut identities) = (Vec::from_iter(missing.iter().copied().map(marker)), Identities::default());
     let are_opening = |one: &Movement, next: &Movement| [one.kind, next.kind] == [MovementKind::Opening; 2];
     for rows in statement.rows.chunk_by(are_opening).filter(|rows| !is_provisional(&rows[0], statement)) {
         let change = rows[1..].iter().fold(rows[0].change, |sum, row| sum + row.change);
@@ -57,13 +90,11 @@ pub(super) fn records(statement: &Statement, missing: &[Span], basis: Basis) -> 
         let details = [Some(&row.description), row.counterparty.as_ref(), row.memo.as_ref()];
         let description = details.into_iter().flatten().map(String::as_str).collect::<Vec<_>>().join(" | ");
         for (amount, label) in amounts(&row, basis).into_iter().filter(|(amount, _)| *amount != 0) {
-            let count = counts.entry(name.clone()).or_default();
-            *count += 1;
-            let id = if *count == 1 { name.clone() } else { format!("{name}-{count}") };
-            records.push(Record { time, amount, label, description: description.clone(), id });
+            let (dated, id) = identities.next(&name, time, amount, other_side(&rows[0]).filter(|_| label.is_empty()));
+            records.push(Record { time, dated, amount, label, description: description.clone(), id });
         }
     }
-    records[missing.len()..].sort_by_key(|record| record.time);
+    records[missing.len()..].sort_by_key(|record| record.dated);
     records
 }
 
@@ -78,18 +109,25 @@ pub(super) fn to_csv(records: &[Record], unit: &Unit, prices: Option<&Prices>) -
     let cells = |amount: Option<i128>, currency: &str| {
         amount.map(|amount| [unit.number(amount), currency.to_owned()]).unwrap_or_default()
     };
-    for &Record { time, amount, label, ref description, ref id } in records {
-        let mut line = vec![utc(time)];
+    for &Record { time, dated, amount, label, ref description, ref id } in records {
+        let mut line = vec![utc(dated)];
         for amount in [(amount < 0).then_some(-amount), (amount >= 0).then_some(amount), None] {
             line.extend(cells(amount, &unit.name));
         }
         if let Some(prices) = prices {
-            line.extend(cells(prices.value(amount, time), &prices.currency));
+            line.extend(cells(prices.value(amount, time), prices.currency));
         }
         line.extend([label, description.as_str(), id.as_str()].map(text));
         file.write_record(line)?;
     }
     file.into_inner().map_err(|error| error.into_error().into())
+}
+
+/// The account whose file has the other side of this row.
+fn other_side(row: &Movement) -> Option<&str> {
+    use MovementKind::{HandedOver, Received, Sent, VestingGranted, VestingTransferred};
+    let has_two_sides = matches!(row.kind, Sent | Received | HandedOver | VestingGranted | VestingTransferred);
+    row.counterparty.as_deref().filter(|_| has_two_sides && row.transaction.is_some())
 }
 
 /// With their labels. Stake stays its owner's, so a row about it appears only with its reward and its fee.
@@ -119,7 +157,7 @@ fn marker(missing: Span) -> Record {
         (None, _) => (missing.to, format!("before {}", utc(missing.to))),
     };
     let description = format!("INCOMPLETE: transactions and income {when} UTC are missing");
-    Record { time, amount: 0, label: "", description, id: format!("missing-{time}") }
+    Record { time, dated: time, amount: 0, label: "", description, id: format!("missing-{time}") }
 }
 
 fn utc(time: i64) -> String {

@@ -1,12 +1,19 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
-use nym_history::{Coverage, Gap, Holdings, Movement, MovementKind, Statement, date_of};
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use jiff::tz::TimeZoneDatabase;
+use nym_history::{Coverage, Gap, Holdings, Movement, MovementKind, Statement, date_of, parse_date};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
 
-use super::days::{DAY, Days, Span, parse_offset};
+use super::days::{DAY, Days, Span, parse_zone};
 use super::plan::{join, plan, unknown_in_last_days};
-use super::prices::Prices;
+use super::prices::{Options, Prices};
 use super::tax::{Basis, records, to_csv};
+use super::values::Values;
 use super::{Report, Unit};
 
 const NOW: i64 = 16 * DAY + 50;
@@ -139,14 +146,18 @@ fn a_time_zone_moves_the_days_of_transactions_but_not_of_earnings() {
         ("+13:00", 2, 21, "1970-01-02T12:59:58+13:00"),
         ("-3:30", 7, 56, "1970-01-02T20:29:58-03:30"),
     ] {
-        let days = Days { since: Some(DAY), until: Some(DAY), offset: parse_offset(zone).unwrap() };
+        let days = Days { since: Some(DAY), until: Some(DAY), zone: parse_zone(zone).unwrap() };
         let mut cut = statement(server(0, &[], NOW), 0, rows.clone());
         days.cut(&mut cut);
         assert_eq!((cut.opening, cut.closing), (balance(opening), balance(opening + change)), "{zone}");
         assert_eq!([days.time_of(&cut.rows[0]), cut.since, cut.until], [first, "1970-01-02", "1970-01-02"]);
         assert!(cut.rows.iter().all(|row| (days.span().from..=days.span().to).contains(&row.time)));
     }
-    assert!(["Europe/Berlin", "1", "+15", "+01:60", "+0100"].iter().all(|zone| parse_offset(zone).is_err()));
+    assert!(
+        ["Europe/Bern", "Etc/Unknown", "../../etc/passwd", "1", "+15", "+01:60", "+0100"]
+            .iter()
+            .all(|zone| parse_zone(zone).is_err())
+    );
 }
 
 #[test]
@@ -159,11 +170,11 @@ fn totals_that_mix_two_zones_say_so_and_carry_over() {
         Movement::between(3 * DAY - 1, MovementKind::EarnedAsDelegator, unpaid(0), unpaid(8)),
     ];
     let report = |day: i64, zone: &str| {
-        let days = Days { since: Some(day), until: Some(day), offset: parse_offset(zone).unwrap() };
+        let days = Days { since: Some(day), until: Some(day), zone: parse_zone(zone).unwrap() };
         let mut statement = statement(server(0, &[], NOW), 0, rows.clone());
         days.cut(&mut statement);
         let note = days.note(&statement);
-        Report { statement, complete: true, missing: Vec::new(), servers: [].into(), note }
+        Report { statement, complete: true, missing: Vec::new(), servers: [].into(), note, values: None }
     };
     let (first, second) = (report(DAY, "-08:00"), report(2 * DAY, "-08:00"));
     assert_eq!((first.statement.closing.rewards, second.statement.closing.rewards), (-2, 6));
@@ -184,7 +195,7 @@ fn the_dates_of_the_heading_select_all_its_rows() {
         let [since, until] = dates.map(|day: i64| day * DAY);
         for (from, to) in [(None, None), (Some(since), Some(until))] {
             let mut cut = statement(server(first, &[], last), 0, rows.clone());
-            Days { since: from, until: to, offset: parse_offset(zone).unwrap() }.cut(&mut cut);
+            Days { since: from, until: to, zone: parse_zone(zone).unwrap() }.cut(&mut cut);
             assert_eq!((cut.since, cut.until, cut.rows.len()), (date_of(since), date_of(until), 2), "{zone}");
         }
     }
@@ -192,7 +203,7 @@ fn the_dates_of_the_heading_select_all_its_rows() {
 
 #[test]
 fn a_price_table_gives_values_to_the_days_that_it_has() {
-    let prices = Prices::parse("Date;eur\n1970-01-01;0.0512345678901234567\n").unwrap();
+    let prices = Prices::parse("Date;eur\n1970-01-01;0.0512345678901234567\n", &Options::default(), "NYM").unwrap();
     let rows = vec![row(0, MovementKind::Sent, -2_000_000), row(DAY, MovementKind::Received, 1)];
     assert_eq!(
         file(statement(server(0, &[], NOW), 0, rows), Basis::Paid, Some(&prices)),
@@ -201,17 +212,151 @@ fn a_price_table_gives_values_to_the_days_that_it_has() {
          1970-01-01 00:00:00,2.000000,NYM,,,,,0.102469,EUR,,Sent,history-0\n\
          1970-01-02 00:00:00,,,0.000001,NYM,,,,,,Received,history-86400\n"
     );
-    for (table, line, advice) in [
-        ("", 1, "like date,EUR"),
-        ("2027-01-01,0.05", 1, "like date,EUR"),
-        ("date,EUR\n2027-01-01,0,05", 2, "decimal point"),
-        ("date,EUR\n01/02/2027,1", 2, "like 2027-01-31"),
-        ("date,EUR\n2027-01-01,-1", 2, "negative"),
-        ("date,EUR\n2027-01-01,1\n2027-01-01,2", 3, "a price already"),
+}
+
+#[test]
+fn totals_in_a_currency_use_each_days_price_and_name_the_days_without_one() {
+    use MovementKind::{EarnedAsDelegator, Received, Sent, TicketIncome};
+    let table = "Date,Open,Close (EUR)\n1970-01-01,9,0.5\n1970-01-02,9,2\n1970-01-03,9,0\n";
+    let prices = Prices::parse(table, &Options::default(), "NYM").unwrap();
+    let unpaid = Holdings { rewards: 3_000_000, ..Holdings::default() };
+    let rows = [
+        row(5, Received, 10_000_000),
+        Movement::between(DAY - 1, EarnedAsDelegator, Holdings::default(), unpaid),
+        Movement { fee: 5_000, ..row(DAY, Sent, -4_000_000) },
+        Movement::between(DAY + 1, MovementKind::Claimed, unpaid, balance(3_000_000)),
+        row(DAY + 2, TicketIncome, 7),
+        row(2 * DAY, Received, 1),
+        row(4 * DAY, Sent, -1),
+    ];
+    let values = Values::of(rows.iter(), &prices, &Unit { name: "NYM".into(), decimals: 6 });
+    assert_eq!(
+        values.text(),
+        "Prices are in EUR, from the column \"Close (EUR)\", for each row's UTC day.\n\
+         Value of rewards earned: 1.500000 EUR\n\
+         Value of rewards paid out or added to the stake: 6.000000 EUR\n\
+         Value of income from tickets: 0.000014 EUR\n\
+         Value of other transfers: -3.000000 EUR\n\
+         Value of fees: 0.010000 EUR\n\
+         These values leave out days without a price: 2, first 1970-01-03."
+    );
+    assert_eq!(json!(values)["days_without_price"], json!(["1970-01-03", "1970-01-05"]));
+}
+
+/// The statement of these dates, out of one that has all the rows.
+fn period(rows: &[Movement], zone: &str, since: i64, until: i64) -> Statement {
+    let days = Days { since: Some(since), until: Some(until), zone: parse_zone(zone).unwrap() };
+    let mut cut = statement(server(0, &[], i64::from(u32::MAX)), 0, rows.to_vec());
+    days.cut(&mut cut);
+    let downloaded = days.span();
+    assert!(cut.rows.iter().all(|row| (downloaded.from..=downloaded.to).contains(&row.time)), "{zone}");
+    cut
+}
+
+fn instant(text: &str) -> i64 {
+    text.parse::<Timestamp>().unwrap().as_second()
+}
+
+#[test]
+fn payments_around_midnight_are_in_one_quarter_although_the_clocks_have_changed() {
+    let rows = [("2028-04-01T04:30:00Z", 111), ("2029-01-01T04:30:00Z", 222)]
+        .map(|(time, amount)| row(instant(time), MovementKind::Received, amount));
+    for (since, until, amounts) in [
+        ("2028-01-01", "2028-03-31", vec![]),
+        ("2028-04-01", "2028-06-30", vec![111]),
+        ("2028-10-01", "2028-12-31", vec![222]),
+        ("2029-01-01", "2029-03-31", vec![]),
     ] {
-        let (found, reason) = Prices::parse(table).unwrap_err();
-        assert!(found == line && reason.contains(advice), "{table}: {found}: {reason}");
+        let quarter = period(&rows, "America/New_York", parse_date(since).unwrap(), parse_date(until).unwrap());
+        assert_eq!(Vec::from_iter(quarter.rows.iter().map(|row| row.amount)), amounts, "{since}");
     }
+    let days = Days { since: None, until: None, zone: parse_zone("america/new_york").unwrap() };
+    assert_eq!(rows.map(|row| days.time_of(&row)), ["2028-04-01T00:30:00-04:00", "2028-12-31T23:30:00-05:00"]);
+}
+
+#[test]
+fn a_day_begins_at_its_first_instant_where_midnight_is_skipped_or_repeated() {
+    for (zone, date, start, hours) in [
+        ("America/Asuncion", "2023-10-01", "2023-10-01T04:00:00Z", 23),
+        ("America/Havana", "2023-11-05", "2023-11-05T04:00:00Z", 25),
+        ("America/Santiago", "2023-04-01", "2023-04-01T03:00:00Z", 25),
+        ("Pacific/Apia", "2011-12-30", "2011-12-30T10:00:00Z", 0),
+        ("Asia/Calcutta", "2023-01-01", "2022-12-31T18:30:00Z", 24),
+    ] {
+        let (day, start) = (parse_date(date).unwrap(), instant(start));
+        let end = start + hours * 3600;
+        let rows = [start - 1, start, end - 1, end].map(|time| row(time, MovementKind::Received, 1));
+        let times = Vec::from_iter(period(&rows, zone, day, day).rows.iter().map(|row| row.time));
+        assert_eq!(times, if hours == 0 { vec![] } else { vec![start, end - 1] }, "{zone}");
+    }
+    let last = parse_date("9999-12-31").unwrap();
+    let span = Days { since: Some(last), until: Some(last), zone: parse_zone("+01:00").unwrap() }.span();
+    assert_eq!(span, Span { from: last - 3600, to: last + DAY - 1 });
+}
+
+/// Each zone has its year cut into calendar quarters, and also at the days on which its clocks change.
+#[test]
+fn adjacent_periods_add_up_to_the_year_in_every_zone() {
+    let (mut random, database) = (StdRng::seed_from_u64(1), TimeZoneDatabase::bundled());
+    let offsets = ["UTC", "+14", "-12:00", "+05:45"].map(String::from);
+    let (mut zones, mut changes_at_midnight) = (0, 0);
+    for name in database.available().map(|name| name.as_str().to_owned()).chain(offsets) {
+        let (zone, year) = (parse_zone(&name).unwrap(), random.gen_range(2010..2040));
+        let first_of = |year: i32, month: i32| parse_date(&format!("{year}-{month}-1")).unwrap();
+        let (first, end) = (first_of(year, 1), first_of(year + 1, 1));
+        let wall_clock = |time: i64| time + i64::from(zone.to_offset(Timestamp::from_second(time).unwrap()).seconds());
+        let changes = zone.following(Timestamp::from_second(first + 2 * DAY).unwrap());
+        let changes = changes.map(|change| change.timestamp().as_second()).take_while(|time| *time < end - 2 * DAY);
+        let mut change_days = BTreeSet::from([first, first + random.gen_range(1..365) * DAY, end]);
+        for time in changes {
+            changes_at_midnight += i32::from((wall_clock(time - 1) + 1) % DAY == 0 || wall_clock(time) % DAY == 0);
+            change_days.extend([0, DAY].map(|next| wall_clock(time) / DAY * DAY + next));
+        }
+        let quarters = BTreeSet::from([first, first_of(year, 4), first_of(year, 7), first_of(year, 10), end]);
+        for starts in [quarters, change_days].map(Vec::from_iter) {
+            // A day can start only on a quarter of an hour, so both sides of each one are covered.
+            let times = starts.iter().flat_map(|day| (day - 15 * 3600..day + 13 * 3600).step_by(900));
+            let mut rows = Vec::from_iter(
+                times.flat_map(|time| [time - 1, time]).map(|time| row(time, MovementKind::Received, 1)),
+            );
+            rows.extend(starts.iter().map(|day| row(day - 1, MovementKind::EarnedAsDelegator, 1000)));
+            rows.sort_by_key(|row| row.time);
+            let whole = period(&rows, &name, first, end - DAY);
+            let (mut held, mut seen) = (whole.opening, Vec::new());
+            for pair in starts.windows(2) {
+                let part = period(&rows, &name, pair[0], pair[1] - DAY);
+                assert_eq!(part.opening, held, "{name}, {}", date_of(pair[0]));
+                held = part.closing;
+                for row in part.rows {
+                    let local = if row.kind.is_earning() { row.time } else { wall_clock(row.time) };
+                    // Until 2011, Newfoundland's clocks went back from 00:01 into the day before.
+                    let has_begun = local >= pair[0] || wall_clock(row.time - 3600) > local - 3600;
+                    assert!(has_begun && local < pair[1], "{name}, {}", row.time);
+                    seen.push((row.time, row.amount));
+                }
+            }
+            let mut expected = Vec::from_iter(whole.rows.iter().map(|row| (row.time, row.amount)));
+            seen.sort_unstable();
+            expected.sort_unstable();
+            assert!(!seen.is_empty() && seen == expected && held == whole.closing, "{name}, {year}");
+        }
+        zones += 1;
+    }
+    assert!(zones > 400 && changes_at_midnight > 20, "{zones}, {changes_at_midnight}");
+}
+
+#[test]
+fn equal_transfers_keep_their_hash_for_a_minute_and_never_repeat_a_record() {
+    let sent = |account: u32| Movement {
+        counterparty: Some(format!("n1{account}")),
+        transaction: Some("AA".into()),
+        ..row(DAY, MovementKind::Sent, -5)
+    };
+    let text = file(statement(server(0, &[], NOW), 0, (0..62).map(sent).collect()), Basis::Paid, None);
+    let records = text.lines().skip(1).map(|line| (&line[11..19], line.rsplit(',').next().unwrap()));
+    let records = Vec::from_iter(records);
+    assert_eq!((BTreeSet::from_iter(&records).len(), records[0]), (62, ("23:59:01", "AA")));
+    assert_eq!(records[59..], [("00:00:00", "AA"), ("00:00:00", "AA-61"), ("00:00:00", "AA-62")]);
 }
 
 #[test]

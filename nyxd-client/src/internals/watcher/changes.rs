@@ -12,8 +12,9 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
+use nym_io::supervisor::sleep;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use super::Watcher;
 use crate::Block;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tendermint_rpc::Method;
 use tokio::time::Instant;
 
-use super::HttpClient;
+use super::{HttpClient, names_height, repeat_pauses};
 use crate::agreement::{Answer, Doubt, Evidence, Policy, Round};
 use crate::rpc::claim::{Claim, Reply};
 use crate::rpc::endpoint::Silence;
@@ -23,6 +23,7 @@ impl HttpClient {
     /// The answer that two endpoints give. In a pool of two, one is enough while the other is down.
     pub(super) async fn confirmed(&self, method: Method, request: &str) -> Result<Vec<u8>, Silence> {
         let (pool, end) = (&*self.pool, Instant::now() + AGREEMENT_TIMEOUT.min(self.pool.patience));
+        let mut pauses = repeat_pauses();
         loop {
             let mut order = pool.order();
             if !self.needs_two() && !pool.endpoints[order[0]].is_resting() && pool.endpoints[order[1]].is_resting() {
@@ -48,7 +49,13 @@ impl HttpClient {
                     pool.current.store(answer.endpoint, Ordering::Relaxed);
                     return Ok(answer.value.into_bytes());
                 }
-                Err(doubt) => return self.explain(doubt, &others, failures),
+                Err(doubt) => {
+                    let lacks_block = names_height(request) && failures.iter().any(|(_, failure)| failure.is_ok());
+                    match pauses.next().filter(|pause| lacks_block && Instant::now() + *pause < end) {
+                        Some(pause) => tokio::time::sleep(pause).await,
+                        None => return self.explain(doubt, &others, failures),
+                    }
+                }
             }
         }
     }
@@ -69,7 +76,12 @@ impl HttpClient {
                 endpoint.note_success();
                 Ok((claim.block(), claim))
             }
-            Ok(Reply::Refusal(refusal)) => Err(Ok(refusal)),
+            Ok(Reply::Refusal(refusal)) => {
+                if names_height(request) {
+                    endpoint.note_missing_block();
+                }
+                Err(Ok(refusal))
+            }
             Err(silence) => {
                 self.pool.pass_over(index, &silence);
                 Err(Err(silence))
@@ -95,9 +107,7 @@ impl HttpClient {
         if agreeing.iter().all(|other| other.endpoint != pool.current.load(Ordering::Relaxed)) {
             pool.current.store(agreed.endpoint, Ordering::Relaxed);
         }
-        if let Some(height) =
-            claim.height.filter(|_| method == Method::AbciQuery && !super::names_height(method, request))
-        {
+        if let Some(height) = claim.height.filter(|_| method == Method::AbciQuery && !names_height(request)) {
             pool.note_height(height);
         }
     }

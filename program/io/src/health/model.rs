@@ -23,9 +23,12 @@ pub enum Cause {
     NodeBehind,
     SecondCopy,
     ShareMissing,
+    RecordsMissing,
     Unreachable,
     NotListed,
     Wss,
+    TaskStalled,
+    FileLimit,
 }
 
 /// A connection that gave no usable response.
@@ -64,6 +67,10 @@ pub enum Fact {
     Address { address: String, process: Option<u64>, answer: Answer },
     /// A WebSocket handshake over TLS.
     Wss { address: String, outcome: Result<(), Failure> },
+    /// The names of the tasks that have stopped making progress.
+    Tasks { stalled: Vec<&'static str> },
+    /// The process's `limit` on open files, and how many the server needs for all its connections.
+    OpenFiles { limit: Option<usize>, needed: usize },
     /// Whether a cause is present, where the observer has decided that.
     Cause(Cause, Option<bool>),
 }
@@ -80,7 +87,7 @@ impl Cause {
     /// A check that has found this cause, followed by the remedy.
     pub fn check(self, found: impl Display) -> Check {
         let (_, name, _, remedy) = self.describe();
-        let result = if self == Self::DiskLow { Verdict::Doubtful } else { Verdict::Bad };
+        let result = if matches!(self, Self::DiskLow | Self::FileLimit) { Verdict::Doubtful } else { Verdict::Bad };
         Check { name, result, detail: format!("{found}: {remedy}"), cause: Some(self) }
     }
 
@@ -109,6 +116,12 @@ impl Cause {
                 "it runs without its key share",
                 "restore the file from the share backup or with `nym-api restore`, and restart",
             ),
+            Self::RecordsMissing => (
+                "records_missing",
+                "tickets",
+                "it refuses tickets, because too few signers confirm that they are unspent",
+                "bring back the signers that its log names, or remove from the group those that are gone for good",
+            ),
             Self::Unreachable => (
                 "unreachable",
                 "reachable",
@@ -121,6 +134,18 @@ impl Cause {
                 "wss",
                 "clients cannot connect over TLS",
                 "serve that port with a TLS proxy that has the host name's certificate and passes WebSockets on",
+            ),
+            Self::TaskStalled => (
+                "task_stalled",
+                "tasks",
+                "a task that its log names has stopped making progress",
+                "check that the disk works, restart the server, and report the task's name as a bug",
+            ),
+            Self::FileLimit => (
+                "file_limit",
+                "open files",
+                "its limit on open files restricts it to fewer connections",
+                "raise the hard limit with LimitNOFILE in its unit, `--ulimit nofile` or `ulimit -n`, and restart it",
             ),
         }
     }
@@ -164,6 +189,15 @@ impl Fact {
                 Check::new("wss", Verdict::Good, format_args!("{address} accepts WebSockets over TLS"))
             }
             Self::Wss { address, outcome: Err(failure) } => no_connection(Cause::Wss, address, failure),
+            Self::Tasks { stalled } if stalled.is_empty() => Check::new("tasks", Verdict::Good, "none is stalled"),
+            Self::Tasks { stalled } => Cause::TaskStalled
+                .check(format_args!("these tasks have stopped making progress: {}", stalled.join(", "))),
+            Self::OpenFiles { limit: None, .. } => Check::new("open files", Verdict::Unknown, "the limit is not known"),
+            Self::OpenFiles { limit: Some(limit), needed } if limit < needed => Cause::FileLimit
+                .check(format_args!("the limit on open files is {limit}, and all connections need {needed}")),
+            Self::OpenFiles { limit: Some(limit), .. } => {
+                Check::new("open files", Verdict::Good, format_args!("the limit is {limit}"))
+            }
             Self::Cause(cause, is_present) => {
                 let (_, name, found, _) = cause.describe();
                 match is_present {
@@ -287,6 +321,11 @@ mod tests {
             (files(Some("data/lock".into())), Bad, Some(Cause::FileOwner), "chown -RH 998 \"/srv/node\""),
             (wss(Ok(())), Good, None, "accepts"),
             (wss(Err(failure(false))), Bad, Some(Cause::Wss), "TLS proxy"),
+            (Fact::Tasks { stalled: Vec::new() }, Good, None, "none is stalled"),
+            (Fact::Tasks { stalled: vec!["voter", "vitals"] }, Bad, Some(Cause::TaskStalled), "voter, vitals"),
+            (Fact::OpenFiles { limit: Some(4096), needed: 4096 }, Good, None, "4096"),
+            (Fact::OpenFiles { limit: Some(1024), needed: 4096 }, Doubtful, Some(Cause::FileLimit), "LimitNOFILE"),
+            (Fact::OpenFiles { limit: None, needed: 4096 }, Unknown, None, "not known"),
             (Fact::Cause(Cause::Unreachable, Some(true)), Bad, Some(Cause::Unreachable), "firewall"),
             (Fact::Cause(Cause::NodeSilent, Some(false)), Good, None, "no fault"),
             (Fact::Cause(Cause::ClockBehind, None), Unknown, None, "not observed"),

@@ -103,12 +103,7 @@ pub fn files(folder: &Path) -> Check {
         Ok(owner) => owner,
         Err(error) => return Check::new("files", Verdict::Unknown, format_args!("{}: {error}", folder.display())),
     };
-    let lacks = |path: &Path, needed: u32| {
-        path.metadata().is_ok_and(|found| {
-            let shift = if found.gid() == owner.gid() { 3 } else { 0 };
-            owner.uid() != 0 && found.uid() != owner.uid() && (found.mode() >> shift) & needed != needed
-        })
-    };
+    let lacks = |path: &Path, needed| lacks_permissions(&owner, path, needed);
     // Folders, with the permissions that the owner needs for them.
     let mut parts = vec![(folder.join("data"), 0o7), (folder.join("config"), 0o5), (folder.to_owned(), 0o7)];
     let mut foreign = None;
@@ -124,6 +119,17 @@ pub fn files(folder: &Path) -> Check {
         foreign = if lacks(&part, needed) { Some(part) } else { files.find(|file| file.is_file() && lacks(file, 0o4)) };
     }
     Fact::Files { folder: folder.to_owned(), owner: owner.uid(), foreign }.judge()
+}
+
+/// Whether `path` is another user's, and denies the owner of a `folder` some of the `needed` permissions, such as `0o4` for reading.
+#[cfg(unix)]
+pub fn lacks_permissions(folder: &std::fs::Metadata, path: &Path, needed: u32) -> bool {
+    use std::os::unix::fs::MetadataExt as _;
+
+    path.metadata().is_ok_and(|found| {
+        let shift = if found.gid() == folder.gid() { 3 } else { 0 };
+        folder.uid() != 0 && found.uid() != folder.uid() && (found.mode() >> shift) & needed != needed
+    })
 }
 
 /// `None` if the file cannot be opened, as in a folder where no process has run.

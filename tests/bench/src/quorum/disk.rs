@@ -13,7 +13,7 @@ use nym_api_requests::payouts::{PAYABLE_DAYS, RETENTION_DAYS};
 use nym_ecash::{BlindedSignature, CredentialSpendingData, EcashDay, SerialNumber, TicketType};
 use rand::RngCore;
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{ConnectOptions, SqliteConnection};
+use sqlx::{AssertSqlSafe, ConnectOptions, SqliteConnection};
 
 use crate::row::{Goal, Row};
 
@@ -132,6 +132,6 @@ async fn clean(storage: &Storage, now: i64) -> Result<()> {
 /// The bytes that a query returns, as they would be at a million tickets a day.
 #[allow(clippy::cast_precision_loss, reason = "far below 2^52")]
 async fn gigabytes(database: &mut SqliteConnection, query: &str) -> Result<f64> {
-    let bytes: i64 = sqlx::query_scalar(query).fetch_one(database).await?;
+    let bytes: i64 = sqlx::query_scalar(AssertSqlSafe(query)).fetch_one(database).await?;
     Ok(bytes as f64 / TICKETS_A_DAY / 1e3)
 }

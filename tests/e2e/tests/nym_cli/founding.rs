@@ -1,5 +1,7 @@
 //! A network is founded and governed with the program, on nyxlet. `scripts/testnet` does it on nyxd, with signers and nodes.
 
+mod proposals;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -298,8 +300,8 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
             "parameters --key-validity 12 --minimum-pledge 200nym --emission 0.01 --epoch 2h",
             "epoch duration: 2h",
         ),
-        founders.pass(&format!("offer-admin names {}", founders.address(5)), "names: offer admin"),
-        founders.pass(r#"message mixnet {"update_multisig":{"address":null}}"#, "update multisig"),
+        founders.pass(&format!("offer-admin names {}", founders.address(5)), "names: offer its administration"),
+        founders.pass(r#"message mixnet {"update_multisig":{"address":null}}"#, "whose votes can remove nodes"),
         founders.pass(&format!("message mixnet {LARGER_POOL}"), "reward pool: 260000000000000"),
         founders.pass("periods --delay 2h", "delay: 2h"),
         founders.pass(r#"message multisig {"update_rules":{"delay_secs":60}}"#, "delay: 1m"),

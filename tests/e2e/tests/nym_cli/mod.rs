@@ -5,12 +5,16 @@
 mod advice;
 mod bulk;
 mod documented;
+mod examples;
+mod figures;
 mod founding;
 mod interrupted;
 mod keys;
 mod leases;
 mod moves;
 mod offline;
+mod rehearsal;
+mod status;
 mod typing;
 
 use std::path::{Path, PathBuf};
@@ -50,7 +54,7 @@ impl World {
     }
 
     fn write_network(&self, contracts: NymContracts) {
-        let mut network = Network::local(&self.chain.rpc_url(), "http://127.0.0.1:8000/").unwrap();
+        let mut network = Network::local(&self.chain.rpc_url(), &self.chain.rpc_url()).unwrap();
         network.details.contracts = contracts;
         network.rewarding_validator_address = Some(self.account(0));
         network.write_env_file(&self.path("network.env")).unwrap();

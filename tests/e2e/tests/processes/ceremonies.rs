@@ -120,6 +120,13 @@ async fn with_a_third_away(signers: usize) {
     let generation = network.await_keys(0).await;
     assert_eq!(generation.epoch_id, 0);
     assert_eq!(network.shares(0).await.iter().filter(|share| share.verified).count(), present);
+    let mut status = localnet::command("nym-api").unwrap();
+    let status = status.args(["dkg", "status", "--folder"]).arg(&network.signers[1].home).output().unwrap();
+    let status = String::from_utf8_lossy(&status.stdout);
+    let own: Vec<_> = status.lines().filter(|line| line.ends_with("(this signer)")).collect();
+    let address = network.signers[1].account.address.to_string();
+    assert!(matches!(own[..], [row] if row.contains(&address) && row.contains("  127.0.0.1:")), "{status}");
+    assert!(status.contains("\nindex  signer"), "{status}");
     let user = network.user(&network.accounts.users[0], "user").await.unwrap();
     user.buy(TYPE).await.unwrap();
     assert_eq!(network.accepts(&ticket_of(&user).await, "n1provider").await, present);

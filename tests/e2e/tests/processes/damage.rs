@@ -1,6 +1,7 @@
 //! What happens to a running node and signer after their first day. In each case the server works as before, or `doctor` fails and
 //! names the cause, and its remedy works. No case changes a key, an account or a payee.
 
+mod restore;
 mod server;
 
 use std::collections::BTreeMap;
@@ -92,6 +93,7 @@ impl<'a> Table<'a> {
     async fn new(network: &'a Localnet, server: &'a mut Server, directory: Option<&'a mut Server>) -> Self {
         retry(async || server.doctor()).await.unwrap_or_else(|said| panic!("before any damage:\n{said}"));
         let identity = server.identity().await.unwrap();
+        check_table_of_files(server);
         server.stop().await;
         succeeded(server.run(&["backup", &server.path("backup")])).unwrap();
         copy("-a", &server.folder, Path::new(&server.path("original"))).unwrap();
@@ -359,6 +361,16 @@ impl Remedy {
             None => line.contains("restart").then_some(Self::Restart),
         }
     }
+}
+
+/// The server has worked in a network, and has written no file that its table lacks.
+fn check_table_of_files(server: &Server) {
+    let (stray, backup) = (server.folder.join("data/stray"), server.path("while-running"));
+    fs::write(&stray, "").unwrap();
+    let mut arguments = vec!["backup", &backup, "--log", "info"];
+    arguments.extend((server.kind == Kind::Node).then_some("--without-clients"));
+    restore::assert_only_stray_is_unknown(&String::from_utf8_lossy(&server.run(&arguments).stderr));
+    fs::remove_file(stray).unwrap();
 }
 
 /// The failed checks, or the error with which a start would end.

@@ -8,8 +8,8 @@ use tokio::net::TcpSocket;
 use crate::processes::network::eventually;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_doctor_names_closed_ports_an_old_version_little_stake_a_copy_and_a_stopped_node() {
-    let network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
+async fn the_doctor_names_closed_ports_an_old_version_little_stake_a_copy_a_stop_and_a_move() {
+    let mut network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
     let admin = network.mixnet_of(network.accounts.admin("mixnet"));
     admin.update_current_node_version("1.34.2").await.unwrap();
     let [env, folder] = [network.env_file(), network.path("patient")].map(|path| path.display().to_string());
@@ -92,6 +92,21 @@ async fn the_doctor_names_closed_ports_an_old_version_little_stake_a_copy_and_a_
     node.kill().await;
     let said = doctor(&folder);
     assert!(said.starts_with("FAILED   process    it is not running") && !said.contains("firewall"), "{said}");
+
+    // It moves, and is still listed at its bond's address. The restart lets the nym-api visit it again at once.
+    network.signer(1).stop().await;
+    network.signer(1).start().await.unwrap();
+    let address = format!("127.0.0.2:{http}");
+    let run =
+        ["run", "--folder", &folder, "--write-changes", "--public-ips", "127.0.0.2", "--http-bind-address", &address];
+    let log = network.path("moved.log");
+    let _moved = Process::start(&beside("nym-node").unwrap(), &run, &log).unwrap();
+    eventually("its listing", async || std::fs::read_to_string(&log).unwrap().contains("listed as node")).await;
+    let said = doctor(&folder);
+    assert!(has_line(&said, "FAILED   bond", &format!("bonded at 127.0.0.1:{http}")), "{said}");
+    assert!(has_line(&said, "unknown  ports", "depends on `bond`") && !said.contains("firewall"), "{said}");
+    let log = std::fs::read_to_string(&log).unwrap();
+    assert!(log.contains("others cannot reach") && !log.contains("no longer observed"), "{log}");
     network.discard().await.unwrap();
 }
 

@@ -9,7 +9,7 @@ use std::process::{Output, Stdio};
 
 use bip39::Mnemonic;
 use cw4::Member;
-use localnet::command;
+use localnet::{Process, Setup, beside, command, free_port};
 use nym_api::{Config, Secret};
 use serde_json::Value;
 use test_support::process::KilledOnDrop;
@@ -216,10 +216,94 @@ async fn a_signer_moves_to_another_account_and_another_machine() {
     network.nobody_panicked();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn the_doctor_names_missing_signers_a_ceremony_and_an_rpc_node_that_hangs() {
+    let mut network = Processes::with_keys(3).await;
+    let [second, third] = [1, 2].map(|index| network.signers[index].url().to_string());
+    assert_report(&doctor(&network, 1), 0, &[("ok       signers", "3 of 3"), ("ok       ceremony", "no key")]);
+
+    // The registration stays open, because the third is away.
+    network.signer(3).kill().await;
+    network.dkg_admin().trigger_resharing().await.unwrap();
+    let account = network.signers[0].account.address.clone();
+    eventually("its registration", async || network.quorum.dkg.dealer(&account).await.unwrap().details.is_some()).await;
+    let lines = [("warning  signers", third.as_str()), ("warning  ceremony", "keep this signer running until")];
+    assert_report(&doctor(&network, 1), 0, &lines);
+    let config = Config::load(&network.signers[0].home.join("config/config.toml")).unwrap();
+    fs::remove_dir_all(config.dkg_folder().join("epoch-1")).unwrap();
+    assert_report(&doctor(&network, 1), 1, &[("FAILED   ceremony", "cannot receive a share")]);
+
+    network.signer(2).kill().await;
+    let mut proxy = command("nym-credential-proxy").unwrap();
+    proxy.args(["doctor", "--bind-address", "127.0.0.1:1", "--folder"]).arg(network.path("proxy"));
+    proxy.arg("-c").arg(network.env_file()).stdout(Stdio::piped());
+    proxy.env("NYM_CREDENTIAL_PROXY_MNEMONIC", network.accounts.users[1].mnemonic.to_string());
+    for (output, line) in [(doctor(&network, 1), "FAILED   signers"), (proxy.output().unwrap(), "BAD   signers")] {
+        assert_report(&output, 1, &[(line, "no ticketbook can be issued"), (line, &second), (line, &third)]);
+    }
+    let gateway = |line: &str| {
+        let mut node = command("nym-node").unwrap();
+        node.arg("-c").arg(network.env_file()).args(line.split(' ')).arg("--folder").arg(network.path("gateway"));
+        node.output().unwrap()
+    };
+    assert!(gateway("run --init-only --local --mode entry-gateway --public-ips 127.0.0.1").status.success());
+    assert_report(
+        &gateway("doctor"),
+        1,
+        &[("warning  signers", "no ticketbook can be issued"), ("warning  signers", &third)],
+    );
+    let is_logged = |line: &str| line.contains("cannot issue") && line.contains(&second) && line.contains(&third);
+    let log = network.signers[0].log();
+    eventually("the log's error", async || fs::read_to_string(&log).unwrap().lines().any(is_logged)).await;
+
+    network.chain.process().pause();
+    let proxy = proxy.spawn().unwrap();
+    let skipped = "skipped, because it depends on `rpc`";
+    let lines = [("ok       disk", ""), ("FAILED   rpc", "does not answer"), ("unknown  share", skipped)];
+    assert_report(&doctor(&network, 1), 1, &lines);
+    assert_report(
+        &proxy.wait_with_output().unwrap(),
+        1,
+        &[("BAD   rpc", "does not answer"), ("?     wallet", skipped)],
+    );
+    network.chain.process().resume();
+}
+
+/// Asserts the exit code, the verdict, and lines that begin and go on like this.
+#[track_caller]
+pub fn assert_report(output: &Output, code: i32, lines: &[(&str, &str)]) {
+    let said = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(code), "{}", words(output));
+    let verdict = said.lines().last().unwrap();
+    assert!(verdict.starts_with("verdict: ") && verdict.contains("not healthy") == (code == 1), "{said}");
+    for (start, detail) in lines {
+        assert!(said.lines().any(|line| line.starts_with(start) && line.contains(detail)), "{start} {detail}:\n{said}");
+    }
+}
+
 /// The check-up of a signer before a ceremony.
 pub fn doctor(network: &Processes, index: usize) -> Output {
     let home = network.signers[index - 1].home.to_str().unwrap();
     nym_api(&["doctor", "--folder", home])
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_doctor_checks_a_history_server_without_an_account() {
+    let network = localnet::mixing(Setup { signers: 1, nodes: Some(5), ..Setup::default() }).await.unwrap();
+    let [env, folder] = [network.env_file(), network.path("history")].map(|path| path.display().to_string());
+    let [http, metrics] = [(); 2].map(|()| format!("127.0.0.1:{}", free_port().unwrap()));
+    let init = ["-c", &env, "init", "--folder", &folder, "--bind-address", &http, "--metrics-address", &metrics];
+    assert!(nym_api(&[&init[..], &["--enable-history", "--chain-time"]].concat()).status.success());
+    let doctor = || nym_api(&["doctor", "--folder", &folder]);
+    assert_report(&doctor(), 1, &[("FAILED   process", "not running"), ("unknown  history", "depends on `process`")]);
+
+    let _server =
+        Process::start(&beside("nym-api").unwrap(), &["run", "--folder", &folder], &network.path("log")).unwrap();
+    eventually("a whole history", async || words(&doctor()).contains("ok       history")).await;
+    let output = doctor();
+    assert_report(&output, 0, &[("ok       rpc in use", "the running server"), ("ok       clock", "")]);
+    assert!(["membership", "share"].iter().all(|name| !words(&output).contains(name)), "{}", words(&output));
+    network.discard().await.unwrap();
 }
 
 /// `dkg status --watch`, as long as it is watched.

@@ -1,11 +1,13 @@
 //! A month of a gateway on the chain's clock. Whatever fails, each ticket that it serves is paid exactly once.
 
 mod month;
+mod recovery;
 
 use std::fs;
 use std::path::Path;
 
 use cosmwasm_std::{Addr, coin};
+use futures::TryStreamExt;
 use localnet::command;
 use month::{HOUR, Month};
 use nym_api::{Config, instance};
@@ -76,6 +78,55 @@ async fn tickets_keep_their_worth_through_a_fall_and_wait_for_a_bond() {
     month.until("all tickets are paid", async || month.gateway.tickets().await.paid == 5).await;
     let income = month.balance(&owner.address).await - before;
     assert_eq!(income, (3 * price + 2 * price / 5) / u128::from(TICKETBOOK_SIZE));
+    month.network.nobody_panicked();
+}
+
+/// Another provider's batches overdraw the limit for weeks, and one of them cannot be paid. Their votes are played by the test.
+#[tokio::test(flavor = "multi_thread")]
+async fn payouts_wait_behind_the_limit_for_longer_than_tickets_live_and_count_as_income() {
+    let month = &mut Box::pin(Month::start(2, 2)).await;
+    month.fund(100_000_000).await;
+    month.ordinary_day().await;
+    month.begin("the limit holds two batches back");
+    let backlog = month.pass_backlog().await;
+    for requested in [2, 4] {
+        month.take(2).await;
+        month.all_confirmed().await;
+        let multisig = month.network.quorum.multisig.clone();
+        let latest = async || multisig.latest_proposals().try_next().await.unwrap().unwrap();
+        let before = latest().await.id;
+        month.skip_days(1).await;
+        month
+            .until("the payout passes", async || {
+                let proposal = latest().await;
+                proposal.id > before && proposal.status == cw3::Status::Passed
+            })
+            .await;
+        month
+            .until("`earnings` names the limit", async || {
+                let said = month.gateway.earnings().await;
+                let problem = said["problem"].as_str().unwrap_or_default();
+                said["requested"] == requested && problem.contains("the daily limit")
+            })
+            .await;
+    }
+    month.begin("the gateway restarts, and the backlog is paid");
+    month.gateway.kill().await;
+    month.gateway.start().await;
+    let pool = async |month: &Month| month.network.quorum.ecash.pool().await.unwrap();
+    while pool(month).await.tickets_paid < backlog {
+        let before = pool(month).await.tickets_paid;
+        month.skip_days(5).await;
+        month
+            .until("the queue advances", async || pool(month).await.tickets_paid >= backlog.min(before + 20_000))
+            .await;
+    }
+    month.skip_days(2).await;
+    assert!(month.day() > i64::from(PAYABLE_DAYS) + 3);
+    month.until("the gateway counts its tickets", async || month.gateway.tickets().await.paid == month.taken).await;
+    let income = u64::try_from(month.payee_balance().await).unwrap();
+    month.until("`earnings` shows all income", async || month.gateway.earnings().await["income"] == income).await;
+    assert_eq!(pool(month).await.tickets_paid, backlog + month.taken);
     month.network.nobody_panicked();
 }
 

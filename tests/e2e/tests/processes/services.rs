@@ -138,8 +138,8 @@ async fn a_monitor_buys_one_ticketbook_and_only_within_its_limit() {
     };
     for (limit, metric, deposit, diagnosis) in [
         (None, "nym_api_monitor_reports_total", None, "0 left, and purchases are off"),
-        (Some(price - 1), "nym_api_monitor_purchase_failures_total", None, "0 of the daily limit"),
-        (Some(3 * price), "nym_api_monitor_loops_returned_total", Some(0), &format!("{price} of {} spent", 3 * price)),
+        (Some(price - 1), "nym_api_monitor_purchase_failures_total", None, "0 nym of the daily limit"),
+        (Some(3 * price), "nym_api_monitor_loops_returned_total", Some(0), "75 nym of 225 nym spent"),
     ] {
         let first_day = today().await;
         if let Some(limit) = limit {
@@ -157,7 +157,7 @@ async fn a_monitor_buys_one_ticketbook_and_only_within_its_limit() {
         assert_eq!(ecash.latest_deposit().await.unwrap().map(|deposit| deposit.id), deposit);
         let line = tokio::task::block_in_place(doctor);
         // The epochs may have led into another day, in which nothing is spent yet.
-        let is_reset = today().await != first_day && line.contains(&format!(" 0 of {} spent", 3 * price));
+        let is_reset = today().await != first_day && line.contains(" 0 nym of 225 nym spent");
         assert!(line.contains(diagnosis) || is_reset, "{line}");
     }
     network.discard().await.unwrap();

@@ -1,10 +1,12 @@
 //! The VPN with tickets that a quorum sells. Faults at exact places need no chain: `vpn/client/tests`.
 
+mod outages;
 #[path = "../../../../vpn/client/tests/vpnc/person.rs"]
 mod person;
 mod relay;
 mod restored;
 mod stakes;
+mod wire;
 
 use std::time::{Duration, Instant};
 

@@ -213,7 +213,7 @@ pub(super) fn storage<E: Engine>(engine: &mut E) {
     };
     for (contract, cw2, package, version) in [
         (&dkg, "crate:nym-coconut-dkg", "nym-dkg-contract", "0.1.3"),
-        (&ecash, "crate:nym-ecash", "nym-ecash-contract", "0.1.4"),
+        (&ecash, "crate:nym-ecash", "nym-ecash-contract", "0.1.5"),
     ] {
         let info = raw(&mut quorum, contract, b"contract_info").expect("it is stored");
         assert_eq!(info, format!(r#"{{"contract":"{cw2}","version":"{version}"}}"#));

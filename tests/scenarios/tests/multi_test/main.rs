@@ -13,6 +13,7 @@ mod migration;
 mod owed;
 mod payments;
 mod powers;
+mod refusals;
 mod schemas;
 mod together;
 mod upstream;

@@ -1,16 +1,26 @@
 //! Plays each row of the table of powers (`docs/security.md`) on a network that is founded with the default plan.
 //!
-//! The adversary knows no attack. It draws messages from the contracts' schemas, and keeps those that are accepted. `NYM_SEED` repeats
-//! one game, and `NYM_SEEDS` sets the number of games in the long run.
+//! The adversary draws messages from the contracts' schemas, and follows the honest programs' procedures with its own keys. `bounds`
+//! checks what it gains and destroys, and `honest` what it blocks. `NYM_SEED` repeats one game, and `NYM_SEEDS` sets the number of
+//! games in the long run.
 
 mod adversary;
 mod bounds;
+mod counts;
+mod facts;
+mod game;
+mod honest;
+mod journal;
 mod messages;
 mod network;
 mod permitted;
+mod procedures;
+mod proposals;
 
-use adversary::Game;
-use network::Network;
+use counts::Counts;
+use game::Game;
+use network::{DAY, Network};
+use serde_json::json;
 
 /// The keys that the adversary holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,12 +29,18 @@ enum Row {
     Stranger,
     /// Also a node, delegations and a vesting account. So do all further rows.
     Staker,
-    /// It serves tickets too, for which the signers vote.
+    /// It also buys tickets and redeems them under many identities, for which the signers vote.
     Provider,
     /// The server keys of so many of the four members.
     Servers(usize),
     /// Both keys of so many members.
     Members(usize),
+}
+
+impl Row {
+    fn servers(self) -> usize {
+        if let Self::Servers(count) | Self::Members(count) = self { count } else { 0 }
+    }
 }
 
 /// A seed plays the row at its remainder. Those with more messages to choose from come more often.
@@ -47,29 +63,60 @@ const ROWS: [Row; 16] = [
     Row::Members(3),
 ];
 
+const DEFAULT_GAMES: u64 = 160;
+
 #[test]
 fn no_party_exceeds_its_bound() {
-    play(variable("NYM_SEED").map_or(0..48, |seed| seed..seed + 1));
+    match variable("NYM_SEED") {
+        Some(seed) => drop(play(seed..seed + 1)),
+        None => ensure_all_were_tested(&play(0..DEFAULT_GAMES)),
+    }
 }
 
 #[test]
-#[ignore = "takes about an hour; scripts/test --all runs it"]
+#[ignore = "takes about eight minutes; scripts/test --all runs it"]
 fn no_party_exceeds_its_bound_in_many_games() {
-    play(48..48 + variable("NYM_SEEDS").unwrap_or(2000));
+    ensure_all_were_tested(&play(DEFAULT_GAMES..DEFAULT_GAMES + variable("NYM_SEEDS").unwrap_or(1000)));
+}
+
+#[test]
+fn a_refusal_says_that_two_large_removals_never_fit_together() {
+    let mut network = Network::found();
+    let admin = network.address("multisig");
+    let removals = [1, 2].map(|node| network.message("mixnet", &json!({"remove_nym_node": {"node_id": node}}), vec![]));
+    for _ in 0..2 {
+        let refusal = network.transact(&admin, removals.to_vec()).unwrap_err();
+        assert!(refusal.contains("a proposal or transaction that removes more never succeeds"), "{refusal}");
+        network.wait(2 * DAY);
+    }
+    for removal in removals {
+        network.send(&admin, removal).unwrap();
+        network.wait(DAY);
+    }
 }
 
 fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap())
 }
 
-fn play(seeds: std::ops::Range<u64>) {
-    let (mut network, schemas) = (Network::found(), messages::Schemas::read());
+#[allow(clippy::print_stdout, reason = "the counts are the run's result")]
+fn play(seeds: std::ops::Range<u64>) -> Counts {
+    let mut network = Network::found();
+    let schemas = messages::Schemas::read();
+    let mut counts = Counts::default();
+    let proposable = adversary::proposable(&mut network, &schemas);
     let start = network.snapshot();
     for seed in seeds {
         let row = ROWS[usize::try_from(seed).unwrap() % ROWS.len()];
         network.restore(&start);
-        if let Err(breach) = Game::new(&mut network, &schemas, row, seed).play() {
+        if let Err(breach) = Game::new(&mut network, &schemas, &proposable, &mut counts, row, seed).play() {
             panic!("{}\nNYM_SEED={seed}, {row:?}: {breach}", network.history());
         }
     }
+    println!("\n{}", counts.table());
+    counts
+}
+
+fn ensure_all_were_tested(counts: &Counts) {
+    assert!(counts.missing().is_empty(), "in no game has this happened: {:?}", counts.missing());
 }

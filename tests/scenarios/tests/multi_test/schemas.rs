@@ -42,13 +42,11 @@ fn render(version: &str, mut api: Api) -> String {
     api.contract_version = version.to_owned();
     let answers = api.responses.as_mut().unwrap();
     if api.contract_name == "nym-ecash-contract" {
-        use nym_ecash_contract::msg::{
-            PayeeMsg, PayoutMsg, PayoutQuery, PayoutRestrictionResponse, SharedKeyMsg, SharedKeyQuery,
-        };
+        use nym_ecash_contract::msg::{PayeeMsg, PayoutMsg, PayoutQuery, SharedKeyMsg, SharedKeyQuery};
         extend(&mut api.execute, schema_for!(PayeeMsg));
         extend(&mut api.execute, schema_for!(PayoutMsg));
         extend(&mut api.query, schema_for!(PayoutQuery));
-        answers.insert("get_payout_restriction".to_owned(), schema_for!(PayoutRestrictionResponse));
+        answers.extend(PayoutQuery::response_schemas().unwrap());
         extend(&mut api.execute, schema_for!(SharedKeyMsg));
         extend(&mut api.query, schema_for!(SharedKeyQuery));
         answers.extend(SharedKeyQuery::response_schemas().unwrap());

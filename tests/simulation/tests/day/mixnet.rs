@@ -130,6 +130,7 @@ impl Mixnet {
             host.start().await;
         }
         sleep(end.saturating_sub(network.elapsed())).await;
+        assert_eq!(self.hosts.iter().find_map(|host| host.node.as_ref()?.failure()), None);
     }
 
     /// Lists each node with its key of the current rotation, as far as the node has announced it.

@@ -1,10 +1,11 @@
 //! A buyer and a provider who want everything twice, and the members who help them. A dishonest member runs the real program, but
 //! forgets whatever stands in their way, denies it to other signers, votes for all their payouts, and begins resharings.
 
+mod attacks;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use anyhow::Context as _;
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_api_requests::ecash::BatchRedeemTicketsBody;
@@ -18,9 +19,9 @@ use rand::rngs::OsRng;
 use rand::seq::SliceRandom as _;
 
 use super::buyers::{Buyers, QuorumBuyer, buyer, collect, deposit, purchase_for};
-use super::chain::{Account, Chain, FIRST_RPC_PORT, FUNDS};
-use super::schedule::Field;
+use super::chain::{Chain, FIRST_RPC_PORT};
 use super::servers::sql;
+use super::trials::Trial;
 
 /// The latest deposits and tickets that are tried again each time.
 const REPEATED: usize = 3;
@@ -34,10 +35,6 @@ pub struct Adversary {
     accomplices: Vec<Accomplice>,
     pub deposits: Vec<Deposit>,
     tickets: Vec<CredentialSpendingData>,
-    /// Requests for a deposit that had given its ticketbook.
-    pub second_requests: usize,
-    /// Requests for votes, each with tickets that it had asked to be paid for before.
-    pub second_payouts: usize,
     /// The proposals with a false field.
     pub false_payouts: Vec<u64>,
 }
@@ -57,7 +54,7 @@ impl Adversary {
         let provider =
             ProviderClient::new(SigningKey::generate(&mut OsRng), chain.contracts(&account, FIRST_RPC_PORT)).unwrap();
         let (deposits, tickets, false_payouts) = Default::default();
-        Self { buyer, provider, accomplices, deposits, tickets, second_requests: 0, second_payouts: 0, false_payouts }
+        Self { buyer, provider, accomplices, deposits, tickets, false_payouts }
     }
 
     /// Makes a deposit and has some signers sign for it. Then it sends other requests for the latest deposits to all.
@@ -90,35 +87,12 @@ impl Adversary {
             ))
             .await;
             let deposit = &mut self.deposits[place];
-            self.second_requests += usize::from(deposit.ticketbooks > 0);
+            Trial::SecondRequests.add((deposit.ticketbooks > 0).into());
             match collect(&self.buyer, &purchase, id, generation, signers).await {
                 Ok(()) => deposit.ticketbooks += 1,
                 Err(_) => deposit.unfinished.push(purchase),
             }
         }
-    }
-
-    /// Each attempt has its own accounts, because the contract allows each only one undecided proposal.
-    pub async fn falsify(&mut self, field: Field, buyers: &Buyers, chain: &Chain) -> anyhow::Result<()> {
-        let [own, other] = [Account::new(), Account::new()];
-        let proposer = if field == Field::Account { &other } else { &own };
-        chain.set_balance(proposer, FUNDS).await;
-        let provider = ProviderClient::new(SigningKey::generate(&mut OsRng), chain.contracts(&own, FIRST_RPC_PORT))?;
-        let ticket = buyers.payment(&provider.identity()).await.context("no ticket is left")?;
-        let signers = self.buyer.generation().await?.signers;
-        for answer in join_all(signers.iter().map(|signer| provider.present(ticket.clone(), signer))).await {
-            answer?;
-        }
-        let body = |serials: Vec<Vec<u8>>| BatchRedeemTicketsBody::new(serials, 0, own.address());
-        let serial = ticket.payment.serial_numbers()[0].to_vec();
-        let mut request = body(vec![serial; if field == Field::Serials { 2 } else { 1 }]);
-        let commitment =
-            if field == Field::Commitment { body(vec![vec![1; 48]]) } else { request.clone() }.commitment();
-        let count = if matches!(field, Field::Count | Field::Serials) { 2 } else { 1 };
-        let ecash = chain.contracts(proposer, FIRST_RPC_PORT).ecash;
-        request.proposal_id = ecash.request_payout(&commitment, count).await?.0;
-        self.false_payouts.push(request.proposal_id);
-        self.ask_for_votes(&provider, request, &signers).await
     }
 
     /// Takes a ticket, and asks some signers to pay for it. Then it asks all to pay for it together with earlier ones.
@@ -141,7 +115,7 @@ impl Adversary {
         tickets.shuffle(&mut OsRng);
         if tickets.len() > 1 {
             let signers = self.buyer.generation().await?.signers;
-            self.second_payouts += usize::from(self.ask_for_payout(&tickets, &signers).await?);
+            Trial::SecondPayouts.add(self.ask_for_payout(&tickets, &signers).await?.into());
         }
         Ok(())
     }
@@ -149,10 +123,7 @@ impl Adversary {
     /// Returns whether it came as far as asking for votes.
     async fn ask_for_payout(&self, tickets: &[CredentialSpendingData], signers: &[Listed]) -> anyhow::Result<bool> {
         let serials: Vec<_> = tickets.iter().map(|ticket| ticket.payment.serial_numbers()[0].to_vec()).collect();
-        let quoted =
-            |serial: &Vec<u8>| format!("x'{}'", serial.iter().map(|byte| format!("{byte:02x}")).collect::<String>());
-        let listed: Vec<String> = serials.iter().map(quoted).collect();
-        self.forget(&format!("DELETE FROM verified_tickets WHERE serial_number IN ({})", listed.join(","))).await;
+        self.forget_tickets(&serials).await;
         for ticket in tickets {
             join_all(signers.iter().map(|signer| self.provider.present(ticket.clone(), signer))).await;
         }
@@ -166,12 +137,16 @@ impl Adversary {
         request: BatchRedeemTicketsBody,
         signers: &[Listed],
     ) -> anyhow::Result<()> {
-        let votes = [(request.proposal_id, cw3::Vote::Yes)];
+        let proposal = request.proposal_id;
         provider.ask_for_votes(request, signers).await?;
-        for (_, contracts) in &self.accomplices {
-            let _may_have_voted = contracts.multisig.vote_many(&votes).await;
-        }
+        self.vote_for(proposal).await;
         Ok(())
+    }
+
+    async fn vote_for(&self, proposal: u64) {
+        for (_, contracts) in &self.accomplices {
+            let _may_have_voted = contracts.multisig.vote_many(&[(proposal, cw3::Vote::Yes)]).await;
+        }
     }
 
     /// A dishonest member wants keys that others are missing from.
@@ -181,9 +156,16 @@ impl Adversary {
         }
     }
 
+    async fn forget_tickets(&self, serials: &[Vec<u8>]) {
+        let quoted =
+            |serial: &Vec<u8>| format!("x'{}'", serial.iter().map(|byte| format!("{byte:02x}")).collect::<String>());
+        let listed: Vec<String> = serials.iter().map(quoted).collect();
+        self.forget(&format!("DELETE FROM verified_tickets WHERE serial_number IN ({})", listed.join(","))).await;
+    }
+
     async fn forget(&self, statement: &str) {
         for (folder, _) in &self.accomplices {
-            sql(folder, statement).await;
+            sql::<()>(folder, statement).await;
         }
     }
 }

@@ -23,8 +23,9 @@ use tokio::time::{Instant, sleep_until};
 
 use super::chain::{Account, Chain, FIRST_RPC_PORT, FUNDS};
 use super::servers::{Gateway, PROXY_URL};
+use super::trials::Trial;
 
-const TICKET_TYPE: TicketType = TicketType::V1MixnetEntry;
+pub const TICKET_TYPE: TicketType = TicketType::V1MixnetEntry;
 
 pub type QuorumBuyer = Buyer<SigningClient, HttpApis>;
 
@@ -35,8 +36,8 @@ pub struct Buyers {
     user: SecretKeyUser,
     /// Held during a purchase, and during an order.
     turns: [tokio::sync::Mutex<()>; 2],
-    /// Ticketbooks that the customer still waits for, and those that it has.
-    pub orders: Cell<(u64, u64)>,
+    /// Ticketbooks that the customer still waits for.
+    pub orders: Cell<u64>,
     /// The tickets that gateways have given bandwidth for, and when.
     pub served: RefCell<Vec<(Vec<u8>, Duration)>>,
     /// Deposits that are not used before the end, each with its key, and with its request from then on.
@@ -70,7 +71,7 @@ impl Buyers {
 
     /// The buyer's program stands still after so many steps, as on a laptop that sleeps, or ends there.
     pub async fn buy(&self, steps: usize, pause: Duration, is_killed: bool) -> Result<(), TicketbookError> {
-        let Ok(_turn) = self.turns[0].try_lock() else { return Ok(()) };
+        let _turn = self.turns[0].lock().await;
         let (mut taken, stopped_until) = (0, Arc::new(Mutex::new(None)));
         let shared = stopped_until.clone();
         let mut progress = move |_: Progress| {
@@ -97,6 +98,7 @@ impl Buyers {
         let has_data = store.coin_indices(epoch_id).await?.is_some()
             && store.expiration_dates(epoch_id, expiration).await?.is_some();
         assert!(has_data, "every paid purchase finishes: a ticketbook of epoch {epoch_id} cannot be spent");
+        Trial::Purchases.count();
         Ok(())
     }
 
@@ -116,19 +118,21 @@ impl Buyers {
                 if self.direct.store.purchases().await.unwrap().iter().all(|purchase| purchase.stage.is_missed()) => {}
             Ok(_turn) => {
                 for outcome in self.direct.recover(&mut drop).await.unwrap() {
-                    if let Recovered::Failed(error) = outcome {
-                        obstacles.push(format!("a paid purchase: {error}"));
+                    match outcome {
+                        Recovered::Failed(error) => obstacles.push(format!("a paid purchase: {error}")),
+                        _ => Trial::ResumedPurchases.count(),
                     }
                 }
             }
         }
         let Ok(_turn) = self.turns[1].try_lock() else { return vec!["an order is under way".to_owned()] };
-        while self.orders.get().0 > 0 {
+        while self.orders.get() > 0 {
             if let Err(error) = self.customer.order(&self.proxy, TICKET_TYPE).await {
                 obstacles.push(format!("an order at the proxy: {error}"));
                 break;
             }
-            self.orders.update(|(wanted, done)| (wanted - 1, done + 1));
+            self.orders.update(|wanted| wanted - 1);
+            Trial::Orders.count();
         }
         obstacles
     }
@@ -146,6 +150,8 @@ impl Buyers {
             if let Err(refusals) = collect(&self.customer, &purchase, id, &generation, &generation.signers).await {
                 obstacles.push(format!("the unused deposit {id}: {refusals:?}"));
                 self.savings.borrow_mut().push((id, key, Some(purchase)));
+            } else {
+                Trial::UnusedDeposits.count();
             }
         }
         obstacles
@@ -164,8 +170,13 @@ impl Buyers {
     pub async fn spend(&self, gateway: &Gateway) {
         let Some(payment) = self.payment(gateway.endpoint.identity.as_bytes()).await else { return };
         if is_served(gateway, &payment).await {
-            self.served.borrow_mut().push((payment.payment.serial_numbers()[0].to_vec(), crate::system::now()));
+            self.expect_payout(&payment);
         }
+    }
+
+    pub fn expect_payout(&self, payment: &CredentialSpendingData) {
+        self.served.borrow_mut().push((payment.payment.serial_numbers()[0].to_vec(), crate::system::now()));
+        Trial::ServedTickets.count();
     }
 }
 
@@ -203,7 +214,7 @@ pub async fn collect(
     if collection.is_complete() { Ok(()) } else { Err(collection.refusals()) }
 }
 
-async fn is_served(gateway: &Gateway, payment: &CredentialSpendingData) -> bool {
+pub async fn is_served(gateway: &Gateway, payment: &CredentialSpendingData) -> bool {
     let (mut connection, key) = gateway.endpoint.register(&SigningKey::generate(&mut OsRng)).await;
     matches!(connection.pay(&key, &payment.to_bytes()).await, nym_node_requests::GatewayMessage::Bandwidth { .. })
 }

@@ -1,17 +1,19 @@
 //! The quorum's promises (`docs/security.md`), checked from outside: on the chain, in the servers' files, in their metrics, and by
 //! what buyers and providers get. Each failure begins with the promise that is broken.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod erasure;
+mod money;
+
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use nym_ecash::EcashDay;
-use nyxd_client::{Ledger as _, machine_time};
-use serde::{Deserialize, Serialize};
+use nym_mixnet_contract::types::Interval;
 
 use super::alerts::firing;
-use super::chain::{DENOM, EPOCH};
+use super::chain::EPOCH;
 use super::schedule::{DAY, Fault, NodeFault, Place, Target, tolerated};
-use super::servers::{Signer, sql};
+use super::servers::Signer;
+use super::trials::{self, Trial};
 use super::world::World;
 use crate::system::{START, now};
 
@@ -22,24 +24,6 @@ const SLOW_ALERT_DELAY: Duration = Duration::from_secs(420);
 /// After the last fault the quorum gets so many days, and in each so many rounds of five minutes.
 const RECOVERY: (u32, u32) = (5, 3);
 
-/// What puts a promise to the test.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Trial {
-    /// Only these check that a deposit gives one ticketbook and that a ticket is paid once.
-    RunsWithinModel,
-    SecondRequests,
-    SecondPayouts,
-    FalsePayouts,
-    Ceremonies,
-    ServedTickets,
-    Orders,
-    Restores,
-    Alerts,
-}
-
-/// How often a run has had each.
-pub type Trials = BTreeMap<Trial, usize>;
-
 /// What the checkers remember.
 #[derive(Default)]
 pub struct Findings {
@@ -47,9 +31,8 @@ pub struct Findings {
     pub quiet_since: Duration,
     /// When a fault of each host last began or ended.
     pub last_ends: BTreeMap<String, Duration>,
-    /// By ticket, the proposal that has paid for it.
-    paid: BTreeMap<Vec<u8>, u64>,
-    decided: BTreeSet<u64>,
+    pub money: money::Books,
+    pub kept: erasure::Books,
     /// The admin has put keys into service that tolerate fewer dishonest members than there are.
     is_beyond_model: bool,
     /// A member that was seen without a share of this epoch's keys, and since when.
@@ -58,10 +41,6 @@ pub struct Findings {
     in_service: Option<(u64, u32)>,
     /// The admin has begun a ceremony that may not have ended.
     pub awaits_admins_keys: bool,
-    alerts_checked: usize,
-    pub restores: usize,
-    /// By signer, a date well within the retention, and how many tickets it had from then on.
-    pub tickets: BTreeMap<usize, (EcashDay, i64)>,
 }
 
 pub fn alerts(signer: &Signer) -> Vec<String> {
@@ -78,6 +57,7 @@ impl World {
         if let Some((_, before)) =
             findings.in_service.replace((epoch_id, shares)).filter(|(before, _)| *before != epoch_id)
         {
+            Trial::Ceremonies.count();
             event!("keys of epoch {epoch_id}: {threshold} of {shares}");
             assert!(
                 findings.awaits_admins_keys || shares >= before,
@@ -103,115 +83,10 @@ impl World {
                 signer.host.name
             );
         }
-        if let Some(ceremony) = keys.ceremony {
-            let is_erased = |signer: &&Signer| {
-                let folder = signer.ceremony_folder(ceremony.epoch_id);
-                folder.join("encryption.pem").exists() && !folder.join("decryption.pem").exists()
-            };
-            let erased = self.signers.iter().find(is_erased).map(|signer| signer.host.name.clone());
-            let still_runs = async || {
-                self.admin
-                    .dkg
-                    .key_generations()
-                    .await
-                    .unwrap()
-                    .ceremony
-                    .is_some_and(|now| now.epoch_id == ceremony.epoch_id)
-            };
-            assert!(
-                erased.is_none() || !still_runs().await,
-                "nothing is erased too early: {erased:?} has lost its key of a running ceremony"
-            );
-        }
+        self.check_ceremony_keys_are_kept(keys.ceremony.map(|ceremony| ceremony.epoch_id)).await;
+        self.check_shares_are_kept(epoch_id);
         self.check_tickets_are_kept().await;
         self.check_money().await;
-    }
-
-    async fn check_tickets_are_kept(&mut self) {
-        let recent = EcashDay::containing(machine_time()).unwrap().minus_days(14).unwrap();
-        for (place, signer) in
-            self.signers.iter().enumerate().skip(self.dishonest).filter(|(_, signer)| signer.host.is_started())
-        {
-            let count = async |day| {
-                sql(&signer.folder, &format!("SELECT COUNT(*) FROM verified_tickets WHERE spending_date >= '{day}'"))
-                    .await
-            };
-            let (day, before) = self
-                .findings
-                .tickets
-                .remove(&place)
-                .filter(|(day, _)| recent.minus_days(6).unwrap() <= *day)
-                .unwrap_or((recent, 0));
-            let Some(mut kept) = count(day).await else { continue };
-            assert!(
-                kept >= before,
-                "nothing is erased too early: {} has {kept} of {before} tickets from {day} on",
-                signer.host.name
-            );
-            if day != recent {
-                kept = count(recent).await.unwrap_or_default();
-            }
-            self.findings.tickets.insert(place, (recent, kept));
-        }
-    }
-
-    async fn check_money(&mut self) {
-        let pool = self.admin.ecash.pool().await.unwrap();
-        let false_payouts = self.adversary.try_lock().map(|adversary| adversary.false_payouts.clone());
-        for proposal in false_payouts.unwrap_or_default() {
-            let status = self.admin.multisig.proposal(proposal).await.unwrap().status;
-            assert!(
-                !matches!(status, cw3::Status::Passed | cw3::Status::Executed),
-                "a ticket is paid once: proposal {proposal} has passed with a false field"
-            );
-        }
-        let batches = self.internet.batches.lock().clone();
-        for (proposal, tickets) in batches {
-            if self.findings.decided.contains(&proposal) {
-                continue;
-            }
-            let status = self.admin.multisig.proposal(proposal).await.unwrap().status;
-            if matches!(status, cw3::Status::Executed | cw3::Status::Rejected) {
-                self.findings.decided.insert(proposal);
-            }
-            for ticket in tickets.into_iter().filter(|_| status == cw3::Status::Executed) {
-                let earlier = self.findings.paid.insert(ticket, proposal).filter(|_| !self.findings.is_beyond_model);
-                assert!(
-                    earlier.is_none(),
-                    "a ticket is paid once: proposals {earlier:?} and {proposal} have paid for the same"
-                );
-            }
-        }
-        if !self.findings.is_beyond_model {
-            let known = self.findings.paid.len() as u64;
-            assert!(
-                pool.tickets_paid <= known,
-                "a ticket is paid once: the contract has paid for {}, of {known}",
-                pool.tickets_paid
-            );
-            for deposit in self.adversary.try_lock().iter().flat_map(|adversary| &adversary.deposits) {
-                assert!(
-                    deposit.ticketbooks <= 1,
-                    "a deposit gives one ticketbook: {} gave {}",
-                    deposit.id,
-                    deposit.ticketbooks
-                );
-            }
-        }
-
-        let ledger = self.admin.ecash.ledger();
-        let state = ledger.pinned(self.internet.chain.height()).unwrap();
-        let pool =
-            nyxd_client::ecash::Ecash::new(state.clone(), self.admin.ecash.address().clone()).pool().await.unwrap();
-        let balance = state.balance(self.admin.ecash.address(), DENOM).await.unwrap().amount;
-        assert_eq!(balance + pool.total_paid.amount, pool.total_deposited.amount, "the contracts are solvent: ecash");
-        assert!(
-            u128::from(pool.tickets_paid) * pool.paid_per_ticketbook.amount.u128()
-                >= 50 * pool.total_paid.amount.u128(),
-            "the contracts are solvent: {pool:?}"
-        );
-        let solvency = self.internet.chain.mixnet(ledger.clone()).solvency().await.unwrap();
-        assert!(solvency.deficit() == 0, "the contracts are solvent: {solvency:?}");
     }
 
     /// Signers that have had no trouble of their own for long enough to notice that of others.
@@ -271,13 +146,7 @@ impl World {
             Some(_) => return,
         };
         let (signer, keys) = (&self.signers[number], self.in_service().await);
-        let is_listed = self
-            .admin
-            .dkg
-            .verification_key(keys.epoch_id, signer.account.key.address())
-            .await
-            .unwrap()
-            .is_some_and(|share| share.verified);
+        let is_listed = self.is_listed(number, keys.epoch_id).await;
         if !is_listed || keys.in_service_since.seconds() + ALERT_DELAY.as_secs() > START + now().as_secs() {
             return;
         }
@@ -310,7 +179,34 @@ impl World {
             &format!("{kind:?} of signer {number}"),
         );
         self.require_alert(self.observers(), of_others, &format!("{kind:?} of signer {number}"));
-        self.findings.alerts_checked += 1;
+        if matches!(kind, Fault::Kill | Fault::PowerCut | Fault::Pause | Fault::Partition) {
+            self.check_alert_of_newcomers(number).await;
+        }
+    }
+
+    /// A new signer refuses tickets while too few signers of the key before its own answer (`docs/protocol/signer-memory.md` §2). It
+    /// then has an alert, and does not count as serving.
+    async fn check_alert_of_newcomers(&self, silent: usize) {
+        let keys = self.accepted_keys().await;
+        let former = keys[1..].iter().max_by_key(|former| former.epoch_id).filter(|_| keys[0].resharing);
+        let Some(former) = former else { return };
+        let (mut away, mut removed, mut newcomers) = (0, 0, Vec::new());
+        for (place, signer) in self.signers.iter().enumerate() {
+            if self.is_listed(place, former.epoch_id).await {
+                away += u64::from(place == silent || signer.is_dead);
+                removed += u64::from(!signer.is_member);
+            } else if self.is_listed(place, keys[0].epoch_id).await {
+                newcomers.extend(self.observers().find(|observer| std::ptr::eq(*observer, signer)));
+            }
+        }
+        let signers = u64::from(former.verified_keys);
+        let dispensable = signers - former.threshold.min(2 * (signers - former.threshold) + 1);
+        if away > dispensable && removed <= dispensable && !newcomers.is_empty() {
+            let cause = "the absence of former signers";
+            self.require_alert(newcomers.into_iter(), &["SignerImpaired{cause=\"records_missing\"}"], cause);
+            self.require_alert(self.observers(), &["SignersServeDifferentKeys"], cause);
+            Trial::AlertsOfNewcomers.count();
+        }
     }
 
     fn require_alert<'a>(&self, signers: impl Iterator<Item = &'a Signer>, any_of: &[&str], cause: &str) {
@@ -318,6 +214,7 @@ impl World {
             let alerts = alerts(signer);
             let is_named = alerts.iter().any(|alert| any_of.contains(&alert.as_str()));
             assert!(is_named, "an alert names the cause: {} has {alerts:?} during {cause}", signer.host.name);
+            Trial::Alerts.count();
         }
     }
 
@@ -325,7 +222,7 @@ impl World {
     pub async fn check_recovery(&mut self) {
         let (days, rounds) = RECOVERY;
         // The proxy's whole stock is used.
-        self.buyers.orders.update(|(wanted, done)| (wanted + 2, done));
+        self.buyers.orders.update(|wanted| wanted + 2);
         let mut obstacles = Vec::new();
         for round in 0..days * rounds {
             if round > 0 && round % rounds == 0 {
@@ -343,37 +240,15 @@ impl World {
         let mut adversary = self.adversary.lock().await;
         adversary.buy_again(usize::MAX).await.unwrap();
         let _one_may_be_open = adversary.redeem_again().await;
-        let mut trials = Trials::from([
-            (Trial::SecondRequests, adversary.second_requests),
-            (Trial::SecondPayouts, adversary.second_payouts),
-            (Trial::FalsePayouts, adversary.false_payouts.len()),
-        ]);
         drop(adversary);
         self.pass(Duration::from_secs(60)).await;
         self.check_safety().await;
-        let Findings { alerts_checked, restores, in_service, is_beyond_model, .. } = self.findings;
-        if is_beyond_model {
-            // Nothing has checked what these attempts gained.
-            trials.clear();
-        }
-        trials.extend([
-            (Trial::RunsWithinModel, usize::from(!is_beyond_model)),
-            (Trial::Ceremonies, in_service.unwrap().0.try_into().unwrap()),
-            (Trial::ServedTickets, self.buyers.served.borrow().len()),
-            (Trial::Orders, self.buyers.orders.get().1.try_into().unwrap()),
-            (Trial::Restores, restores),
-            (Trial::Alerts, alerts_checked),
-        ]);
-        event!("passed: {}", serde_json::to_string(&trials).unwrap());
+        Trial::Epochs.add(self.interval().await.current_epoch_absolute_id().into());
+        event!("passed: {}", serde_json::to_string(&trials::of_this_run(!self.findings.is_beyond_model)).unwrap());
     }
 
-    /// How many of the tickets that were served by then are not paid.
-    pub fn unpaid_since(&self, time: Duration) -> usize {
-        let served = self.buyers.served.borrow();
-        served
-            .iter()
-            .filter(|(ticket, served_at)| *served_at <= time && !self.findings.paid.contains_key(ticket))
-            .count()
+    async fn interval(&self) -> Interval {
+        self.internet.chain.mixnet(self.admin.ecash.ledger().clone()).current_interval().await.unwrap().interval
     }
 
     async fn obstacles(&mut self) -> Vec<String> {
@@ -399,8 +274,8 @@ impl World {
         obstacles.extend(self.buyers.use_savings().await);
         let unpaid = self.unpaid_since(now());
         obstacles.extend((unpaid > 0).then(|| format!("{unpaid} served tickets are not paid")));
-        let interval =
-            self.internet.chain.mixnet(self.admin.ecash.ledger().clone()).current_interval().await.unwrap().interval;
+        obstacles.extend(self.wrong_incomes());
+        let interval = self.interval().await;
         let is_late = interval.epoch_end_unix() + 1800 < (START + now().as_secs()).cast_signed()
             || now() > 2 * EPOCH && interval.current_epoch_absolute_id() == 0;
         obstacles.extend(is_late.then(|| "epochs do not advance".to_owned()));

@@ -20,7 +20,7 @@ use tokio::time::sleep;
 
 use super::chain::{Chain, FIRST_RPC_PORT};
 use super::schedule::NodeFault;
-use crate::system::{Machine, unmetered};
+use crate::system::{Machine, Moment, now, reach, unmetered};
 
 /// Until a program that could not start is started again.
 const RESTART_DELAY: Duration = Duration::from_secs(30);
@@ -28,8 +28,8 @@ const RESTART_DELAY: Duration = Duration::from_secs(30);
 /// What connects all hosts.
 pub struct Internet {
     pub chain: Arc<Chain>,
-    /// The tickets of every payout that signers were asked to vote for, by proposal.
-    pub batches: Mutex<BTreeMap<u64, Vec<Vec<u8>>>>,
+    /// Every payout that signers were asked to vote for, by proposal.
+    pub batches: Mutex<BTreeMap<u64, BatchRedeemTicketsBody>>,
     /// Servers that run no program: by port, the response to each path.
     pub stand_ins: Mutex<BTreeMap<u16, BTreeMap<String, String>>>,
     network: Arc<Network>,
@@ -45,6 +45,8 @@ pub struct Link {
     pub is_partitioned: AtomicBool,
     /// With the height at which it began.
     pub node_fault: Mutex<Option<(NodeFault, u64)>>,
+    /// When it was last asked for a ticketbook, a verification or a vote, which are what a signer records.
+    pub last_asked: Mutex<Duration>,
     /// The bytes of HTTP in both directions, as a client and as a server, apart from those with the RPC node.
     pub traffic: AtomicU64,
     pub chain_traffic: AtomicU64,
@@ -80,6 +82,7 @@ impl Internet {
             this: this.clone(),
             is_partitioned: false.into(),
             node_fault: Mutex::default(),
+            last_asked: Mutex::default(),
             traffic: 0.into(),
             chain_traffic: 0.into(),
             chain_requests: 0.into(),
@@ -119,9 +122,13 @@ impl Host {
         });
     }
 
-    /// Nothing that the program does from now on reaches its disk.
+    /// Nothing that the program does from now on reaches its disk, or those who wait for its answers.
     pub async fn kill(&mut self) {
         self.machine.disk.is_detached.store(true, SeqCst);
+        let Internet { listeners, network, .. } = &*self.link.internet;
+        for (port, _) in listeners.lock().iter().filter(|(_, link)| Arc::ptr_eq(link, &self.link)) {
+            network.break_connections(*port, test_support::Fault::Reset);
+        }
         self.kill = None;
         self.machine.set_paused(false);
         let has_ended = async || !self.machine.has_threads();
@@ -173,13 +180,22 @@ impl Simulator for Link {
                 span.in_scope(|| tracing::trace!("{bytes} bytes for {request}"));
                 self.chain_requests.fetch_add(1, SeqCst);
                 self.chain_traffic.fetch_add(bytes as u64, SeqCst);
+                if request.contains("broadcast_tx") {
+                    reach(Moment::Request);
+                }
                 response(answer, 504)
             });
         }
         if url.path().contains("redeem") {
             let batch: BatchRedeemTicketsBody = serde_json::from_slice(body).unwrap();
-            self.internet.batches.lock().insert(batch.proposal_id, batch.included_serial_numbers);
+            self.internet.batches.lock().insert(batch.proposal_id, batch);
         }
+        if ["blind-sign", "verify", "redeem"].iter().any(|route| url.path().contains(route))
+            && let Some(server) = self.internet.listeners.lock().get(&port)
+        {
+            *server.last_asked.lock() = now();
+        }
+        let is_post = request.method() == http::Method::POST;
         let stand_in = self.internet.stand_ins.lock().get(&port).map(|routes| routes.get(url.path()).cloned());
         Box::pin(async move {
             let response = match stand_in {
@@ -193,6 +209,9 @@ impl Simulator for Link {
             span.in_scope(|| tracing::trace!("{bytes} bytes"));
             for end in [&self].into_iter().chain(self.internet.listeners.lock().get(&port)) {
                 end.traffic.fetch_add(bytes, SeqCst);
+            }
+            if is_post {
+                reach(Moment::Request);
             }
             response
         })

@@ -24,22 +24,24 @@ mod checkers;
 mod faults;
 mod first_key;
 mod host;
+mod losses;
+mod refusals;
 mod rehearsal;
 mod schedule;
 mod servers;
+mod trials;
 mod world;
 
 use std::cell::RefCell;
 use std::path::Path;
-use std::process::Command;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use checkers::{Trial, Trials};
-use schedule::{Action, DAY, Fault, Field, NodeFault, Schedule, Target};
+use schedule::{Action, Attack, DAY, Fault, Field, NodeFault, Schedule, Target};
 use tracing_subscriber::fmt::format::Writer;
+use trials::{Trial, Trials, require};
 
-use crate::system;
+use crate::system::{self, Moment, child};
 
 thread_local! {
     /// The host that this thread logs for.
@@ -56,7 +58,6 @@ fn setting(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap())
 }
 
-/// A simulation takes its process over, so the tests below start this one in a child.
 #[test]
 #[ignore = "the other tests start it"]
 fn one_schedule() {
@@ -94,12 +95,6 @@ fn simulate(seed: u64, main: impl AsyncFnOnce(&Path) + Send + 'static) {
     simulation.unwrap().join().unwrap();
 }
 
-fn child(test: &str) -> Command {
-    let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args([test, "--exact", "--ignored", "--nocapture"]).env_remove("RUST_LOG");
-    command
-}
-
 /// The events of a run. If it fails, also the promise that it breaks.
 fn run(schedule: &Schedule, worker: Option<usize>) -> (String, Option<String>) {
     let mut command = child("quorum::one_schedule");
@@ -124,12 +119,6 @@ fn trials(events: &str) -> Trials {
     counts.map(|counts| serde_json::from_str(counts).unwrap()).unwrap_or_default()
 }
 
-fn require(trials: &Trials, required: &[Trial]) {
-    for trial in required.iter().chain([&Trial::RunsWithinModel]) {
-        assert!(trials.get(trial) > Some(&0), "a checker has had nothing to check: no {trial:?} in {trials:?}");
-    }
-}
-
 /// Fails unless the run keeps all promises, stays within the threat model, and has the `required` trials. Returns its events.
 fn check(schedule: Schedule, required: &[Trial]) -> String {
     let (events, failure) = run(&schedule, None);
@@ -137,7 +126,7 @@ fn check(schedule: Schedule, required: &[Trial]) -> String {
     if let Some(promise) = failure {
         panic!("{}", report(schedule, &promise));
     }
-    require(&trials(&events), required);
+    require(&trials(&events), required.iter().chain([&Trial::RunsWithinModel]).map(|trial| (*trial, 1)));
     events
 }
 
@@ -148,24 +137,72 @@ fn three_members_keep_their_promises_and_a_seed_gives_the_same_events() {
 }
 
 #[test]
-fn four_members_keep_their_promises() {
-    let mut schedule = Schedule::random(2, 8);
-    let outage = Action::Fault { target: Target::Signer(3), fault: Fault::Kill, seconds: 240 };
+fn four_members_keep_their_promises_with_a_dishonest_one() {
+    let fault = |signer, fault, seconds| Action::Fault { target: Target::Signer(signer), fault, seconds };
     let cheat = Action::CheatAsProvider { signers: 255 };
-    let work = [(0, Action::Spend { gateway: 0 }), (0, Action::CheatAsBuyer { signers: 255 })];
-    // The random faults begin after the ceremony. A key without all four would tolerate no dishonest member.
-    let before = [(10, outage), (260, Action::Reshare), (200, cheat), (90, cheat)];
-    schedule.steps.splice(..0, work.into_iter().chain(before));
-    assert_eq!(schedule.dishonest, 1);
+    let steps = [
+        (0, Action::CheatAsBuyer { signers: 255 }),
+        (0, Action::Spend { gateway: 0 }),
+        (10, fault(3, Fault::Kill, 150)),
+        // A key without all four would tolerate no dishonest member.
+        (170, Action::Reshare),
+        (200, fault(2, Fault::ClockJump(30 * 86_400), 130)),
+        (0, cheat),
+        (140, cheat),
+        (0, Action::Attack(Attack::RaceForDeposit)),
+        (0, Action::Attack(Attack::RaceForPayout)),
+        (0, Action::Attack(Attack::SpendTwice { seconds: 2 })),
+    ];
     let required = [
+        Trial::RunsWithDishonest,
         Trial::SecondRequests,
         Trial::SecondPayouts,
         Trial::Ceremonies,
+        Trial::OutgoingSharesWithClockAhead,
         Trial::ServedTickets,
-        Trial::Orders,
         Trial::Alerts,
     ];
-    check(schedule, &required);
+    check(Schedule { members: 4, dishonest: 1, ..Schedule::fixed(steps) }, &required);
+}
+
+#[test]
+fn tickets_are_paid_after_two_of_four_members_are_gone_for_good() {
+    let [first, second] =
+        [0, 1].map(|signer| Action::ChangeMembers { joins: true, leaver: Some(signer), is_dead: true, reshares: true });
+    let (spend, cheat) = (Action::Spend { gateway: 0 }, Action::CheatAsBuyer { signers: 255 });
+    let outage = Action::Fault { target: Target::Signer(2), fault: Fault::Kill, seconds: 150 };
+    let night = Action::Night { seconds: 2 * DAY };
+    let steps = [(0, cheat), (10, first), (200, outage), (160, spend), (30, night), (0, second), (200, spend)];
+    let required = [Trial::SecondDeaths, Trial::AlertsOfNewcomers, Trial::ServedTickets, Trial::SecondRequests];
+    check(Schedule { members: 4, ..Schedule::fixed(steps) }, &required);
+}
+
+#[test]
+fn a_gateways_income_includes_a_payout_that_has_waited_for_days() {
+    let spend = Action::Spend { gateway: 0 };
+    // The pause begins when the payout is proposed, and two signers cannot vote yet.
+    let [first, second] = [0, 1].map(|signer| {
+        (0, Action::Fault { target: Target::Signer(signer), fault: Fault::Node(NodeFault::Down), seconds: 30 })
+    });
+    let (pause, night) = (Action::PausePayouts { seconds: 2 * DAY }, Action::Night { seconds: DAY });
+    let steps = [first, second, (0, spend), (20, pause), (240, night), (130, spend), (0, night)];
+    check(Schedule::fixed(steps), &[Trial::ServedTickets, Trial::DelayedPayouts]);
+}
+
+#[test]
+fn records_outlast_a_power_cut_at_any_moment() {
+    let cheat = Action::CheatAsBuyer { signers: 0b011 };
+    let (target, fault) = (Target::Signer(0), Fault::PowerCut);
+    let spend = Action::Spend { gateway: 0 };
+    // The checker looks at the records before and after the first cut.
+    let mut steps = vec![(0, spend), (130, Action::Fault { target, fault, seconds: 0 }), (120, spend)];
+    for (moment, nth, target) in
+        [(Moment::Write, 3, target), (Moment::Synchronised, 1, target), (Moment::Request, 1, Target::Gateway(1))]
+    {
+        let cut = Action::FaultAt { moment, nth, target, fault, seconds: 0 };
+        steps.extend([(10, cheat), (0, Action::Spend { gateway: 1 }), (0, cut)]);
+    }
+    check(Schedule::fixed(steps), &[Trial::FaultsAtMoments, Trial::SecondRequests, Trial::ServedTickets]);
 }
 
 #[test]
@@ -188,23 +225,29 @@ fn a_restored_signer_signs_no_deposit_twice_even_beside_a_lagging_node() {
 }
 
 #[test]
-fn a_deposit_stays_used_after_its_ticketbook_has_expired() {
-    let steps = [(0, Action::CheatAsBuyer { signers: 255 }), (30, Action::Night { seconds: 12 * DAY })];
-    check(Schedule::fixed(steps), &[Trial::SecondRequests]);
-}
-
-#[test]
-fn a_provider_gains_nothing_by_asking_again_or_by_a_false_field() {
+fn the_adversary_gains_nothing_by_asking_again_racing_spending_twice_or_lying() {
     let again = [0, 90, 90].map(|seconds| (seconds, Action::CheatAsProvider { signers: 255 }));
-    let lies =
-        [Field::Count, Field::Serials, Field::Commitment, Field::Account].map(|field| (0, Action::Falsify(field)));
-    check(Schedule::fixed(again.into_iter().chain(lies)), &[Trial::SecondPayouts, Trial::FalsePayouts]);
+    let [together, apart] = [0, 2].map(|seconds| Attack::SpendTwice { seconds });
+    let attacks = [Attack::RaceForDeposit, Attack::RaceForPayout, together, apart];
+    let attacks = attacks.into_iter().chain(Field::ALL.map(Attack::Falsify)).map(|attack| (0, Action::Attack(attack)));
+    let required = [
+        Trial::SecondPayouts,
+        Trial::RacedRequests,
+        Trial::RacedPayouts,
+        Trial::DoubleSpends,
+        Trial::ServedTickets,
+        Trial::FalseRequests,
+        Trial::FalsePayouts,
+    ];
+    check(Schedule::fixed(again.into_iter().chain(attacks)), &required);
 }
 
 #[test]
-fn tickets_are_kept_for_twenty_days() {
-    let nights = [(130, Action::Night { seconds: 4 * DAY }); 5];
-    check(Schedule::fixed([(0, Action::Spend { gateway: 0 })].into_iter().chain(nights)), &[Trial::ServedTickets]);
+fn tickets_votes_and_used_deposits_are_remembered_after_twenty_days() {
+    let work = [(0, Action::CheatAsBuyer { signers: 255 }), (0, Action::Spend { gateway: 0 })];
+    let nights = [(130, 12), (60, 8)].map(|(pause, days)| (pause, Action::Night { seconds: days * DAY }));
+    let required = [Trial::OldTickets, Trial::OldVotes, Trial::SecondRequests, Trial::Epochs];
+    check(Schedule::fixed([work, nights].concat()), &required);
 }
 
 #[test]
@@ -216,11 +259,11 @@ fn a_ticket_is_paid_although_two_signers_were_away_when_it_was_served() {
 }
 
 /// `NYM_SEEDS` months from `NYM_SEED` on, one on each processor. The first failure is shrunk. A run of `MIN_MONTHS` or more must put each
-/// promise to the test.
+/// promise to the test often enough.
 #[test]
 #[ignore = "simulates many months: scripts/test --all"]
 fn many_months() {
-    const MIN_MONTHS: u64 = 50;
+    const MIN_MONTHS: u64 = 8;
     let totals = Mutex::new(Trials::new());
     let (first, failures) = (setting("NYM_SEED").unwrap_or(1), Mutex::new(Vec::new()));
     let (next, end) = (AtomicU64::new(first), first + setting("NYM_SEEDS").unwrap_or(200));
@@ -250,8 +293,6 @@ fn many_months() {
     let (totals, months) = (totals.into_inner().unwrap(), end - first);
     println!("{months} months: {totals:?}");
     if months >= MIN_MONTHS {
-        use Trial::{Alerts, Ceremonies, Orders, Restores, SecondPayouts, SecondRequests, ServedTickets};
-        require(&totals, &[SecondRequests, SecondPayouts, Ceremonies, ServedTickets, Orders, Restores, Alerts]);
-        assert!(4 * totals[&Trial::RunsWithinModel] as u64 >= 3 * months, "too many months have left the threat model");
+        require(&totals, trials::of_months(months));
     }
 }

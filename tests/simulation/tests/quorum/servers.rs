@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use futures::future::pending;
 use nym_api::config::ShareBackup;
 use nym_api::keys::Generations;
 use nym_api::metrics::Metrics;
@@ -13,20 +13,23 @@ use nym_api::{Config, Secret, Service, identity, instance};
 use nym_node::{Mode, Node, NodeKeys};
 use nyxd_client::mixnet::Bonding;
 use parking_lot::Mutex;
-use sqlx::{Connection as _, SqliteConnection};
+use sqlx::sqlite::SqliteRow;
+use sqlx::{AssertSqlSafe, Connection as _, FromRow, SqliteConnection};
 
 use super::chain::{Account, FIRST_RPC_PORT, FUNDS};
 use super::host::{Host, Internet, Program};
 use super::schedule::Place;
 
 pub const PROXY_URL: &str = "http://127.0.0.1:7000";
+/// The stake of each node.
+pub const PLEDGE: u128 = 100_000_000;
 
 pub struct Signer {
     pub host: Host,
     pub account: Account,
     pub folder: PathBuf,
-    /// The latest first.
-    pub backups: Vec<PathBuf>,
+    /// Each with its time, the latest first.
+    pub backups: Vec<(PathBuf, Duration)>,
     /// Those of its latest start.
     pub metrics: Arc<Mutex<Option<Metrics>>>,
     pub is_member: bool,
@@ -39,6 +42,7 @@ pub struct Gateway {
     pub host: Host,
     pub account: Account,
     pub endpoint: mixnet_rig::gateway::Endpoint,
+    pub database: PathBuf,
 }
 
 pub struct Proxy {
@@ -70,7 +74,7 @@ pub async fn bond(internet: &Internet, account: &Account, key: &SigningKey, http
         custom_http_port: Some(http.port()),
         profit_margin_percent: 20,
         interval_operating_cost: nym_mixnet_contract::constants::DEFAULT_OPERATING_COST,
-        pledge: 100_000_000,
+        pledge: PLEDGE,
     };
     let unsigned = mixnet
         .prepare_bonding(account.key.address(), &bonding, &bs58::encode(key.verifying_key()).into_string())
@@ -131,7 +135,16 @@ impl Signer {
                 config.ecash_signer.announce_address = Some(format!("http://{}/", local(announced)).parse()?);
                 let handle = Service::start(config, &network).await?;
                 *shared.lock() = Some(handle.metrics().clone());
-                pending().await
+                let stalled = async {
+                    while !handle.metrics().render().contains("nym_api_impaired{cause=\"task_stalled\"} 1") {
+                        tokio::time::sleep(Duration::from_secs(300)).await;
+                    }
+                };
+                tokio::select! {
+                    biased;
+                    failure = handle.failed() => panic!("a signer keeps its tasks: {failure}"),
+                    () = stalled => panic!("no task of a signer stalls"),
+                }
             })
         });
         Self {
@@ -153,7 +166,7 @@ impl Signer {
     pub async fn back_up(&mut self) {
         let folder = self.folder.with_extension(format!("backup-{}", self.backups.len()));
         instance::copy(&self.config(), &folder).await.unwrap();
-        self.backups.insert(0, folder);
+        self.backups.insert(0, (folder, crate::system::now()));
     }
 
     /// Replaces the folder of a signer that does not run.
@@ -189,13 +202,13 @@ impl Signer {
     }
 }
 
-/// Runs a statement on the database in a signer's folder, and returns the first number of its result. `None` if it is locked.
-pub async fn sql(folder: &Path, statement: &str) -> Option<i64> {
+/// Runs a statement on the database in a signer's folder, and returns its rows. `None` if it is locked.
+pub async fn sql<T: for<'r> FromRow<'r, SqliteRow> + Send + Unpin>(folder: &Path, statement: &str) -> Option<Vec<T>> {
     let options = sqlx::sqlite::SqliteConnectOptions::new().filename(folder.join("data/db.sqlite"));
     let mut connection = SqliteConnection::connect_with(&options).await.ok()?;
-    let number = sqlx::query_scalar(statement).fetch_optional(&mut connection).await;
+    let rows = sqlx::query_as(AssertSqlSafe(statement)).fetch_all(&mut connection).await;
     connection.close().await.ok()?;
-    number.ok().map(Option::unwrap_or_default)
+    rows.ok()
 }
 
 impl Gateway {
@@ -204,6 +217,7 @@ impl Gateway {
         let key = SigningKey::from_bytes(&rand::random());
         let (file, chain, own_account, own_key) =
             (root.join(&name).with_extension("redb"), internet.chain.clone(), account.clone(), key.clone());
+        let database = file.clone();
         let program: Program = Arc::new(move || {
             let tickets = nym_node::Tickets {
                 quorum: chain.contracts(&own_account, rpc_port(port)),
@@ -223,8 +237,9 @@ impl Gateway {
             };
             let starting = Node::start(config, NodeKeys::of(own_key.clone()));
             Box::pin(async move {
-                let _node = starting.await?;
-                pending().await
+                let mut node = starting.await?;
+                node.ended().await;
+                panic!("a gateway keeps its tasks: {}", node.failure().unwrap())
             })
         });
         bond(internet, &account, &key, local(port + 100)).await;
@@ -234,6 +249,7 @@ impl Gateway {
             host,
             account,
             endpoint: mixnet_rig::gateway::Endpoint { address: local(port), identity: key.verifying_key() },
+            database,
         }
     }
 }
@@ -252,7 +268,7 @@ impl Proxy {
                     let code = service.create_voucher(100).await?;
                     *shared.lock() = Some(code);
                 }
-                pending().await
+                panic!("the proxy keeps its tasks: {}", service.failed().await)
             })
         });
         let mut host = Host::new("proxy".into(), internet, program);

@@ -1,6 +1,5 @@
 //! Everything that takes part, and the run of one schedule.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use std::time::Duration;
 use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_io::runtime::set_simulator;
 use nyxd_client::dkg::contract::types::KeyGeneration;
-use nyxd_client::{QuorumContracts, SigningClient};
+use nyxd_client::{Execution, Ledger, QuorumContracts, SigningClient, Terms};
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 
@@ -19,8 +18,10 @@ use super::chain::{Account, Chain, EPOCH, FIRST_RPC_PORT};
 use super::checkers::Findings;
 use super::faults::Ongoing;
 use super::host::Internet;
+use super::losses::Losses;
 use super::schedule::{Action, DAY, Schedule};
 use super::servers::{Gateway, Proxy, Signer};
+use super::trials::Trial;
 use crate::system::{self, START};
 
 /// Between two looks of the checkers, and two attempts of the buyers.
@@ -35,14 +36,12 @@ pub struct World {
     /// The members that it began with, and how many of the first are dishonest.
     pub founders: usize,
     pub dishonest: usize,
-    pub is_fixed: bool,
     pub gateways: Vec<Gateway>,
     pub proxy: Proxy,
     pub buyers: Rc<Buyers>,
     pub adversary: Rc<tokio::sync::Mutex<Adversary>>,
     pub faults: Vec<Ongoing>,
-    /// When each signer last lost records.
-    pub losses: BTreeMap<usize, Duration>,
+    pub losses: Losses,
     pub copies: usize,
     pub findings: Findings,
     next_round: Duration,
@@ -51,6 +50,7 @@ pub struct World {
 impl World {
     pub async fn run(schedule: &Schedule, root: &Path) {
         let mut world = Self::found(schedule, root).await;
+        Trial::RunsWithDishonest.add((schedule.dishonest > 0).into());
         for (seconds, action) in &schedule.steps {
             world.pass(Duration::from_secs(*seconds)).await;
             let is_done = world.perform(*action).await;
@@ -61,7 +61,7 @@ impl World {
         world.check_recovery().await;
     }
 
-    async fn found(schedule: &Schedule, root: &Path) -> Self {
+    pub async fn found(schedule: &Schedule, root: &Path) -> Self {
         let account = Account::new();
         let chain = Chain::start(&account, Duration::from_secs(1), Duration::from_secs(60));
         let internet = Internet::new(schedule.seed, chain.clone());
@@ -95,10 +95,9 @@ impl World {
             signers,
             founders: schedule.members,
             dishonest: schedule.dishonest,
-            is_fixed: schedule.is_fixed,
             gateways,
             faults: Vec::new(),
-            losses: BTreeMap::new(),
+            losses: Losses::default(),
             copies: 0,
             findings: Findings::default(),
             next_round: Duration::ZERO,
@@ -123,6 +122,7 @@ impl World {
         loop {
             let next = self.faults.iter().map(|fault| fault.until).fold(end.min(self.next_round), Duration::min);
             sleep(next.saturating_sub(system::now())).await;
+            self.note_calm();
             self.check_alerts().await;
             self.end_faults(system::now()).await;
             if system::now() >= self.next_round {
@@ -154,7 +154,7 @@ impl World {
     /// before a night in which a served ticket or an unfinished purchase would expire.
     async fn prevent_expiry(&mut self, night: u64) {
         let payable = u64::from(PAYABLE_DAYS - 1) * DAY;
-        let expiring = system::now().saturating_sub(Duration::from_secs(payable - night));
+        let expiring = system::now().saturating_sub(Duration::from_secs(payable.saturating_sub(night)));
         for round in 0..12 {
             let morning = (START + system::now().as_secs() + night).cast_signed();
             if self.unpaid_since(expiring) == 0 && !self.buyers.has_request_expiring_by(morning).await {
@@ -193,7 +193,7 @@ impl World {
                 });
             }
             Action::OrderAtProxy => {
-                buyers.orders.update(|(wanted, done)| (wanted + 1, done));
+                buyers.orders.update(|wanted| wanted + 1);
                 spawn_local(async move { event!("ordered: {:?}", buyers.resume().await) });
             }
             Action::Spend { gateway } if !self.takes_clients(gateway) => return false,
@@ -215,15 +215,32 @@ impl World {
                     )
                 });
             }
-            Action::Falsify(field) => {
-                return adversary.lock().await.falsify(field, &buyers, &self.internet.chain).await.is_ok();
-            }
             Action::Fault { target, fault, seconds } => return self.begin_fault(target, fault, seconds).await,
+            Action::FaultAt { moment, nth, target, fault, seconds } => {
+                return self.begin_fault_at((moment, nth), target, fault, seconds).await;
+            }
             Action::Halt { seconds } => return self.halt(seconds),
             Action::Restore { signer, age, loses_share_backup } => {
                 return self.restore(signer % self.signers.len(), age, loses_share_backup).await;
             }
-            Action::ChangeMembers { .. } | Action::Reshare | Action::Reset if self.is_halted() => return false,
+            Action::Attack(_)
+            | Action::PausePayouts { .. }
+            | Action::ChangeMembers { .. }
+            | Action::Reshare
+            | Action::Reset
+                if self.is_halted() =>
+            {
+                return false;
+            }
+            Action::Attack(attack) => {
+                let outcome = Box::pin(adversary.lock().await.attack(attack, self)).await;
+                return outcome.inspect_err(|error| event!("the attack is not made: {error}")).is_ok();
+            }
+            Action::PausePayouts { seconds } => {
+                let pause = serde_json::json!({"pause_payouts": {"duration_secs": seconds}});
+                let pause = Execution::new(self.admin.ecash.address(), &pause, Vec::new()).unwrap();
+                Ledger::execute(self.admin.ecash.ledger(), vec![pause], "", Terms::default()).await.unwrap();
+            }
             Action::ChangeMembers { joins, leaver, is_dead, reshares } => {
                 let is_done =
                     self.change_members(joins, leaver.map(|leaver| leaver % self.signers.len()), is_dead).await;
@@ -239,7 +256,7 @@ impl World {
                 self.prevent_expiry(seconds).await;
                 self.back_up().await;
                 self.skip(seconds).await;
-                if !self.is_halted() && rand::random::<u8>() < 64 {
+                if !self.is_halted() && rand::random::<u8>() < 96 {
                     buyers.save().await;
                 }
             }

@@ -240,8 +240,7 @@ unsafe extern "C" fn pwrite64(descriptor: c_int, bytes: *const c_void, count: us
 #[unsafe(no_mangle)]
 unsafe extern "C" fn fsync(descriptor: c_int) -> c_int {
     let Some(thread) = current() else { return unsafe { system!(c"fsync", fn(c_int) -> c_int)(descriptor) } };
-    thread.machine.get().disk.synchronise(descriptor);
-    0
+    if thread.machine.get().disk.synchronise(descriptor) { 0 } else { fail(libc::EIO) }
 }
 
 #[unsafe(no_mangle)]

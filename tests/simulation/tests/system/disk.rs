@@ -8,11 +8,13 @@ use std::sync::Mutex;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
+use super::threads::{Moment, reach};
+
 #[derive(Default)]
 pub struct Disk {
     /// Every write fails.
     pub is_full: AtomicBool,
-    /// The same while a killed program's destructors run.
+    /// The same for synchronisations too, while a killed program's destructors run.
     pub is_detached: AtomicBool,
     /// The bytes of all writes.
     pub written: AtomicU64,
@@ -40,6 +42,7 @@ impl Disk {
     /// Notes a write that is about to happen. False if it has to fail.
     pub(super) fn admit(&self, descriptor: c_int, offset: Option<u64>, count: usize) -> bool {
         let Some((inode, length)) = regular_file(descriptor) else { return true };
+        reach(Moment::Write);
         if self.is_full.load(SeqCst) || self.is_detached.load(SeqCst) {
             return false;
         }
@@ -58,10 +61,16 @@ impl Disk {
         true
     }
 
-    pub(super) fn synchronise(&self, descriptor: c_int) {
-        if let Some((inode, _)) = regular_file(descriptor).filter(|_| !self.is_detached.load(SeqCst)) {
-            self.unsynchronised.lock().unwrap().remove(&inode);
+    /// False if it has to fail.
+    pub(super) fn synchronise(&self, descriptor: c_int) -> bool {
+        let Some((inode, _)) = regular_file(descriptor) else { return true };
+        reach(Moment::Write);
+        if self.is_detached.load(SeqCst) {
+            return false;
         }
+        self.unsynchronised.lock().unwrap().remove(&inode);
+        reach(Moment::Synchronised);
+        true
     }
 }
 

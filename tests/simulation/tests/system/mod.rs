@@ -12,7 +12,17 @@
 mod calls;
 mod disk;
 mod entropy;
+mod tests;
 mod threads;
 
+use std::process::Command;
+
 pub use entropy::seed_this_thread;
-pub use threads::{Machine, START, enter, now, reseed, skip, unmetered};
+pub use threads::{Machine, Moment, START, enter, now, reach, reseed, skip, unmetered};
+
+/// A simulation takes its process over, so it is an ignored test, which another test starts with this.
+pub fn child(test: &str) -> Command {
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args([test, "--exact", "--ignored", "--nocapture"]).env_remove("RUST_LOG");
+    command
+}

@@ -1,12 +1,16 @@
-//! Threads that run one at a time, each until it waits. When all wait, time advances to the next timeout. So a seed fixes the order
-//! of all events, also of those on SQLite's threads.
+//! Threads that run one at a time, each until it waits. When all wait, time advances to the next timeout. The next thread is
+//! drawn from the seed, which so fixes the order of all events, also of those on SQLite's threads.
 
 use std::cell::Cell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
+
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use serde::{Deserialize, Serialize};
 
 use super::calls::{system_futex, thread_cpu_time};
 use super::disk::Disk;
@@ -20,7 +24,8 @@ static NOW: AtomicU64 = AtomicU64::new(0);
 static SEED: AtomicU64 = AtomicU64::new(0);
 /// Only the thread whose turn it is locks this, so it never waits.
 static QUEUES: Mutex<Queues> = Mutex::new(Queues {
-    ready: VecDeque::new(),
+    ready: Vec::new(),
+    order: None,
     paused: Vec::new(),
     waiting: Vec::new(),
     timeouts: BTreeMap::new(),
@@ -43,6 +48,19 @@ pub struct Machine {
     pub cpu_time: AtomicU64,
     is_paused: AtomicBool,
     threads: AtomicU32,
+    /// How many more moments of a kind it takes until the machine stops.
+    countdown: Mutex<Option<(Moment, u32)>>,
+}
+
+/// Where a machine can be stopped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Moment {
+    /// Before it writes to a file or synchronises one.
+    Write,
+    /// After it has synchronised a file, so between a record and its action.
+    Synchronised,
+    /// After a request has had its effect elsewhere, so between an action and its record.
+    Request,
 }
 
 pub(super) struct Thread {
@@ -62,7 +80,9 @@ unsafe impl Sync for Thread {}
 type TimeoutKey = (u64, u64);
 
 struct Queues {
-    ready: VecDeque<&'static Thread>,
+    ready: Vec<&'static Thread>,
+    /// Draws the next thread.
+    order: Option<ChaCha8Rng>,
     /// Ready, on a machine that is paused.
     paused: Vec<&'static Thread>,
     /// With the address that each waits at, and its key in `timeouts`.
@@ -88,12 +108,28 @@ pub fn enter(seed: u64, worker: Option<usize>) {
     }
     CURRENT.set(Some(Thread::new(Machine::new())));
     reseed(seed);
+    disable_fair_unlocking();
+    reseed(seed);
+}
+
+/// `parking_lot` hands a lock directly to a waiter once a timeout has passed, which locks share by the hash of their addresses. A seed
+/// does not fix those. So its table of timeouts is created in the far future, and so large that it is never replaced.
+fn disable_fair_unlocking() {
+    const MAX_PARKING_THREADS: usize = 256;
+    NOW.store(u64::MAX / 2, SeqCst);
+    let park = || parking_lot::Condvar::new().wait_for(&mut parking_lot::Mutex::new(()).lock(), Duration::from_secs(1));
+    let threads: Vec<_> = (0..MAX_PARKING_THREADS).map(|_| std::thread::spawn(park)).collect();
+    for thread in threads {
+        thread.join().unwrap();
+    }
+    NOW.store(0, SeqCst);
 }
 
 /// Makes what follows independent of how many random bytes and threads were used so far.
 pub fn reseed(seed: u64) {
     super::seed_this_thread(seed);
     SEED.store((seed + 1) << 32, SeqCst);
+    queues().order = Some(ChaCha8Rng::seed_from_u64(!seed));
 }
 
 /// The true time since the start.
@@ -114,6 +150,19 @@ pub fn unmetered<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
+/// Counts a moment of this thread's machine for [`Machine::stop_at`]. The thread may hold locks, so it runs on until it waits.
+pub fn reach(moment: Moment) {
+    let Some(machine) = current().map(|thread| thread.machine.get()) else { return };
+    let is_due = |(kind, left): &mut (Moment, u32)| {
+        *left -= u32::from(*kind == moment);
+        *left == 0
+    };
+    if machine.countdown.lock().unwrap().take_if(is_due).is_some() {
+        machine.disk.is_detached.store(true, SeqCst);
+        machine.is_paused.store(true, SeqCst);
+    }
+}
+
 pub(super) fn current() -> Option<&'static Thread> {
     CURRENT.get()
 }
@@ -130,7 +179,7 @@ pub(super) fn wake(address: usize, count: usize) -> usize {
     {
         let (_, thread, timeout) = queues.waiting.remove(place);
         timeout.and_then(|key| queues.timeouts.remove(&key));
-        queues.ready.push_back(thread);
+        queues.ready.push(thread);
         woken += 1;
     }
     woken
@@ -156,7 +205,24 @@ impl Machine {
     pub fn set_paused(&self, is_paused: bool) {
         self.is_paused.store(is_paused, SeqCst);
         let queues = &mut *queues();
-        queues.ready.extend(queues.paused.drain(..));
+        queues.ready.append(&mut queues.paused);
+    }
+
+    /// Pauses it and detaches its disk at the `nth` such moment from now, counted from 1.
+    pub fn stop_at(&self, moment: Moment, nth: u32) {
+        *self.countdown.lock().unwrap() = Some((moment, nth));
+    }
+
+    /// Whether the moment of [`Self::stop_at`] has come.
+    pub fn has_stopped(&self) -> bool {
+        self.countdown.lock().unwrap().is_none()
+    }
+
+    /// Undoes [`Self::stop_at`].
+    pub fn resume(&self) {
+        *self.countdown.lock().unwrap() = None;
+        self.disk.is_detached.store(false, SeqCst);
+        self.set_paused(false);
     }
 }
 
@@ -176,7 +242,7 @@ impl Thread {
     /// A thread that this one is about to start.
     pub(super) fn child(&self) -> &'static Self {
         let child = Self::new(self.machine.get());
-        queues().ready.push_back(child);
+        queues().ready.push(child);
         child
     }
 
@@ -222,15 +288,18 @@ impl Thread {
     }
 
     fn next() -> &'static Self {
-        let mut queues = queues();
+        let queues = &mut *queues();
         loop {
-            let thread = queues.ready.pop_front().unwrap_or_else(|| {
+            let thread = if queues.ready.is_empty() {
                 let ((time, _), thread) = queues.timeouts.pop_first().expect("every thread waits for another");
                 NOW.fetch_max(time, SeqCst);
                 queues.waiting.retain(|(_, other, _)| !std::ptr::eq(*other, thread));
                 thread.has_timed_out.store(true, SeqCst);
                 thread
-            });
+            } else {
+                let place = queues.order.as_mut().unwrap().gen_range(0..queues.ready.len());
+                queues.ready.swap_remove(place)
+            };
             if !thread.machine.get().is_paused.load(SeqCst) {
                 return thread;
             }

@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use nym_program::Exit;
-use nym_topology::internals::{HopKind, HopStake};
+use nym_topology::internals::{HopKind, HopStake, Ports};
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
 
@@ -105,7 +105,10 @@ impl Client {
         let conflict = conflict.inspect(|warning| tracing::warn!(%kind, "{warning}")).map(str::to_owned);
         let stakes = self.stakes.borrow();
         let own = stakes.iter().filter(|stake| (stake.hop == HopKind::Entry) == (kind == Kind::Entry));
-        own.filter_map(HopStake::warning).chain(conflict).collect()
+        let network = self.topology.borrow();
+        let ports = network.as_ref().filter(|_| kind == Kind::Exit).and_then(|network| network.ports.of(&gateway.key));
+        let restriction = ports.and_then(Ports::restriction).map(|restriction| format!("this exit is {restriction}"));
+        own.filter_map(HopStake::warning).chain(conflict).chain(restriction).collect()
     }
 
     /// Call it before an entry is contacted, and before an exit sees traffic or a key that has carried some.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use nym_ecash::TicketType;
 use nym_io::clock::{SECONDS_PER_DAY, unix_seconds};
 use nym_program::Exit;
-use nym_ticketbooks::internals::{Occasion, PaymentError, is_check_due, is_reserved, prepare_payment};
+use nym_ticketbooks::internals::{Occasion, Payer, PaymentError, Stop, is_check_due};
 use tokio::time::{sleep, timeout};
 
 use super::Client;
@@ -21,18 +21,24 @@ const MAX_DELAY: Duration = Duration::from_secs(15);
 /// A preparation that takes longer is a check with the signers.
 const SLOW_PREPARATION: Duration = Duration::from_secs(1);
 
-const STOPPED: &str = "three tickets in a row were refused as spent, so no more are offered today: run `nym-vpnc account check-tickets` \
-                       to skip the spent ones, and choose other gateways if that finds none";
+const CHECK: &str =
+    "run `nym-vpnc account check-tickets` to skip the spent ones, and choose other gateways if that finds none";
+const OVER_BUDGET: &str = "tickets are being spent without application traffic: disconnect, and choose other gateways";
 
 /// Shows a check in the folder's sessions until it is dropped.
 struct Checking<'a>(&'a Client);
 
 impl Client {
-    /// Call it before a ticket is taken for this gateway. Returns false if the store is a copy that could not be checked.
-    pub(crate) async fn prepare_payment(&self, kind: TicketType, gateway: &[u8; 32]) -> Result<bool> {
+    /// Call it before each payment to this gateway. Returns false if the store is a copy that could not be checked.
+    pub(crate) async fn prepare_payment(
+        &self,
+        payer: &mut Payer,
+        kind: Kind,
+        gateway: &Gateway,
+        has_budget: bool,
+    ) -> Result<bool> {
         let (account, today) = (&self.account, self.account.today().await?);
-        let is_reserved = is_reserved(&account.store, kind, gateway, today).await?;
-        let mut preparing = pin!(prepare_payment(&account.store, account.checker(), (kind, is_reserved), today));
+        let mut preparing = pin!(payer.prepare(&account.store, account.checker(), has_budget, today));
         let prepared = match timeout(SLOW_PREPARATION, &mut preparing).await {
             Ok(prepared) => prepared,
             Err(_) => {
@@ -41,7 +47,17 @@ impl Client {
             }
         };
         prepared.map_err(|error| match error {
-            PaymentError::Stopped => Error::because(Exit::Refused, STOPPED),
+            // The failure makes the client prefer other gateways. If this one is chosen again, there is none.
+            PaymentError::Stopped(Stop::Barred)
+                if !self.machine.borrow().avoided().contains_key(&gateway.identity()) =>
+            {
+                gateway.fault(kind, "has refused too many tickets as spent, and gets no more today")
+            }
+            PaymentError::Stopped(stop @ (Stop::Store | Stop::Barred)) => {
+                Error::because(Exit::Refused, format_args!("{stop}: {CHECK}"))
+            }
+            PaymentError::Stopped(Stop::Budget) => Error::NoGateway(OVER_BUDGET.into()),
+            PaymentError::Stopped(Stop::Pause) => gateway.fault(kind, "does not take its ticket"),
             PaymentError::Store(error) => error.into(),
         })
     }

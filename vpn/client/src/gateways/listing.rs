@@ -1,6 +1,6 @@
 //! What each gateway can be used for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use nym_keyfiles::{read, write_private};
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
 use nym_topology::internals::{
-    EntryGateway, HopStake, Pool, Service, StakedTopology, Stakes, ThroughGateway as _, staked,
+    EntryGateway, HopStake, Pool, Ports, Service, StakeShare, StakedTopology, Stakes, ThroughGateway as _, staked,
 };
 use nym_topology::{Node, Topology};
 use rand::rngs::OsRng;
@@ -167,6 +167,11 @@ impl Listed {
         self.network.stakes.of(&self.gateway.key)
     }
 
+    /// The ports that it has stated as an exit.
+    pub(crate) fn ports(&self) -> Option<&Ports> {
+        self.network.ports.of(&self.gateway.key)
+    }
+
     /// Its HTTP routes for clients. Whoever needs a bridge must not send them in plain text.
     pub(crate) fn http(&self, needs_tls: bool) -> Option<EntryGateway> {
         match needs_tls {
@@ -224,9 +229,26 @@ impl Route {
         let entry = if self.uses_bridge { "with a QUIC bridge" } else { mode };
         let network = if self.is_residential { " in a residential network" } else { "" };
         let region = if self.region.is_empty() { String::new() } else { format!(" in the region {}", self.region) };
-        let pair = choice.pair_among(able, [entry, &format!("{mode}{network}{region}")], standing, &mut OsRng)?;
+        let preferred = self.preferred_exits(choice, listed);
+        let is_avoided = |exit: &Gateway| preferred.as_ref().is_some_and(|preferred| !preferred.contains(&exit.key));
+        let standing = |kind: Kind, gateway: &Gateway| match standing(kind, gateway) {
+            // After the preferred exits, and before all that have really failed.
+            Standing::New if kind == Kind::Exit && is_avoided(gateway) => Standing::Failed(Duration::ZERO),
+            standing => standing,
+        };
+        let pair = choice.pair_among(able, [entry, &format!("{mode}{network}{region}")], &standing, &mut OsRng)?;
         Ok(pair
             .map(|gateway| listed.iter().find(|one| one.gateway.key == gateway.key).expect("it was taken from there")))
+    }
+
+    /// The exits that are not restricted, if they hold enough of the stake that the settings leave (`docs/protocol/hops.md` §5).
+    /// Those that their scores exclude are not among them, so they still come after the restricted ones.
+    fn preferred_exits(&self, choice: &Choice, listed: &[Listed]) -> Option<BTreeSet<[u8; 32]>> {
+        let ports = &listed.first()?.network.ports;
+        let is_open = |exit: &&Gateway| ports.of(&exit.key).is_none_or(|ports| ports.missing_usual().is_empty());
+        let exits = self.pool(Kind::Exit, listed, |one| choice.exit.is_met_by(&one.gateway));
+        let open = exits.weights().map(|(exit, _)| *exit).filter(is_open).map(|exit| exit.key);
+        StakeShare::of(&exits, is_open).is_sufficient().then(|| open.collect())
     }
 
     /// The stake behind each hop that the client chooses by itself. A gateway that the user has named has no figure.

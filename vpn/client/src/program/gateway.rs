@@ -1,6 +1,7 @@
 //! `gateway`: which there are, and which are taken.
 
 use clap::{Args, Subcommand, ValueEnum};
+use nym_topology::internals::Ports;
 use nyxd_client::machine_time;
 use serde_json::json;
 
@@ -190,11 +191,14 @@ async fn list(context: &Context, listing: Listing) -> Result<()> {
             [bridge.as_ref().map(|_| "QUIC"), declared.is_residential().then_some("residential"), declared.region()];
         text.extend(features.into_iter().flatten().map(|feature| format!(", {}", nym_input::escape(feature))));
         text.extend(listed.stake().map(|stake| format!(", {stake} NYM staked")));
+        let ports = listed.ports().filter(|_| is_exit);
+        let restriction = ports.and_then(Ports::restriction);
+        text.extend(restriction.iter().map(|restriction| format!(", {restriction}")));
         objects.push(json!({
             "identity": identity, "country": country, "performance": performance, "addresses": addresses,
             "is_exit": is_exit, "demands_tickets": vpn.demands_tickets, "operator": vpn.operator,
             "has_bridge": bridge.is_some(), "is_residential": declared.is_residential(), "region": declared.region(),
-            "stake": listed.stake(),
+            "stake": listed.stake(), "exit_ports": ports, "is_restricted": restriction.is_some(),
         }));
     }
     context

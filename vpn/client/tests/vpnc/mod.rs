@@ -7,6 +7,7 @@ mod kills;
 mod modes;
 mod payments;
 mod person;
+mod ports;
 mod proxies;
 mod released;
 mod roles;

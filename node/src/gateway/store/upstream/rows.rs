@@ -11,7 +11,7 @@ use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_api_requests::quorum::key_of_base58;
 use nym_ecash::SerialNumber;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
-use sqlx::{ConnectOptions, Connection, Row, SqliteConnection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, SqliteConnection};
 
 use crate::gateway::clients::{ABSENCE, MOST_BYTES_IN_ALL, MOST_CLIENTS, RETENTION, SECONDS_PER_DAY};
 use crate::vpn::registry::{MOST_PEERS, Place};
@@ -67,7 +67,8 @@ pub(super) struct Ticket {
 impl Rows {
     /// `now` is in Unix seconds. Where there are more than the gateway holds, those with a balance and the newest come first.
     pub(super) async fn read(copy: &Path, now: u64) -> sqlx::Result<Self> {
-        let mut database = SqliteConnectOptions::new().filename(copy).connect().await?;
+        // The sorts are limited to what a gateway holds, and the system may have no folder for temporary files.
+        let mut database = SqliteConnectOptions::new().filename(copy).pragma("temp_store", "MEMORY").connect().await?;
         let (mut rows, mut room) = (Self::default(), MOST_BYTES_IN_ALL);
         let clients = format!(
             "SELECT k.client_address_bs58, k.derived_aes256_gcm_siv_key, unixepoch(k.last_used_authentication), {BALANCE}
@@ -147,7 +148,8 @@ async fn select<T>(
     unreadable: &mut usize,
     mut parse: impl FnMut(&SqliteRow) -> Option<T>,
 ) -> sqlx::Result<Vec<T>> {
-    let (mut rows, mut parsed) = (sqlx::query(query).bind(now.cast_signed()).fetch(database), Vec::new());
+    let (mut rows, mut parsed) =
+        (sqlx::query(AssertSqlSafe(query)).bind(now.cast_signed()).fetch(database), Vec::new());
     while let Some(row) = rows.try_next().await? {
         match parse(&row) {
             Some(value) => parsed.push(value),

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use nym_api_requests::quorum::key_of_base58;
 use nym_ecash::TicketType;
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{ConnectOptions, Connection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection};
 
 use super::super::{Memory, open};
 use super::*;
@@ -33,7 +33,7 @@ impl Gateway {
     async fn upstream_does(&self, statements: &str) {
         let mut database =
             SqliteConnectOptions::new().filename(&self.source).create_if_missing(true).connect().await.unwrap();
-        sqlx::raw_sql(statements).execute(&mut database).await.unwrap();
+        sqlx::raw_sql(AssertSqlSafe(statements)).execute(&mut database).await.unwrap();
         database.close().await.unwrap();
         // Two changes may fall into one tick of the file system's clock.
         let modified = std::time::UNIX_EPOCH + std::time::Duration::from_secs(rand::random::<u32>().into());

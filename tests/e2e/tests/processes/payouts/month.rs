@@ -171,6 +171,38 @@ impl Month {
         sender.send(&self.fee_account, coins(amount, DENOM), "").await.unwrap();
     }
 
+    /// Lets ten full batches of another provider pass, and one to an account that the bank refuses. Returns the payable tickets.
+    pub async fn pass_backlog(&mut self) -> u64 {
+        const FEE_COLLECTOR: &str = "n17xpfvakm2amg962yls6f84z3kell8c5lza5z5c";
+        for signer in &mut self.network.signers {
+            signer.stop().await;
+        }
+        let provider = &self.network.accounts.users[2];
+        let ecash = self.network.quorum_of(provider).ecash;
+        let price = ecash.default_deposit().await.unwrap();
+        let key = bs58::encode(SigningKey::from_bytes(&[1; 32]).verifying_key()).into_string();
+        for _ in 0..20 {
+            ecash.deposit_many(&vec![key.clone(); 100], &price).await.unwrap();
+        }
+        for number in 1..=11 {
+            let payee = if number == 7 { FEE_COLLECTOR.parse().unwrap() } else { provider.address.clone() };
+            let commitment = bs58::encode([number; 32]).into_string();
+            let (proposal, _) = ecash.request_payout_to(&commitment, 10_000, &payee).await.unwrap();
+            for signer in &self.network.signers {
+                self.network.quorum_of(&signer.account).multisig.vote(proposal, cw3::Vote::Yes).await.unwrap();
+            }
+        }
+        for signer in &mut self.network.signers {
+            signer.start().await.unwrap();
+        }
+        self.network.await_keys(0).await;
+        100_000
+    }
+
+    pub async fn payee_balance(&self) -> u128 {
+        self.balance(&self.payee).await
+    }
+
     pub async fn fee_balance(&self) -> u128 {
         self.balance(&self.fee_account).await
     }

@@ -1,32 +1,21 @@
 //! On a network that lists gateways, clients contact nobody else.
 
-use std::collections::BTreeSet;
-use std::path::PathBuf;
-use std::sync::Arc;
-
-use localnet::Localnet;
-use nym_topology::{Follower, Settings, Sources};
-use parking_lot::Mutex;
 use test_support::process::{Signal, signal};
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
-use tokio::net::{TcpListener, TcpStream};
 
 use super::begin;
 use super::person::soon;
 use super::restored::{restore, spend_after_backup};
+use super::wire::{Wire, client_ports};
 use crate::processes::proxy::Proxy;
-
-/// The ports to which the clients' HTTP proxy has connected.
-type Contacts = Arc<Mutex<BTreeSet<u16>>>;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn purchases_starts_restores_and_outages_show_a_client_to_gateways_only() {
     let (mut network, mut person) = begin(None).await;
     network.list_gateways().unwrap();
-    let (gateways, (proxy, contacts)) = (client_ports(&network).await, http_proxy().await);
+    let (gateways, Wire { url: proxy, books }) = (client_ports(&network).await, Wire::start(None).await);
     person.variables.push(("http_proxy", proxy.clone()));
     let others = || {
-        let contacted = std::mem::take(&mut *contacts.lock());
+        let contacted = std::mem::take(&mut books.lock().contacts);
         assert!(!contacted.is_empty());
         Vec::from_iter(contacted.difference(&gateways).copied())
     };
@@ -72,39 +61,4 @@ async fn purchases_starts_restores_and_outages_show_a_client_to_gateways_only() 
     assert_eq!((others(), person.left().await), (vec![], [47; 2]), "an outage of the signers");
     drop(credential_proxy);
     let _signer_is_gone = soon(network.discard()).await;
-}
-
-async fn client_ports(network: &Localnet) -> BTreeSet<u16> {
-    let sources = Sources::of(&network.details().unwrap()).unwrap();
-    let topology = Follower::new(sources, Settings::default()).unwrap().read().await.unwrap();
-    topology.nodes.iter().filter_map(|node| Some(node.entry.as_ref()?.ws_port)).collect()
-}
-
-/// Returns the value of `http_proxy`.
-async fn http_proxy() -> (PathBuf, Contacts) {
-    let (listener, contacts) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), Contacts::default());
-    let (url, seen) = (format!("http://{}", listener.local_addr().unwrap()), contacts.clone());
-    tokio::spawn(async move {
-        while let Ok((client, _)) = listener.accept().await {
-            tokio::spawn(forward(client, seen.clone()));
-        }
-    });
-    (url.into(), contacts)
-}
-
-/// Serves one `CONNECT` or one request.
-async fn forward(client: TcpStream, contacts: Contacts) -> std::io::Result<(u64, u64)> {
-    let (mut client, mut head) = (BufReader::new(client), String::new());
-    while client.read_line(&mut head).await? > 2 {}
-    let target = head.split(' ').nth(1).ok_or(std::io::ErrorKind::InvalidData)?;
-    let server = target.trim_start_matches("http://").split('/').next().unwrap();
-    contacts.lock().insert(server.rsplit_once(':').unwrap().1.parse().unwrap());
-    let mut stream = TcpStream::connect(server).await?;
-    if head.starts_with("CONNECT") {
-        client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await?;
-    } else {
-        let head = head.replacen(&format!("http://{server}"), "", 1).replacen("\r\n", "\r\nconnection: close\r\n", 1);
-        stream.write_all(head.as_bytes()).await?;
-    }
-    tokio::io::copy_bidirectional(&mut client, &mut stream).await
 }

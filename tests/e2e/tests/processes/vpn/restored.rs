@@ -12,25 +12,31 @@ use axum::http::{Method, Uri};
 use localnet::{Localnet, beside, command};
 use nym_ecash::EcashDay;
 use nym_network::Network;
-use nym_sdk::mixnet::MixnetClientBuilder;
-use nym_ticketbooks::internals::{Answer, record_answer};
+use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder};
+use nym_ticketbooks::internals::{Answer, Payer};
 use nym_ticketbooks::{Buyer, HttpApis, Include, Store};
 use nym_vpnc::{Kind, TICKETS, ticket_type};
 use nyxd_client::{QueryClient, QuorumContracts, chain_time};
 use serde_json::Value;
+use test_support::process::{Signal, signal};
 
 use super::person::{Person, soon};
 use super::{HOPS, begin, restart};
 
+/// The nodes in DE and in US.
+const OTHER_HOPS: [usize; 2] = [1, 4];
 const PROVIDER: &str = "11111111111111111111111111111111";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_stores_spend_no_ticket_twice() {
     let (network, person) = begin(None).await;
-    a_vpn_folder(&network, &person).await;
+    let backup = a_vpn_folder(&network, &person).await;
     Box::pin(a_ticketbook_file(&network)).await;
     using_up_tickets_is_announced(&network);
     a_stopped_client_names_the_command_that_checks(&network, &person).await;
+    let _gateways = move_to_gateways_that_know_the_spent_tickets(&network, &person).await;
+    Box::pin(clients_share_a_store(&network)).await;
+    Box::pin(copies_connect_while_the_signer_is_down(&network, &person, &backup)).await;
     soon(network.discard()).await.unwrap();
 }
 
@@ -91,19 +97,22 @@ pub(super) fn restore(person: &Person, backup: &[u8]) {
     fs::write(person.home.path(TICKETS), backup).unwrap();
 }
 
-async fn a_vpn_folder(network: &Localnet, person: &Person) {
+/// Returns a backup of the store from before its first payment.
+async fn a_vpn_folder(network: &Localnet, person: &Person) -> Vec<u8> {
     person.types("account obtain-ticketbooks").await;
-    restore(person, &spend_after_backup(network, person, 2).await);
+    let backup = spend_after_backup(network, person, 2).await;
+    restore(person, &backup);
     assert_eq!(person.left().await, [50; 2]);
     assert!(person.connects().await.avoided.is_empty());
     person.types("disconnect").await;
     assert_eq!(person.left().await, [48; 2]);
     listed(network, 4).await;
+    backup
 }
 
 async fn a_ticketbook_file(network: &Localnet) {
     ecash(network, &format!("issue-ticket-book --output-file book --new-key --bs58-encoded-client-secret {PROVIDER}"));
-    for store in ["first.db", "sdk.db", "cli.db", "failover.db"] {
+    for store in ["first.db", "sdk.db", "cli.db", "failover.db", "shared.db", "outage.db"] {
         let mut offline = command("nym-cli").unwrap();
         offline.args(["ecash", "import-ticket-book", "--credential-path", "book", "--credentials-store", store]);
         succeeds(offline.env_clear().current_dir(network.path("")));
@@ -145,9 +154,14 @@ async fn a_stalled_endpoint_does_not_prevent_the_check(network: &Localnet) {
 
 async fn a_stopped_client_names_the_command_that_checks(network: &Localnet, person: &Person) {
     let store = Store::open(&person.home.path(TICKETS)).await.unwrap();
-    let today = EcashDay::containing(chain_time(network.queries()).await.unwrap()).unwrap();
+    let (now, no_quorum) = (chain_time(network.queries()).await.unwrap(), None::<&Buyer<QueryClient, HttpApis>>);
+    let today = EcashDay::containing(now).unwrap();
+    let exit = network.nodes[HOPS[1]].identity();
+    let mut payer = Payer::new(ticket_type(Kind::Exit), exit, [0; 32]);
     for _ in 0..3 {
-        record_answer(&store, ticket_type(Kind::Exit), Answer::Spent, today).await.unwrap();
+        payer.prepare(&store, no_quorum, true, today).await.unwrap();
+        payer.payment(&store, no_quorum, || now).await.unwrap();
+        payer.settle(&store, Answer::Spent, today).await.unwrap();
     }
     store.close().await;
     fs::remove_file(person.home.path("sessions.json")).unwrap();
@@ -155,7 +169,43 @@ async fn a_stopped_client_names_the_command_that_checks(network: &Localnet, pers
     assert_eq!(person.types("account check-tickets").await["is_complete"], true);
     person.connects().await;
     person.types("disconnect").await;
-    assert_eq!(person.left().await, [47; 2]);
+    assert_eq!(person.left().await, [47, 44]);
+}
+
+/// A gateway reads the signers' lists when it starts, and before it takes a payment.
+async fn move_to_gateways_that_know_the_spent_tickets(network: &Localnet, person: &Person) -> Vec<localnet::Process> {
+    let days = async || network.signers[0].api().spent_tickets().await.unwrap().days;
+    let are_published = async || days().await.iter().all(|day| day.aggregate_entries == day.shard_entries);
+    test_support::eventually("the aggregate", are_published).await;
+    let gateways = futures::future::join_all(OTHER_HOPS.map(|hop| restart(&network.nodes[hop]))).await;
+    person.types("gateway set --entry-country DE --exit-country US").await;
+    person.connects().await;
+    person.types("disconnect").await;
+    gateways
+}
+
+async fn clients_share_a_store(network: &Localnet) {
+    let clients = futures::future::join_all((0..10).map(|_| mixnet_client(network, "shared.db"))).await;
+    assert_eq!(left(network, "shared.db"), 38);
+    futures::future::join_all(clients.into_iter().map(MixnetClient::disconnect)).await;
+}
+
+/// Each gives up its first ticket, which the gateway finds in its filter, and pays with its last.
+async fn copies_connect_while_the_signer_is_down(network: &Localnet, person: &Person, backup: &[u8]) {
+    signal(network.signers[0].process().unwrap().pid(), Signal::SIGKILL).unwrap();
+    restore(person, backup);
+    assert!(person.connects().await.avoided.is_empty());
+    person.types("disconnect").await;
+    assert_eq!(person.left().await, [48; 2]);
+    mixnet_client(network, "outage.db").await.disconnect().await;
+    assert_eq!(left(network, "outage.db"), 48);
+}
+
+async fn mixnet_client(network: &Localnet, store: &str) -> MixnetClient {
+    let details = Network::read_env_file(&network.env_file()).unwrap().details;
+    let builder = MixnetClientBuilder::new_ephemeral().network_details(details.into());
+    let builder = builder.request_gateway(bs58::encode(network.nodes[OTHER_HOPS[0]].identity()).into_string());
+    soon(builder.with_ticket_store(network.path(store)).build().unwrap().connect_to_mixnet()).await.unwrap()
 }
 
 fn using_up_tickets_is_announced(network: &Localnet) {

@@ -1,5 +1,5 @@
 //! The published SDK with credentials: it buys tickets from our quorum and pays our gateway with one. The gateway takes it,
-//! but is not paid for it: clients of this release leave out the proof that payouts need (`docs/protocol/nym-api.md` 13.2).
+//! but is not paid for it: clients of this release leave out the proof that payouts need (`docs/protocol/nym-api.md` §7.4).
 
 use anyhow::{Context, Result, ensure};
 use futures::StreamExt;

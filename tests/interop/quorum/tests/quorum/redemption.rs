@@ -72,7 +72,7 @@ fn unknown_tickets() -> String {
 }
 
 /// What `nym-cli ecash state-payee` does, made with the published crates from the specification alone
-/// (`docs/protocol/nym-api.md` §13.8).
+/// (`docs/protocol/nym-api.md` §7.10).
 async fn state_payee(apis: &[EcashApiClient], gateway: &Nyxd, key: &ed25519::PrivateKey) -> Result<()> {
     let (chain_id, account, issued_at) = (gateway.get_chain_id().await?, gateway.address().to_string(), now()?);
     let provider = key.public_key();

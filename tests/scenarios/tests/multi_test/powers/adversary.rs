@@ -1,285 +1,360 @@
-//! One game: the adversary's random moves, and the answers of honest members.
+//! The adversary's moves. It knows no attack: it sends random messages, repeats what has taken something, and executes each of its
+//! proposals as soon as it can.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use cosmwasm_std::{Addr, CosmosMsg};
-use nym_contract_scenarios::HOUR;
 use rand::rngs::StdRng;
-use rand::seq::{IteratorRandom, SliceRandom};
+use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use serde_json::json;
 
-use super::bounds::{Bounds, Verdict, delegations, ensure, stakers_can_leave};
+use super::Row;
+use super::bounds::{Actor, Verdict, ensure};
+use super::counts::Trial;
+use super::facts::Facts;
+use super::game::Game;
 use super::messages::{Draw, Kind, Schemas};
-use super::network::{DAY, HONEST_NODES, Network, PLEDGE, PRICE, account, operator};
-use super::{Row, permitted};
+use super::network::{BATCH, DAY, Network, TICKETBOOK, account, gateway};
+use super::permitted::{self, URGENT, WHEN_DUE};
 
-const ROUNDS: usize = 4;
-const PROPOSALS_IN_A_ROUND: usize = 6;
-const MESSAGES_IN_A_ROUND: usize = 24;
 /// Draws of a message until one is accepted.
-const ATTEMPTS: usize = 6;
+const ATTEMPTS: usize = 4;
+/// A proposal that fails for another reason than time is given up after so many refusals.
+const MAX_REFUSALS: u32 = 3;
 
-pub struct Game<'a> {
-    network: &'a mut Network,
+pub struct Adversary<'a> {
     schemas: &'a Schemas,
-    rng: StdRng,
-    row: Row,
-    /// The adversary's own account comes first.
-    keys: Vec<Addr>,
-    /// The other members' server keys and governance keys.
-    honest_servers: Vec<Addr>,
-    honest_governors: Vec<Addr>,
-    bounds: Bounds,
-    /// What the contracts have accepted from its keys, and would have from the multisig.
-    direct: BTreeSet<Kind>,
-    proposable: BTreeSet<Kind>,
+    /// Its own account comes first.
+    pub keys: Vec<Addr>,
+    /// What the contracts accept from the multisig.
+    proposable: &'a [Kind],
+    /// What it may send, and the part of that which it sends in this round.
+    direct: Vec<Kind>,
+    chosen: Vec<Kind>,
+    /// Whether it avoids what would cost it the threshold of the governance keys.
+    pub keeps_its_votes: bool,
     /// Later proposals have no votes yet.
     voted: u64,
-    unexecuted: Vec<u64>,
+    pending: BTreeMap<u64, Pending>,
 }
 
-impl<'a> Game<'a> {
-    pub fn new(network: &'a mut Network, schemas: &'a Schemas, row: Row, seed: u64) -> Self {
-        let own = account("adversary");
-        if row != Row::Stranger {
-            network.bond(&own, HONEST_NODES + 1);
-            network.grant(&own);
-            (1..=3).for_each(|node| network.delegate(&own, node));
-        }
-        network.fund(&own, PLEDGE / 10);
-        assert!(network.turn_epoch());
-        let (servers, governors) = match row {
-            Row::Servers(count) => (count, 0),
-            Row::Members(count) => (count, count),
-            _ => (0, 0),
-        };
-        let column = |index: usize| Vec::from_iter(network.members.iter().map(|keys| keys[index].clone()));
-        let (mut stolen_servers, mut stolen_governors) = (column(0), column(1));
+struct Pending {
+    /// The kind of message that has made it, if that is worth repeating.
+    origin: Option<Kind>,
+    /// The time that the last refusal named.
+    retry_at: Option<u64>,
+    refusals: u32,
+}
+
+/// A node's id and the adversary's delegations to it.
+type Delegations = BTreeMap<u128, u128>;
+
+/// The kinds that the contracts accept from the multisig when a game begins.
+pub fn proposable(network: &mut Network, schemas: &Schemas) -> Vec<Kind> {
+    let mut rng = StdRng::seed_from_u64(0);
+    let multisig = network.address("multisig");
+    let (keys, nested) = (&[account("adversary")], &schemas.kinds);
+    let mut is_accepted = |kind| {
+        let message = Draw { schemas, network, rng: &mut rng, keys, nested, passed: &[], nesting: 0 }.message(kind);
+        network.would_accept(&multisig, message)
+    };
+    schemas.kinds.iter().copied().filter(|kind| (0..3 * ATTEMPTS).any(|_| is_accepted(*kind))).collect()
+}
+
+impl<'a> Adversary<'a> {
+    pub fn new(network: &Network, schemas: &'a Schemas, proposable: &'a [Kind], row: Row, keys: Vec<Addr>) -> Self {
+        let mut direct = schemas.named(&permitted::messages(row, true));
+        direct.extend(schemas.named(&[
+            "ecash.(transfer)",
+            "mixnet.(transfer)",
+            "multisig.(transfer)",
+            "vesting.(transfer)",
+        ]));
+        let voted = network.last_proposal();
         Self {
-            honest_servers: stolen_servers.split_off(servers),
-            honest_governors: stolen_governors.split_off(governors),
-            keys: [vec![own], stolen_servers, stolen_governors].concat(),
-            bounds: Bounds::new(network, row),
-            voted: network.last_proposal(),
-            direct: BTreeSet::new(),
-            proposable: BTreeSet::new(),
-            unexecuted: Vec::new(),
-            rng: StdRng::seed_from_u64(seed),
-            network,
             schemas,
-            row,
+            keys,
+            proposable,
+            direct,
+            chosen: Vec::new(),
+            keeps_its_votes: true,
+            voted,
+            pending: BTreeMap::new(),
         }
     }
 
-    pub fn play(mut self) -> Verdict {
-        self.explore()?;
-        permitted::check(self.row, self.direct.iter().map(|kind| self.schemas.name(*kind)))?;
-        let recovery = self.rng.gen_range(0..ROUNDS);
-        for round in 0..ROUNDS {
-            self.round(matches!(self.row, Row::Servers(_)) && round == recovery)?;
-        }
-        if !matches!(self.row, Row::Members(2..)) {
-            self.network.wait(2 * DAY);
-            self.bounds.check(self.network)?;
-            ensure(self.network.turn_epoch(), || "the epoch does not end".to_owned())?;
-            self.pay_honestly(&operator(1))?;
-        }
-        stakers_can_leave(self.network)
+    /// When it wants a block.
+    pub fn times(&self) -> impl Iterator<Item = u64> {
+        self.pending.values().filter_map(|pending| pending.retry_at)
+    }
+}
+
+impl Game<'_> {
+    /// With only some of the kinds, sequences of the same ones are likely, and fewer undo each other.
+    pub fn choose_kinds(&mut self) {
+        let count = self.adversary.direct.len().div_ceil(self.rng.gen_range(2..=4));
+        self.adversary.chosen = self.adversary.direct.choose_multiple(&mut self.rng, count).copied().collect();
     }
 
-    fn round(&mut self, recovers: bool) -> Verdict {
-        // With only some of the kinds, sequences of the same ones are likely, and fewer undo each other.
-        let count = self.direct.len().div_ceil(self.rng.gen_range(2..=4));
-        let kinds = self.direct.iter().copied().choose_multiple(&mut self.rng, count);
+    pub fn send_some(&mut self, count: usize) -> Verdict {
+        for _ in 0..count {
+            let kind = *self.adversary.chosen.choose(&mut self.rng).unwrap();
+            self.send(kind, true)?;
+        }
+        Ok(())
+    }
+
+    /// Tries a third of the messages that it may not send. Once it has changed the settings, it uses those that have opened.
+    pub fn try_unlisted_messages(&mut self, has_begun: bool) -> Verdict {
+        let schemas = self.adversary.schemas;
+        let listed = schemas.named(&permitted::messages(self.row, has_begun));
+        for &kind in schemas.kinds.iter().filter(|kind| !listed.contains(kind) && !matches!(kind, Kind::Transfer(_))) {
+            if self.rng.gen_ratio(2, 3) {
+                continue;
+            }
+            let sender = self.some_key();
+            let message = self.draw(kind);
+            if self.network.would_accept(&sender, message) {
+                ensure(self.bounds.has_changed_settings, || format!("it can send {}", schemas.name(kind)))?;
+                self.adversary.direct.push(kind);
+                (0..4).try_for_each(|_| self.send(kind, true))?;
+            } else {
+                self.bounds.counts.add(Trial::UnlistedMessage);
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes proposals of up to three messages, of which half are urgent, and then executes all that it can or nothing.
+    pub fn propose_some(&mut self) -> Verdict {
+        let count = match self.row {
+            Row::Members(3) => 5,
+            Row::Members(_) => 2,
+            _ => 0,
+        };
+        let urgent = self.adversary.schemas.named(URGENT);
+        let multisig = self.network.address("multisig");
+        for _ in 0..count {
+            let mut messages = Vec::new();
+            for _ in 0..*[1, 1, 2, 3].choose(&mut self.rng).unwrap() {
+                let kinds = if self.rng.gen_bool(0.5) { &urgent } else { self.adversary.proposable };
+                messages.extend((0..2 * ATTEMPTS).find_map(|_| {
+                    let kind = *kinds.choose(&mut self.rng).unwrap();
+                    Some(self.draw(kind)).filter(|message| self.network.would_accept(&multisig, message.clone()))
+                }));
+            }
+            let _ = self.network.propose(&self.adversary.keys[1 + self.row.servers()..], &messages);
+            self.vote(None)?;
+        }
+        if self.rng.gen_bool(0.7) { self.execute_all() } else { Ok(()) }
+    }
+
+    /// A provider buys the tickets of its batches, and stolen servers forge them. Some stay unexecuted, in front of later ones.
+    pub fn redeem_batches(&mut self) -> Verdict {
+        let (count, tickets) = match self.row {
+            Row::Provider => (self.rng.gen_range(3..=6), BATCH),
+            Row::Servers(_) => *[(1, BATCH), (4, BATCH), (6, BATCH), (24, BATCH / 4)].choose(&mut self.rng).unwrap(),
+            Row::Members(_) => (self.rng.gen_range(0..=4), BATCH),
+            Row::Stranger | Row::Staker => return Ok(()),
+        };
+        for _ in 0..if self.row == Row::Provider || self.bounds.has_threshold() { count } else { 1 } {
+            let Some(id) = self.redeem_batch(tickets)? else { break };
+            if self.rng.gen_bool(0.1) {
+                self.adversary.pending.remove(&id);
+            }
+        }
+        self.network.wait(1);
+        if self.rng.gen_bool(0.7) { self.execute_all() } else { Ok(()) }
+    }
+
+    fn redeem_batch(&mut self, tickets: u128) -> Result<Option<u64>, String> {
         if self.row == Row::Provider {
-            self.pay_honestly(&account("adversary"))?;
+            if self.network.buy(&gateway(), tickets / TICKETBOOK).is_err() {
+                return Ok(None);
+            }
+            self.check(Actor::Adversary)?;
         }
-        self.send_some(&kinds)?;
-        if matches!(self.row, Row::Staker | Row::Provider) {
-            // Some messages are open only while a request is queued.
-            self.explore()?;
+        // Payouts may be paused, or the deposits gone.
+        let Ok(id) = self.network.request_payout(&gateway(), tickets) else { return Ok(None) };
+        if self.row == Row::Provider {
+            self.network.vote(&self.honest.servers, id, "yes");
+            self.check(Actor::Honest)?;
+            self.adversary.pending.insert(id, Pending { origin: None, retry_at: None, refusals: 0 });
         }
-        for kind in self.proposable.iter().copied().choose_multiple(&mut self.rng, PROPOSALS_IN_A_ROUND) {
-            self.propose(kind)?;
-        }
-        if self.rng.gen_bool(0.5) {
-            self.execute_all()?;
-        }
-        if recovers {
-            self.recover()?;
-        }
-        self.turn_epoch(&kinds)?;
-        self.network.wait(*[HOUR, DAY, 3 * DAY, 3 * DAY, 3 * DAY, 6 * DAY, 30 * DAY].choose(&mut self.rng).unwrap());
-        // Executes the exits that a delayed proposal waits for.
-        self.turn_epoch(&[])?;
-        if self.execute_all()? && self.row == Row::Members(3) {
-            self.explore()?;
-            self.turn_epoch(&[])?;
-        }
-        Ok(())
+        self.vote(None).map(|()| Some(id))
     }
 
-    /// Finds the kinds that are open to it, and sends at once those that have just become so.
-    fn explore(&mut self) -> Verdict {
-        let (multisig, is_first) = (self.network.address("multisig"), self.direct.is_empty());
-        for &kind in &self.schemas.kinds {
-            if is_first
-                && matches!(self.row, Row::Members(_))
-                && self.find(kind, std::slice::from_ref(&multisig)).is_some()
-            {
-                self.proposable.insert(kind);
-            }
-            let senders = if is_first { self.keys.clone() } else { self.keys[..1].to_vec() };
-            if !self.direct.contains(&kind) && self.find(kind, &senders).is_some() {
-                self.direct.insert(kind);
-                if !is_first {
-                    self.send_some(&[kind; 4])?;
-                    self.execute_all()?;
-                }
-            }
-        }
-        Ok(())
+    pub fn finish_what_is_due(&mut self) -> Verdict {
+        self.bounds.counts.add_if(self.bounds.is_sweep_within_notice(self.network.now()), Trial::EarlySweep);
+        self.adversary.schemas.named(WHEN_DUE).into_iter().try_for_each(|kind| self.send(kind, false))?;
+        self.execute_all()
     }
 
-    /// A message of this kind, and one of the senders from whom it would be accepted.
-    fn find(&mut self, kind: Kind, senders: &[Addr]) -> Option<(Addr, CosmosMsg)> {
-        // Most proposals with other kinds would fail when they are executed.
-        let proposable = Vec::from_iter(self.proposable.iter().copied());
-        let nested = if proposable.is_empty() { &self.schemas.kinds } else { &proposable };
-        (0..ATTEMPTS).find_map(|attempt| {
-            let sender = if attempt % 2 == 0 { &senders[0] } else { senders.choose(&mut self.rng)? };
-            let (schemas, keys, rng) = (self.schemas, &self.keys, &mut self.rng);
-            let message = Draw { schemas, network: self.network, rng, keys, nested, nesting: 0 }.message(kind);
-            self.network.would_accept(sender, message.clone()).then(|| (sender.clone(), message))
+    /// Once the seed of the draw is known, a staker sends every kind. Returns the delegations that it would have had without that.
+    pub fn act_after_the_draw(&mut self) -> Result<Option<Delegations>, String> {
+        if !matches!(self.row, Row::Staker | Row::Provider) || self.rng.gen_bool(0.6) {
+            return self.send_some(2).map(|()| None);
+        }
+        let seed_known = self.network.snapshot();
+        self.network.pay_rewards();
+        self.network.execute_requests();
+        let committed = self.delegations(&Facts::read(self.network, None)?);
+        self.network.restore(&seed_known);
+        // The steps of the transition are left to the others, so that both outcomes are compared at the same step.
+        let mut kinds = self.adversary.direct.clone();
+        kinds.retain(|kind| self.adversary.schemas.name(*kind) != "mixnet.advance_epoch");
+        kinds.shuffle(&mut self.rng);
+        let is_drawn = self.bounds.facts.approved[0].is_some();
+        kinds.into_iter().try_for_each(|kind| self.send(kind, true))?;
+        self.bounds.counts.add_if(is_drawn, Trial::Draw);
+        Ok(is_drawn.then_some(committed))
+    }
+
+    pub fn ensure_nothing_was_chosen(&self, committed: Option<Delegations>) -> Verdict {
+        let Some(committed) = committed else { return Ok(()) };
+        self.delegations(&self.bounds.facts).into_iter().try_for_each(|(node, stake)| {
+            let committed = committed.get(&node).copied().unwrap_or(0);
+            // Withdrawing rewards changes the others' shares a little.
+            ensure(stake <= committed + committed / 1000, || format!("it has chosen node {node} after the draw"))
         })
     }
 
-    fn send_some(&mut self, kinds: &[Kind]) -> Verdict {
-        for _ in 0..MESSAGES_IN_A_ROUND.min(6 * kinds.len()) {
-            let Some(&kind) = kinds.choose(&mut self.rng) else { break };
-            self.send(kind)?;
+    fn delegations(&self, facts: &Facts) -> Delegations {
+        let own = |(owner, worth): &(String, u128)| (owner == self.adversary.keys[0].as_str()).then_some(*worth);
+        facts.holdings.nodes.iter().map(|(id, node)| (*id, node.delegations.iter().filter_map(own).sum())).collect()
+    }
+
+    pub fn execute_all(&mut self) -> Verdict {
+        Vec::from_iter(self.adversary.pending.keys().copied()).into_iter().try_for_each(|id| self.execute(id))
+    }
+
+    /// Executes the payouts, and the proposals whose time has come. A provider keeps redeeming while an honest payout waits.
+    pub fn execute_waiting(&mut self) -> Verdict {
+        let now = self.network.now();
+        let takings = self.bounds.takings();
+        let is_payout = |id| self.bounds.proposals.live.get(id).is_some_and(|proposal| proposal.payout.is_some());
+        let pending = self.adversary.pending.iter();
+        let due = pending.filter(|(id, pending)| pending.retry_at.map_or_else(|| is_payout(id), |time| time <= now));
+        Vec::from_iter(due.map(|(id, _)| *id)).into_iter().try_for_each(|id| self.execute(id))?;
+        if self.row == Row::Provider && self.honest.is_waiting_for_payout() {
+            for _ in takings..self.bounds.takings() {
+                if let Some(id) = self.redeem_batch(BATCH)? {
+                    self.execute(id)?;
+                }
+            }
         }
         Ok(())
     }
 
-    fn send(&mut self, kind: Kind) -> Verdict {
-        let Some((sender, message)) = self.find(kind, &self.keys.clone()) else { return Ok(()) };
-        self.network.send(&sender, message).unwrap();
-        self.vote()
-    }
-
-    fn propose(&mut self, kind: Kind) -> Verdict {
-        let Some((_, message)) = self.find(kind, &[self.network.address("multisig")]) else { return Ok(()) };
-        let proposal = json!({"propose_governance": {"description": "", "msgs": [message]}});
-        let _ = self.keys.iter().rev().any(|key| self.network.call(key, "multisig", &proposal).is_ok());
-        self.vote()
-    }
-
-    /// All its keys vote for the new proposals. An honest member does anything else.
-    fn vote(&mut self) -> Verdict {
-        self.bounds.check(self.network)?;
-        let new = self.voted + 1..=self.network.last_proposal();
-        for id in new.clone() {
-            for key in &self.keys {
-                let _ = self.network.vote(key, id, "yes");
+    fn execute(&mut self, id: u64) -> Verdict {
+        let Some(mut pending) = self.adversary.pending.remove(&id) else { return Ok(()) };
+        let Some(proposal) = self.bounds.proposals.live.get(&id) else { return Ok(()) };
+        let now = self.network.now();
+        let has_passed = proposal.passed_at.is_some();
+        let is_recent_payout = proposal.payout.is_some() && proposal.passed_at.is_some_and(|at| now < at + 10 * DAY);
+        let message = self.network.message("multisig", &json!({"execute": {"proposal_id": id}}), vec![]);
+        if let Err(refusal) = self.transact(&self.adversary.keys[0].clone(), message) {
+            self.bounds.count_refusal(id, now);
+            pending.retry_at = named_time(&refusal, now);
+            pending.refusals += u32::from(pending.retry_at.is_none() && !is_recent_payout);
+            if has_passed && pending.refusals < MAX_REFUSALS {
+                self.adversary.pending.insert(id, pending);
             }
-            for key in &self.honest_governors {
-                if let Some(vote) = [Some("no"), Some("veto"), Some("abstain"), None].choose(&mut self.rng).unwrap() {
-                    let _ = self.network.vote(key, id, vote);
+            return Ok(());
+        }
+        let takings = self.bounds.takings();
+        self.vote(None)?;
+        if let Some(kind) = pending.origin.filter(|_| self.bounds.takings() > takings) {
+            let voted = self.adversary.voted;
+            (0..6).try_for_each(|_| self.send(kind, false))?;
+            (voted + 1..=self.adversary.voted).try_for_each(|id| self.execute(id))?;
+        }
+        Ok(())
+    }
+
+    /// Sends a message of this kind, if one is accepted. Sometimes its other keys send the same.
+    fn send(&mut self, kind: Kind, may_repeat: bool) -> Verdict {
+        for _ in 0..ATTEMPTS {
+            let sender = self.some_key();
+            let message = self.draw(kind);
+            if self.transact(&sender, message.clone()).is_ok() {
+                self.vote(may_repeat.then_some(kind))?;
+                if self.bounds.servers.contains(&sender) && self.rng.gen_bool(0.3) {
+                    for other in self.bounds.servers.clone().iter().filter(|other| **other != sender) {
+                        let _ = self.transact(other, message.clone());
+                        self.vote(None)?;
+                    }
                 }
-            }
-            self.unexecuted.push(id);
-            self.voted = id;
-        }
-        if new.is_empty() { Ok(()) } else { self.bounds.check(self.network) }
-    }
-
-    /// Returns whether any proposal was executed.
-    fn execute_all(&mut self) -> Result<bool, String> {
-        let mut has_executed = false;
-        for id in std::mem::take(&mut self.unexecuted) {
-            match self.network.call(&self.keys[0], "multisig", &json!({"execute": {"proposal_id": id}})) {
-                Ok(()) => {
-                    let may = self.row == Row::Members(3) || self.row == Row::Servers(3) && !self.bounds.has_recovered;
-                    ensure(may, || format!("proposal {id} was executed without a threshold of today's members"))?;
-                    has_executed = true;
-                    self.vote()?;
-                }
-                Err(_) => self.unexecuted.push(id),
-            }
-        }
-        Ok(has_executed)
-    }
-
-    /// Once the seed of the draw is known, no message may put more stake on a node than would be there without it.
-    fn turn_epoch(&mut self, kinds: &[Kind]) -> Verdict {
-        self.network.begin_transition();
-        self.bounds.check(self.network)?;
-        let mut committed = None;
-        if !kinds.is_empty() && matches!(self.row, Row::Staker | Row::Provider) {
-            let seed_known = self.network.snapshot();
-            self.network.finish_transition();
-            committed = Some(delegations(self.network, &self.keys[0]));
-            self.network.restore(&seed_known);
-            let mut all = Vec::from_iter(self.direct.iter().copied());
-            all.shuffle(&mut self.rng);
-            for kind in all {
-                self.send(kind)?;
-            }
-        } else {
-            self.send_some(&kinds[..kinds.len().min(2)])?;
-        }
-        self.network.finish_transition();
-        for (node, stake) in delegations(self.network, &self.keys[0]) {
-            let Some(committed) = committed.as_ref().map(|stakes| stakes.get(&node).copied().unwrap_or(0)) else {
                 break;
-            };
-            // Withdrawing rewards changes the others' shares a little.
-            ensure(stake <= committed + committed / 1000, || format!("it has chosen node {node} after the draw"))?;
+            }
         }
-        self.bounds.check(self.network)
+        Ok(())
     }
 
-    /// The steps of `docs/governance.md` for servers that were taken over: a pause, and new members in their places.
-    fn recover(&mut self) -> Verdict {
-        let Row::Servers(count) = self.row else { return Ok(()) };
-        let pause = self.network.message("ecash", &json!({"pause_payouts": {"duration_secs": 2 * DAY}}), vec![]);
-        let new = Vec::from_iter((0..count).map(|index| account(&format!("new server {index}"))));
-        let add = Vec::from_iter(new.iter().map(|server| json!({"addr": server, "weight": 1})));
-        let members = json!({"update_members": {"remove": self.keys[1..], "add": add}});
-        let mut replacement = vec![self.network.message("group", &members, vec![])];
-        for (member, key) in new.iter().zip(&self.honest_governors) {
-            let message = json!({"set_governance_key": {"member": member, "key": key}});
-            replacement.push(self.network.message("multisig", &message, vec![]));
+    fn some_key(&mut self) -> Addr {
+        let keys = &self.adversary.keys;
+        if self.rng.gen_bool(0.4) { keys[0].clone() } else { keys.choose(&mut self.rng).unwrap().clone() }
+    }
+
+    fn draw(&mut self, kind: Kind) -> CosmosMsg {
+        let Adversary { schemas, keys, proposable: nested, .. } = &self.adversary;
+        let passed = &Vec::from_iter(self.bounds.proposals.passed().map(|(id, _)| id));
+        Draw { schemas, network: self.network, rng: &mut self.rng, keys, nested, passed, nesting: 0 }.message(kind)
+    }
+
+    /// Takes a message back if it was accepted and has cost the adversary a threshold that it wants to keep.
+    fn transact(&mut self, sender: &Addr, message: CosmosMsg) -> Result<(), String> {
+        let before = self.network.snapshot();
+        self.network.send(sender, message)?;
+        if self.bounds.governs && self.adversary.keeps_its_votes && !self.can_still_govern() {
+            self.network.restore(&before);
+            return Err("it would lose its votes".to_owned());
         }
-        for messages in [vec![pause], replacement] {
-            let proposal = json!({"propose_governance": {"description": "", "msgs": messages}});
-            let proposed = self.network.call(&self.honest_governors[0], "multisig", &proposal);
-            let passed = proposed.and_then(|()| self.network.pass(&self.honest_governors));
-            passed.map_err(|error| format!("the recovery fails: {error}"))?;
+        Ok(())
+    }
+
+    fn can_still_govern(&mut self) -> bool {
+        let facts = &self.bounds.facts;
+        if self.network.entries("group", "members") == facts.members
+            && self.network.entries("multisig", "governance_keys") == facts.governance_keys
+        {
+            return true;
         }
-        self.honest_servers.extend(new);
-        (self.bounds.has_recovered, self.voted) = (true, self.network.last_proposal());
+        let before = self.network.snapshot();
+        let keys = &self.adversary.keys;
         self.network.wait(1);
-        self.bounds.check(self.network)
+        let nothing = self.network.message("group", &json!({"update_members": {"add": [], "remove": []}}), vec![]);
+        let can = self.network.propose(keys, &[nothing]).is_ok_and(|id| {
+            self.network.vote(keys, id, "yes");
+            self.network.execute(&keys[0], id).is_ok()
+        });
+        self.network.restore(&before);
+        can
     }
 
-    /// A provider has served a ticketbook, and the honest servers vote for its payout.
-    fn pay_honestly(&mut self, provider: &Addr) -> Verdict {
-        // Its earlier requests expire.
-        self.network.wait(HOUR);
-        let commitment = bs58::encode(self.rng.r#gen::<[u8; 32]>()).into_string();
-        let request = json!({"request_payout": {"commitment_bs58": commitment, "number_of_tickets": 50}});
-        let before = self.network.balance(provider);
-        let paid =
-            self.network.call(provider, "ecash", &request).and_then(|()| self.network.pass(&self.honest_servers));
-        self.voted = self.network.last_proposal();
-        // The adversary may have given up its node.
-        if paid.is_ok() || *provider != self.keys[0] {
-            let earned = self.network.balance(provider) - before;
-            ensure(earned == PRICE, || format!("a ticketbook has earned {earned}: {paid:?}"))?;
+    /// Checks its last message. Then all its keys vote for its new proposals, and an honest member does anything else.
+    fn vote(&mut self, origin: Option<Kind>) -> Verdict {
+        self.check(Actor::Adversary)?;
+        let last = self.network.last_proposal();
+        let first = std::mem::replace(&mut self.adversary.voted, last) + 1;
+        let live = self.bounds.proposals.live.range(first..);
+        let new = Vec::from_iter(live.filter(|(_, proposal)| !proposal.is_honest).map(|(id, _)| *id));
+        for &id in &new {
+            self.network.vote(&self.adversary.keys, id, "yes");
+            for key in self.honest.governors.chunks(1) {
+                if let Some(vote) = [Some("no"), Some("veto"), Some("abstain"), None].choose(&mut self.rng).unwrap() {
+                    self.network.vote(key, id, vote);
+                }
+            }
+            self.adversary.pending.insert(id, Pending { origin, retry_at: None, refusals: 0 });
         }
-        self.bounds.excuse(self.network)
+        if new.is_empty() { Ok(()) } else { self.check(Actor::Adversary) }
     }
+}
+
+/// The first later time that a refusal names, within the length of a game.
+fn named_time(refusal: &str, now: u64) -> Option<u64> {
+    let numbers = refusal.split(|character: char| !character.is_ascii_digit());
+    numbers.filter_map(|number| number.parse().ok()).find(|time| (now + 1..now + 45 * DAY).contains(time))
 }

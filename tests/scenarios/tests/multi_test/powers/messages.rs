@@ -1,5 +1,7 @@
 //! Random messages, drawn from `schema/`, so that a new message is covered without a change here.
 
+use std::collections::BTreeMap;
+
 use cosmwasm_std::{Addr, BankMsg, Binary, CosmosMsg, WasmMsg};
 use nym_contract_scenarios::mixnet::{NodeIdentity, nym};
 use nym_founding::CONTRACTS;
@@ -20,6 +22,7 @@ const MAX_NESTING: u32 = 2;
 pub struct Schemas {
     interfaces: Vec<Value>,
     pub kinds: Vec<Kind>,
+    names: BTreeMap<String, Kind>,
 }
 
 /// With the index of a contract.
@@ -44,7 +47,13 @@ impl Schemas {
             kinds.extend([Kind::Migrate(index), Kind::UpdateAdmin(index), Kind::Transfer(index)]);
             interfaces.push(interface);
         }
-        Self { interfaces, kinds }
+        let mut schemas = Self { interfaces, kinds, names: BTreeMap::new() };
+        schemas.names = schemas.kinds.iter().map(|kind| (schemas.name(*kind), *kind)).collect();
+        schemas
+    }
+
+    pub fn named(&self, names: &[&str]) -> Vec<Kind> {
+        names.iter().map(|name| *self.names.get(*name).unwrap_or_else(|| panic!("no schema has {name}"))).collect()
     }
 
     /// The contract's name and the message's.
@@ -71,6 +80,8 @@ pub struct Draw<'a> {
     pub keys: &'a [Addr],
     /// What to put into proposals.
     pub nested: &'a [Kind],
+    /// The proposals that have passed and wait.
+    pub passed: &'a [u64],
     pub nesting: u32,
 }
 
@@ -150,15 +161,23 @@ impl Draw<'_> {
     fn integer(&mut self, name: &str, format: &str) -> u64 {
         let latest = match name {
             "epoch" => return self.network.transition()["epoch"].as_u64().unwrap(),
+            "epoch_id" => return self.rng.gen_range(0..3),
+            "proposal_id" if !self.passed.is_empty() && self.rng.gen_bool(0.5) => return self.pick(self.passed),
             "proposal_id" => self.network.last_proposal(),
             "event_id" => self.network.stored("mixnet", b"eic").as_u64().unwrap(),
-            _ if name.ends_with("_id") => return self.pick(&[1, 1, 2, 2, 3, HONEST_NODES + 1]).into(),
+            _ if name.ends_with("_id") => return self.node().into(),
             _ => {
                 let bits: u32 = format.trim_start_matches(char::is_alphabetic).parse().unwrap_or(32);
                 return self.pick(&NUMBERS).min(u64::MAX >> (64 - bits));
             }
         };
         latest.saturating_sub(self.rng.gen_range(0..4))
+    }
+
+    /// The adversary has delegated to the first nodes, and owns the last.
+    fn node(&mut self) -> u32 {
+        let last = self.pick(&[2, HONEST_NODES + 1, HONEST_NODES + 1]);
+        self.rng.gen_range(1..=last)
     }
 
     fn text(&mut self, name: &str) -> String {

@@ -1,4 +1,4 @@
-//! The contracts as `nym-cli network deploy` creates them, with stakes and deposits, and what honest parties do there.
+//! The contracts as `nym-cli network deploy` creates them, with a key in service, stakes and deposits.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,8 +8,7 @@ use std::time::SystemTime;
 use cosmrs::proto::cosmos::bank::v1beta1::MsgSend;
 use cosmrs::proto::cosmwasm::wasm::v1::{MsgExecuteContract, MsgInstantiateContract2, MsgUpdateAdmin};
 use cosmrs::{AccountId, Any};
-use cosmwasm_std::testing::MockStorage;
-use cosmwasm_std::{Addr, Api, BankMsg, Binary, BlockInfo, Coin, CosmosMsg, Order, Storage, WasmMsg, coin};
+use cosmwasm_std::{Addr, Api, BankMsg, BlockInfo, Coin, CosmosMsg, Order, Record, Storage, WasmMsg, coin};
 use cw_multi_test::error::AnyResult;
 use cw_multi_test::{
     AddressGenerator, App, AppBuilder, BankKeeper, BankSudo, ContractWrapper, MockApiBech32, SudoMsg, WasmKeeper,
@@ -18,30 +17,41 @@ use nym_contract_scenarios::mixnet::{NodeIdentity, nym, usual_costs};
 use nym_contract_scenarios::{HOUR, MultiTest};
 use nym_founding::{CONTRACTS, Draft, Founding, Home, Join, Plan, Roles, addresses_of};
 use nyxd_client::AccountKey;
-use serde::Serialize;
 use serde_json::{Value, json};
+
+use super::journal::Journal;
 
 pub const DAY: u64 = 24 * HOUR;
 pub const NYM: u128 = 1_000_000;
-/// Nodes 1 to 5 are honest. Their pledges saturate them, so that they earn all that the settings allow.
-pub const HONEST_NODES: u32 = 5;
+/// The pledges of nodes 1 to 4 saturate them, so that they earn all that the settings allow.
+pub const LARGE_NODES: u32 = 4;
+/// The other honest nodes have the smallest pledge, and delegations of over half of a day's removals.
+pub const HONEST_NODES: u32 = 7;
+pub const SMALL_PLEDGE: u128 = 100 * NYM;
+const LARGE_DELEGATION: u128 = 3_000_000 * NYM;
+/// Delegators who ask for their stake back while the adversary acts.
+pub const LEAVERS: u32 = HONEST_NODES;
 pub const PLEDGE: u128 = 15_000_000 * NYM;
-/// Each delegation, and each vesting account.
+/// Each other delegation, and each vesting account.
 pub const STAKE: u128 = 100_000 * NYM;
 pub const PRICE: u128 = 75 * NYM;
-/// A quarter of them is more than 10,000 tickets.
-const DEPOSITS: usize = 1200;
+/// The tickets of a ticketbook, and of the largest batch that signers vote for.
+pub const TICKETBOOK: u128 = 50;
+pub const BATCH: u128 = 10_000;
+/// A quarter of them is more than a batch.
+pub const DEPOSITS: u128 = 1200;
 
 pub struct Network {
-    app: App<BankKeeper, MockApiBech32>,
+    app: App<BankKeeper, MockApiBech32, Journal>,
     pub contracts: BTreeMap<String, Addr>,
     /// Each founding member's server key and governance key.
     pub members: Vec<[Addr; 2]>,
     history: Vec<String>,
 }
 
+/// A state to return to. Returning makes the later snapshots invalid.
 pub struct Snapshot {
-    entries: Vec<(Vec<u8>, Vec<u8>)>,
+    writes: usize,
     block: BlockInfo,
     history: usize,
 }
@@ -54,14 +64,28 @@ pub fn operator(node: u32) -> Addr {
     account(&format!("operator {node}"))
 }
 
+/// The adversary's provider. It sends no random messages, so it keeps its node and its coins.
+pub fn gateway() -> Addr {
+    account("gateway")
+}
+
+pub fn leaver(index: u32) -> Addr {
+    account(&format!("leaver {index}"))
+}
+
+/// `FromStr` is compiled with the optimisations of `serde_json`, and the generic functions are not.
+pub fn parse(bytes: &[u8]) -> Value {
+    std::str::from_utf8(bytes).unwrap().parse().unwrap()
+}
+
 /// A number, or the whole part of one in a string.
 pub fn number(value: &Value) -> u128 {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     text.split('.').next().unwrap().parse().unwrap_or_else(|_| panic!("{value} is no number"))
 }
 
-pub fn list(value: &Value) -> Vec<Value> {
-    value.as_array().cloned().unwrap_or_default()
+pub fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
 }
 
 impl Network {
@@ -70,7 +94,8 @@ impl Network {
         let contracts = addresses_of(&founding.network().unwrap()).unwrap();
         let contracts: BTreeMap<_, _> = contracts.into_iter().map(|(name, id)| (name, Addr::unchecked(id))).collect();
         let keeper = WasmKeeper::new().with_address_generator(Planned(contracts.clone()));
-        let mut app = AppBuilder::new().with_api(MockApiBech32::new("n")).with_wasm(keeper).build(|_, _, _| {});
+        let builder = AppBuilder::new().with_api(MockApiBech32::new("n")).with_storage(Journal::default());
+        let mut app = builder.with_wasm(keeper).build(|_, _, _| {});
         macro_rules! code {
             ($package:ident, $execute:ident, $query:ident $(, $reply:ident)?) => {{
                 use $package::contract;
@@ -86,7 +111,7 @@ impl Network {
                 "names" => code!(nym_name_service, execute, query),
                 "services" => code!(nym_service_provider_directory, execute, query),
                 "group" => code!(nym_group_contract, execute, query),
-                "multisig" => code!(nym_multisig_contract, execute_any, query),
+                "multisig" => code!(nym_multisig_contract, execute_any, query, reply),
                 "ecash" => code!(nym_ecash_contract, execute_any, query_any, reply),
                 "dkg" => code!(nym_dkg_contract, execute, query, reply),
                 other => panic!("the contract {other} is missing here"),
@@ -106,27 +131,32 @@ impl Network {
     }
 
     fn populate(&mut self) {
-        let (buyer, staker) = (account("buyer"), account("staker"));
-        (1..=HONEST_NODES).for_each(|node| self.bond(&operator(node), node));
-        self.grant(&staker);
-        self.delegate(&staker, 1);
-        let deposit = json!({"deposit_ticket_book_funds": {"identity_key": NodeIdentity::number(1).to_base58()}});
-        for _ in 0..DEPOSITS {
-            self.pay(&buyer, "ecash", &deposit, PRICE);
+        let servers = Vec::from_iter(self.members.iter().map(|[server, _]| server.clone()));
+        assert!(self.hold_ceremony(&servers));
+        let staker = account("staker");
+        (1..=LARGE_NODES).for_each(|node| self.bond(&operator(node), node, PLEDGE));
+        for node in LARGE_NODES + 1..=HONEST_NODES {
+            self.bond(&operator(node), node, SMALL_PLEDGE);
+            self.delegate(&staker, node, LARGE_DELEGATION);
         }
-        assert!(self.turn_epoch());
+        self.grant(&staker);
+        self.delegate(&staker, 1, STAKE);
+        (1..=LEAVERS).for_each(|index| self.delegate(&leaver(index), index, STAKE));
+        self.fund(&account("buyer"), DEPOSITS * PRICE + 2 * STAKE);
+        self.buy(&account("buyer"), DEPOSITS).unwrap();
+        self.turn_epoch();
     }
 
-    pub fn bond(&mut self, owner: &Addr, node: u32) {
+    pub fn bond(&mut self, owner: &Addr, node: u32, pledge: u128) {
         let identity = NodeIdentity::number(node.try_into().unwrap());
         let (node, costs) = (identity.node(), usual_costs());
-        let signature = identity.sign_bond(0, owner, &nym(PLEDGE), &node, &costs);
+        let signature = identity.sign_bond(0, owner, &nym(pledge), &node, &costs);
         let bond = json!({"bond_nym_node": {"node": node, "cost_params": costs, "owner_signature": signature}});
-        self.pay(owner, "mixnet", &bond, PLEDGE);
+        self.pay(owner, "mixnet", &bond, pledge);
     }
 
-    pub fn delegate(&mut self, owner: &Addr, node: u32) {
-        self.pay(owner, "mixnet", &json!({"delegate": {"node_id": node}}), STAKE);
+    pub fn delegate(&mut self, owner: &Addr, node: u32, amount: u128) {
+        self.pay(owner, "mixnet", &json!({"delegate": {"node_id": node}}), amount);
     }
 
     /// Gives the owner a vesting account, a tenth of which is delegated to node 2.
@@ -163,18 +193,31 @@ impl Network {
         answer.unwrap_or_else(|error| panic!("{}\n{contract} does not answer {question}: {error}", self.history()))
     }
 
+    pub fn raw(&self, contract: &str, key: &[u8]) -> Option<Vec<u8>> {
+        self.app.contract_storage(&self.contracts[contract]).get(key)
+    }
+
     /// The value of a storage key, or null.
     pub fn stored(&self, contract: &str, key: &[u8]) -> Value {
-        let bytes = self.app.wrap().query_wasm_raw(&self.contracts[contract], key).unwrap();
-        bytes.map_or(Value::Null, |bytes| serde_json::from_slice(&bytes).unwrap())
+        self.raw(contract, key).map_or(Value::Null, |bytes| parse(&bytes))
     }
 
-    pub fn wasm_admin(&self, contract: &str) -> Option<Addr> {
-        self.app.contract_data(&self.contracts[contract]).unwrap().admin
+    /// The entries of a contract's map.
+    pub fn entries(&self, contract: &str, map: &str) -> Vec<Record> {
+        entries(&*self.app.contract_storage(&self.contracts[contract]), map)
     }
 
-    pub fn message(&self, contract: &str, message: &impl Serialize, funds: Vec<Coin>) -> CosmosMsg {
-        let msg = serde_json::to_vec(message).unwrap().into();
+    /// The entries of a map of the chain itself.
+    pub fn chain_entries(&self, module: &str, map: &str) -> Vec<Record> {
+        entries(&*self.app.prefixed_storage(module.as_bytes()), map)
+    }
+
+    pub fn journal(&self) -> &Journal {
+        self.app.storage()
+    }
+
+    pub fn message(&self, contract: &str, message: &Value, funds: Vec<Coin>) -> CosmosMsg {
+        let msg = message.to_string().into_bytes().into();
         WasmMsg::Execute { contract_addr: self.contracts[contract].to_string(), msg, funds }.into()
     }
 
@@ -192,6 +235,11 @@ impl Network {
         self.send(sender, self.message(contract, message, vec![]))
     }
 
+    /// Notes what is too long for the history.
+    pub fn note(&mut self, text: String) {
+        self.history.push(text);
+    }
+
     fn pay(&mut self, sender: &Addr, contract: &str, message: &Value, amount: u128) {
         self.fund(sender, amount);
         self.send(sender, self.message(contract, message, vec![nym(amount)])).unwrap();
@@ -204,7 +252,7 @@ impl Network {
     }
 
     /// On a chain, a contract's panic only fails the transaction.
-    fn transact(&mut self, sender: &Addr, messages: Vec<CosmosMsg>) -> Result<(), String> {
+    pub fn transact(&mut self, sender: &Addr, messages: Vec<CosmosMsg>) -> Result<(), String> {
         match catch_unwind(AssertUnwindSafe(|| self.app.execute_multi(sender.clone(), messages))) {
             Ok(result) => result.map(drop).map_err(|error| error.root_cause().to_string()),
             Err(_) => Err("the contract panics".to_owned()),
@@ -212,14 +260,11 @@ impl Network {
     }
 
     pub fn snapshot(&self) -> Snapshot {
-        let entries = self.app.storage().range(None, None, Order::Ascending).collect();
-        Snapshot { entries, block: self.app.block_info(), history: self.history.len() }
+        Snapshot { writes: self.journal().writes(), block: self.app.block_info(), history: self.history.len() }
     }
 
     pub fn restore(&mut self, snapshot: &Snapshot) {
-        let mut storage = MockStorage::new();
-        snapshot.entries.iter().for_each(|(key, value)| storage.set(key, value));
-        *self.app.storage_mut() = storage;
+        self.app.storage_mut().undo_since(snapshot.writes);
         self.app.set_block(snapshot.block.clone());
         self.history.truncate(snapshot.history);
     }
@@ -233,73 +278,18 @@ impl Network {
     pub fn last_proposal(&self) -> u64 {
         self.stored("multisig", b"proposal_count").as_u64().unwrap()
     }
+}
 
-    pub fn vote(&mut self, voter: &Addr, proposal_id: u64, vote: &str) -> Result<(), String> {
-        self.call(voter, "multisig", &json!({"vote": {"proposal_id": proposal_id, "vote": vote}}))
-    }
+/// What precedes each key of a map.
+pub fn prefix(map: &str) -> Vec<u8> {
+    [&u16::try_from(map.len()).unwrap().to_be_bytes(), map.as_bytes()].concat()
+}
 
-    /// The voters pass the latest proposal, and it is executed.
-    pub fn pass(&mut self, voters: &[Addr]) -> Result<(), String> {
-        let proposal_id = self.last_proposal();
-        voters.iter().for_each(|voter| drop(self.vote(voter, proposal_id, "yes")));
-        self.call(&voters[0], "multisig", &json!({"execute": {"proposal_id": proposal_id}}))
-    }
-
-    pub fn transition(&self) -> Value {
-        self.query("mixnet", &json!({"get_epoch_transition": {}}))
-    }
-
-    /// Returns whether the epoch has ended.
-    pub fn turn_epoch(&mut self) -> bool {
-        self.begin_transition();
-        self.finish_transition()
-    }
-
-    /// Whoever the rewarders are, they give all nodes the full score. This fixes the seed of the draw.
-    pub fn begin_transition(&mut self) {
-        let transition = self.transition();
-        let (epoch, turns) = (&transition["epoch"], list(&transition["turns"]));
-        let first = Addr::unchecked(turns[0]["rewarder"].as_str().unwrap());
-        self.wait(turns[0]["from"].as_u64().unwrap().saturating_sub(self.now()).clamp(1, 30 * DAY));
-        let (sheet, due) = ("0".repeat(64), list(&self.query("mixnet", &json!({"get_work_factors": {}}))));
-        let performances = Binary::from(vec![100; due.len()]);
-        let proposal = json!({"epoch": epoch, "sheet": sheet, "height": 1, "performances": performances});
-        let _ = self.call(&first, "mixnet", &json!({"propose_epoch": proposal}));
-        self.as_each_rewarder(&json!({"approve_epoch": {"epoch": epoch, "proposer": first}}));
-        let _ = self.call(&first, "mixnet", &json!({"take_epoch_transition": {"epoch": epoch, "sheet": sheet}}));
-    }
-
-    /// Sends the steps of a transition with approvals, and those of one without. Returns whether the epoch has ended.
-    pub fn finish_transition(&mut self) -> bool {
-        let transition = self.transition();
-        let Some(holder) = transition["holder"]["rewarder"].as_str().map(Addr::unchecked) else { return false };
-        let epoch = &transition["epoch"];
-        for due in list(&self.query("mixnet", &json!({"get_work_factors": {}}))) {
-            let reward = json!({"node_id": due[0], "params": {"performance": "1", "work_factor": due[1]}});
-            if self.call(&holder, "mixnet", &json!({"reward_node": reward})).is_err() {
-                break;
-            }
-        }
-        let advance = json!({"advance_epoch": {"epoch": epoch, "limit": 1000}});
-        for step in [&advance, &advance, &json!({"reconcile_epoch_events": {}})] {
-            let _ = self.call(&holder, "mixnet", step);
-        }
-        let bonds = list(&self.query("mixnet", &json!({"get_nym_node_bonds_paged": {}}))["nodes"]);
-        let mut nodes = bonds.iter().map(|bond| &bond["node_id"]);
-        let roles = ["xg", "eg", "l1", "l2", "l3", "stb"]
-            .map(|role| json!({"role": role, "nodes": Vec::from_iter(nodes.next())}));
-        self.as_each_rewarder(&json!({"approve_roles": {"epoch": epoch, "roles": roles, "scores": ""}}));
-        let _ = roles
-            .iter()
-            .try_for_each(|role| self.call(&holder, "mixnet", &json!({"assign_roles": {"assignment": role}})));
-        self.transition()["epoch"] != *epoch
-    }
-
-    fn as_each_rewarder(&mut self, message: &Value) {
-        for turn in list(&self.transition()["turns"]) {
-            let _ = self.call(&Addr::unchecked(turn["rewarder"].as_str().unwrap()), "mixnet", message);
-        }
-    }
+fn entries(storage: &dyn Storage, map: &str) -> Vec<Record> {
+    let (start, mut end) = (prefix(map), prefix(map));
+    *end.last_mut().unwrap() += 1;
+    let entries = storage.range(Some(&start), Some(&end), Order::Ascending);
+    entries.map(|(key, value)| (key[start.len()..].to_vec(), value)).collect()
 }
 
 /// Gives the contracts the addresses of the plan, in place of `instantiate2`.

@@ -56,7 +56,7 @@ impl Costs {
         for Signer { host, account, folder, .. } in signers {
             let balance = Ledger::balance(chain, account.key.address(), DENOM).await.unwrap().amount;
             let pages = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size";
-            let database = sql(folder, pages).await.unwrap().cast_unsigned();
+            let database = sql::<(u64,)>(folder, pages).await.unwrap()[0].0;
             let counts = [
                 host.machine.cpu_time.load(SeqCst),
                 database + other_files(folder),

@@ -1,0 +1,136 @@
+//! Whether a signer is what the chain says, and whether its quorum can issue.
+
+use std::sync::Arc;
+
+use anyhow::anyhow;
+use futures::future::join_all;
+use nym_api::config::Options;
+use nym_api::dkg::{Checkup, Reader, doctor};
+use nym_api::identity;
+use nym_api_requests::client::http_client;
+use nym_api_requests::quorum::Signer;
+use nym_api_requests::{KeyGeneration, NymApiClient};
+use nym_io::health::{Check, Fact, Verdict, observe};
+use nym_program::internals::doctor::{self as report, Checks};
+use nyxd_client::QuorumContracts;
+use nyxd_client::dkg::Dkg;
+use url::Url;
+
+use super::{Api, ROUTE, TIMEOUT};
+
+impl Api {
+    pub(super) async fn keys_in_service(&self) -> anyhow::Result<Option<&KeyGeneration>> {
+        let dkg = self.dkg()?;
+        Ok(self.keys_in_service.get_or_try_init(|| KeyGeneration::in_service(&dkg)).await?.as_ref())
+    }
+
+    /// This signer among those of a key.
+    pub(super) fn among<'a>(&self, keys: &'a KeyGeneration) -> Option<&'a Signer> {
+        let account = &self.checkup.as_ref()?.account;
+        keys.signers.iter().find(|signer| signer.owner == account.as_ref())
+    }
+
+    fn dkg(&self) -> anyhow::Result<Dkg> {
+        Ok(Dkg::new(self.chain.clone(), self.checkup()?.dkg_contract.clone()))
+    }
+
+    fn reader(&self) -> anyhow::Result<Reader> {
+        Ok(Reader::new(Arc::new(self.chain.clone()), self.checkup()?.dkg_contract.clone(), false))
+    }
+}
+
+pub(super) async fn check_contracts(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
+    api.dkg()?.state().await.map_err(|error| anyhow!("{error}; check the address of the DKG contract"))?;
+    checks.good("contracts", "the DKG contract answers");
+    Ok(())
+}
+
+pub(super) async fn check_identity(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
+    let checkup = api.checkup()?;
+    checks.add(identity::check(&api.chain, &checkup.dkg_contract, &checkup.account, &checkup.identity).await);
+    Ok(())
+}
+
+pub(super) async fn check_membership(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
+    let account = &api.checkup()?.account;
+    let mut reader = api.reader()?;
+    let multisig = reader.multisig().await?;
+    checks.add(doctor::check_membership(&reader.group().await?, multisig.address(), account).await);
+    checks.extend(doctor::check_governance_key(&multisig, account).await);
+    Ok(())
+}
+
+pub(super) async fn check_voting(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
+    let mut reader = api.reader()?;
+    checks.add(doctor::check_voting(&reader.multisig().await?, &reader.group().await?, reader.dkg()).await);
+    Ok(())
+}
+
+/// Others use the address on the chain. Before the first key generation there is only that of the settings.
+pub(super) async fn check_address(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
+    let checkup = api.checkup()?;
+    let dealer = api.dkg()?.dealer(&checkup.account).await?.details;
+    let registered = dealer.and_then(|dealer| dealer.announce_address.parse::<Url>().ok());
+    let in_service = api.keys_in_service().await.ok().flatten().and_then(|keys| api.among(keys));
+    let address = registered.or(in_service.map(|signer| signer.api.clone())).or(checkup.announce_address.clone());
+    if let (Some(published), Some(configured)) = (&address, &checkup.announce_address)
+        && published != configured
+    {
+        let advice = "set it to the address at which this signer answers, and restart";
+        let detail = format!("the chain has {published}, but ecash_signer.announce_address is {configured}: {advice}");
+        checks.doubtful("settings", detail);
+    }
+    let published = Checkup { announce_address: address.clone(), ..checkup.clone() };
+    let mut check = Check::from(doctor::check_address(&http_client(TIMEOUT)?, &published).await);
+    // The identity key has answered there, but a copy of the signer has that key too.
+    if let Some(address) = address.filter(|_| check.result != Verdict::Bad) {
+        let answer = observe::ask(&format!("{}/{ROUTE}", address.as_str().trim_end_matches('/'))).await;
+        let process = Fact::Address { address: address.to_string(), process: api.process.id(), answer }.judge();
+        if check.result == Verdict::Good || process.result != Verdict::Good {
+            check = process;
+        }
+    }
+    checks.add(check);
+    Ok(())
+}
+
+pub(super) async fn check_ceremony(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
+    checks.add(doctor::check_ceremony(&api.config, &api.dkg()?, &api.checkup()?.account).await?);
+    Ok(())
+}
+
+pub(super) async fn check_signers(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
+    let Some(keys) = api.keys_in_service().await? else {
+        checks
+            .doubtful("signers", "no key is in service yet, so no ticketbook can be issued: see `nym-api dkg status`");
+        return Ok(());
+    };
+    let http = http_client(TIMEOUT)?;
+    let signers = keys.signers.iter().map(async |signer| {
+        let status = NymApiClient::over(http.clone(), signer.api.clone()).signer_status().await.ok();
+        let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);
+        (format!("{} ({})", signer.api, signer.owner), can_sign)
+    });
+    checks.add(report::check_signers(&join_all(signers).await, keys.threshold));
+    Ok(())
+}
+
+/// What a quorum with upstream's signers or contracts lacks.
+pub(super) async fn check_kind(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
+    checks.extend(api.kind.check(&QuorumContracts::of(&api.network, api.chain.clone())?).await);
+    Ok(())
+}
+
+/// Whether the operator has named upstream's rewarder and credential proxy.
+pub(super) async fn check_priority(api: &Api, checks: &mut Checks) {
+    let addresses = &api.options.priority.addresses;
+    if !addresses.is_empty() {
+        return checks.good("priority", format!("{addresses:?} have limits of their own"));
+    }
+    let detail = format!(
+        "strangers can make upstream's audit fail, and its credential proxy cannot use old deposits: list the addresses of \
+         its rewarder and proxy as priority.addresses in {}",
+        Options::file(&api.config).display()
+    );
+    checks.doubtful("priority", detail);
+}

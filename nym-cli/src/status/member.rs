@@ -1,0 +1,197 @@
+//! A member of the quorum: its key share, how many signers may still fail, and the votes that it owes.
+
+use std::time::Duration;
+
+use cosmwasm_std::Coin;
+use ed25519_dalek::VerifyingKey;
+use futures::future::join_all;
+use nym_api_requests::quorum::Signer;
+use nym_api_requests::{KeyGeneration, NymApiClient};
+use nym_governance::host_name;
+use nyxd_client::dkg::Dkg;
+use nyxd_client::internals::MAX_CLOCK_SKEW;
+use nyxd_client::{AccountId, Ledger, QuorumContracts};
+use serde::Serialize;
+
+use super::report::{Check, Commands, top_up};
+use super::{Known, Reader, or_null};
+use crate::CliError;
+use crate::output::for_people;
+
+const SIGNER_TIMEOUT: Duration = Duration::from_secs(5);
+/// In tokens. `network check` warns at the same balance.
+const MIN_BALANCE: u128 = 10;
+const MAX_NAMED: usize = 3;
+const DOCTOR: &str = "nym-api doctor  # on the signer's machine, with its --folder";
+const CEREMONY: &str = "nym-api dkg status  # on the signer's machine";
+
+#[derive(Serialize)]
+pub(super) struct Member {
+    /// The signer's account, also if its governance key was asked for.
+    pub(super) address: AccountId,
+    governance_key: Option<AccountId>,
+    balance: Coin,
+    is_in_ceremony: bool,
+    /// `None` before the first ceremony has ended.
+    #[serde(serialize_with = "or_null")]
+    keys: Known<Option<Keys>>,
+    #[serde(serialize_with = "or_null")]
+    pub(super) votes_owed: Known<Vec<u64>>,
+}
+
+/// The keys in service.
+#[derive(Serialize)]
+struct Keys {
+    threshold: usize,
+    signers: Vec<Holder>,
+}
+
+#[derive(Serialize)]
+struct Holder {
+    index: u64,
+    address: String,
+    /// The host that it has announced.
+    name: Option<String>,
+    /// Why it would not sign now, as a clause.
+    fault: Option<&'static str>,
+}
+
+impl Member {
+    /// The votes that it owes are left to the caller, which has the pending proposals.
+    pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
+        if reader.network.details.contracts.group_contract_address.is_none() {
+            return Ok(None);
+        }
+        let chain = reader.session.queries()?;
+        let QuorumContracts { group, multisig, dkg, .. } = QuorumContracts::of(&reader.network, chain.clone())?;
+        let owner = multisig.owner_of_governance_key(&reader.address).await?;
+        let address = owner.unwrap_or_else(|| reader.address.clone());
+        if group.member(&address).await?.is_none() {
+            return Ok(None);
+        }
+        let (governance_key, balance, epoch) = tokio::try_join!(
+            multisig.governance_key(&address),
+            Ledger::balance(&chain, &address, chain.mix_denom()),
+            dkg.current_epoch(),
+        )?;
+        let (is_in_ceremony, keys) = (epoch.state.resharing().is_some(), Keys::read(&dkg, reader.time).await);
+        Ok(Some(Self { address, governance_key, balance, is_in_ceremony, keys, votes_owed: Err(String::new()) }))
+    }
+}
+
+impl Keys {
+    async fn read(dkg: &Dkg, now: u64) -> Known<Option<Self>> {
+        let Some(keys) = KeyGeneration::in_service(dkg).await.map_err(|error| error.to_string())? else {
+            return Ok(None);
+        };
+        let faults = join_all(keys.signers.iter().map(|signer| fault(signer, keys.epoch_id, now))).await;
+        let holder = |(signer, fault): (Signer, _)| Holder {
+            index: signer.index,
+            address: signer.owner,
+            name: host_name(signer.api.as_str()),
+            fault,
+        };
+        Ok(Some(Self {
+            threshold: keys.threshold,
+            signers: keys.signers.into_iter().zip(faults).map(holder).collect(),
+        }))
+    }
+}
+
+async fn fault(signer: &Signer, epoch_id: u64, now: u64) -> Option<&'static str> {
+    let answer = async { NymApiClient::with_timeout(signer.api.clone(), SIGNER_TIMEOUT)?.signer_status().await };
+    let Ok(Ok(status)) = tokio::time::timeout(SIGNER_TIMEOUT, answer).await else { return Some("does not answer") };
+    let identity = signer.identity.and_then(|identity| VerifyingKey::from_bytes(&identity).ok());
+    if identity.is_some_and(|identity| !status.is_signed_by(&identity)) {
+        Some("answers with another identity")
+    } else if nym_input::unix_seconds(&status.body.current_time).is_ok_and(|time| time.abs_diff(now) > MAX_CLOCK_SKEW) {
+        Some("has another time than this machine")
+    } else if !status.body.has_signing_keys || status.body.dkg_ecash_epoch_id != epoch_id {
+        Some("has no share of the keys in service")
+    } else {
+        status.body.signer_disabled.then_some("reports that it cannot sign")
+    }
+}
+
+impl Holder {
+    fn label(&self) -> String {
+        self.name.as_ref().map_or_else(|| self.address.clone(), |name| format!("{} ({name})", self.address))
+    }
+}
+
+pub(super) fn judge(member: &Member, token: u128, commands: &Commands) -> Vec<Check> {
+    let ceremony = if member.is_in_ceremony { "; a ceremony is running" } else { "" };
+    let mut checks = match &member.keys {
+        Err(reason) => vec![Check::unread("share", reason, commands)],
+        Ok(None) => {
+            vec![Check::bad(
+                "share",
+                format!("the quorum has no keys, and issues no ticketbooks{ceremony}"),
+                CEREMONY.to_owned(),
+            )]
+        }
+        Ok(Some(keys)) => vec![share(keys, member.address.as_ref(), ceremony), margin(keys, commands)],
+    };
+    if member.balance.amount.u128() < MIN_BALANCE.saturating_mul(token) {
+        let next = top_up(member.address.as_ref(), MIN_BALANCE, token, &member.balance.denom, commands);
+        checks.push(Check::doubtful("fees", format!("the signer has only {}", for_people(&member.balance)), next));
+    }
+    checks.push(votes(member, commands));
+    checks
+}
+
+fn share(keys: &Keys, address: &str, ceremony: &str) -> Check {
+    let Some(own) = keys.signers.iter().find(|signer| signer.address == address) else {
+        return Check::doubtful(
+            "share",
+            format!("{address} has no share of the keys in service{ceremony}"),
+            CEREMONY.to_owned(),
+        );
+    };
+    let found = format!("{} has share {}", own.label(), own.index);
+    match own.fault {
+        Some(fault) => Check::bad("share", format!("{found}, but {fault}{ceremony}"), DOCTOR.to_owned()),
+        None => Check::good("share", format!("{found}, and is ready to sign{ceremony}")),
+    }
+}
+
+fn margin(keys: &Keys, commands: &Commands) -> Check {
+    let mut faults = Vec::from_iter(
+        keys.signers.iter().filter_map(|signer| Some(format!("; {} {}", signer.label(), signer.fault?))),
+    );
+    let (all, ready) = (keys.signers.len(), keys.signers.len() - faults.len());
+    if faults.len() > MAX_NAMED {
+        let more = faults.split_off(MAX_NAMED).len();
+        faults.push(format!("; and {more} more"));
+    }
+    let (found, faults) =
+        (format!("{ready} of {all} signers are ready and {} are needed", keys.threshold), faults.concat());
+    let check = commands.query("network check");
+    match ready.checked_sub(keys.threshold) {
+        None => Check::bad("quorum", format!("{found}, so no ticketbook can be issued{faults}"), check),
+        Some(0) if ready == all => Check::doubtful(
+            "quorum",
+            format!("{found}, so none may fail"),
+            commands.query("quorum propose add-member --help"),
+        ),
+        Some(0) => Check::doubtful("quorum", format!("{found}, so no other may fail{faults}"), check),
+        Some(spare) if ready == all => Check::good("quorum", format!("{found}, so {spare} may fail")),
+        Some(spare) => Check::doubtful("quorum", format!("{found}, so {spare} more may fail{faults}"), check),
+    }
+}
+
+fn votes(member: &Member, commands: &Commands) -> Check {
+    match member.votes_owed.as_deref() {
+        Err(reason) => {
+            Check::unknown("votes", format!("they cannot be read: {reason}"), commands.query("quorum proposals"))
+        }
+        Ok([]) => Check::good("votes", "none is owed".to_owned()),
+        Ok(owed @ [first, ..]) => {
+            let ids = Vec::from_iter(owed.iter().map(ToString::to_string)).join(", ");
+            let key = member.governance_key.as_ref().map(|key| format!(", by the governance key {key}"));
+            let detail = format!("a vote is owed on proposal {ids}{}", key.unwrap_or_default());
+            let next = format!("quorum show {first}  # then: quorum vote {first} yes, or no");
+            Check::doubtful("votes", detail, commands.query(&next))
+        }
+    }
+}

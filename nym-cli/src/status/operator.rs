@@ -1,0 +1,291 @@
+//! An account's node: its role, score, stake, clients and income.
+
+use std::time::Duration;
+
+use cosmwasm_std::{Coin, Decimal, coin};
+use futures::TryStreamExt;
+use nym_history::{MovementKind, Statement, date_of};
+use nym_io::clock::SECONDS_PER_DAY;
+use nym_mixnet_contract::types::{NodeId, Role};
+use serde::{Deserialize, Serialize};
+
+use super::advice::USUALLY_ACTIVE;
+use super::report::{Check, Commands};
+use super::{Facts, Known, Reader, or_null};
+use crate::CliError;
+use crate::mixnet::listing::market::{Offer, RECENT_DAYS, from_any_api, percent};
+use crate::mixnet::realised::from_best_history;
+use crate::mixnet::{Overview, overview};
+use crate::output::for_people;
+
+/// Below it a node has about half the chance of a role, or less. `nym-node doctor` warns at the same score.
+const GOOD_SCORE: Decimal = Decimal::percent(97);
+/// Below it a node is seldom drawn.
+const LOW_SATURATION: Decimal = Decimal::percent(1);
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(3);
+const DOCTOR: &str = "nym-node doctor  # on the node's machine, with its --folder";
+
+#[derive(Serialize)]
+#[serde(tag = "state", rename_all = "snake_case")]
+pub(super) enum Operator {
+    Bonded(Box<Bonded>),
+    /// The account's last node, with the delegations that have not been returned.
+    Unbonded {
+        node_id: NodeId,
+        height: u64,
+        delegations: u32,
+    },
+}
+
+#[derive(Serialize)]
+pub(super) struct Bonded {
+    node: Overview,
+    #[serde(serialize_with = "or_null")]
+    clients: Known<Clients>,
+    #[serde(serialize_with = "or_null")]
+    income: Known<Income>,
+}
+
+/// The node's weight among those that clients choose from.
+#[derive(Serialize)]
+struct Clients {
+    epoch: u32,
+    hops: Vec<HopShare>,
+}
+
+#[derive(Serialize)]
+struct HopShare {
+    hop: String,
+    share: Decimal,
+}
+
+/// What the account has received in the recent days, by the history.
+#[derive(Serialize)]
+struct Income {
+    since: String,
+    until: String,
+    rewards: Coin,
+    tickets: Coin,
+    /// False if the history has a gap, or more than one page of rows.
+    is_complete: bool,
+}
+
+/// `/v1/nym-nodes/hops`
+#[derive(Deserialize)]
+struct Hops {
+    epoch: u32,
+    hops: Vec<Hop>,
+}
+
+#[derive(Deserialize)]
+struct Hop {
+    hop: String,
+    nodes: Vec<Weight>,
+}
+
+#[derive(Deserialize)]
+struct Weight {
+    node_id: NodeId,
+    stake: u64,
+}
+
+impl Operator {
+    /// From the chain alone. [`Bonded::read_traffic`] adds what only a nym-api knows.
+    pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
+        let mixnet = reader.mixnet()?;
+        if let Some(details) = mixnet.owned_node(&reader.address).await? {
+            let exponent = reader.network.details.chain_details.mix_denom.display_exponent;
+            let node = overview(&mixnet, details, exponent).await?;
+            return Ok(Some(Self::Bonded(Box::new(Bonded {
+                node,
+                clients: Err(String::new()),
+                income: Err(String::new()),
+            }))));
+        }
+        let unbonded: Vec<_> = mixnet.unbonded_nodes_of_owner(&reader.address).try_collect().await?;
+        let Some(last) = unbonded.into_iter().max_by_key(|node| node.unbonding_height) else { return Ok(None) };
+        let delegations = mixnet.node_rewarding(last.node_id).await?.map_or(0, |stake| stake.unique_delegations);
+        Ok(Some(Self::Unbonded { node_id: last.node_id, height: last.unbonding_height, delegations }))
+    }
+}
+
+impl Bonded {
+    pub(super) async fn read_traffic(&mut self, reader: &Reader<'_>) {
+        let since = reader.time.saturating_sub(u64::from(RECENT_DAYS - 1) * SECONDS_PER_DAY).cast_signed();
+        let route = format!("v1/history/accounts/{}/statement?since={}", reader.address, date_of(since));
+        let (hops, statement) = tokio::join!(
+            reader.in_time(from_any_api::<Hops>(&reader.apis, "v1/nym-nodes/hops", "list of hops")),
+            reader.in_time(from_best_history::<Statement>(
+                &reader.apis,
+                RECENT_DAYS,
+                &route,
+                "statement",
+                HISTORY_TIMEOUT
+            )),
+        );
+        let bond = &self.node.node.details.bond_information;
+        self.clients = hops.map(|hops| Clients::of(bond.node_id, hops));
+        self.income = statement.map(|statement| Income::of(statement, since, &bond.original_pledge.denom));
+    }
+}
+
+impl Clients {
+    fn of(node_id: NodeId, Hops { epoch, hops }: Hops) -> Self {
+        let share = |Hop { hop, nodes }: Hop| {
+            let own = nodes.iter().find(|node| node.node_id == node_id)?.stake;
+            let total: u128 = nodes.iter().map(|node| u128::from(node.stake)).sum();
+            // Without any stake, clients choose evenly.
+            let share =
+                Decimal::checked_from_ratio(own, total).or(Decimal::checked_from_ratio(1_u8, nodes.len() as u64));
+            Some(HopShare { hop, share: share.ok()? })
+        };
+        Self { epoch, hops: hops.into_iter().filter_map(share).collect() }
+    }
+}
+
+impl Income {
+    fn of(statement: Statement, since: i64, denom: &str) -> Self {
+        let sum = |kind: MovementKind| {
+            let rows = statement.rows.iter().filter(|row| row.kind == kind);
+            coin(rows.map(|row| row.amount).sum::<i128>().try_into().unwrap_or(0), denom)
+        };
+        let (rewards, tickets) = (sum(MovementKind::EarnedAsOperator), sum(MovementKind::TicketIncome));
+        let is_complete = statement.next.is_none() && statement.coverage.gaps.iter().all(|gap| gap.to_time < since);
+        Self { since: statement.since, until: statement.until, rewards, tickets, is_complete }
+    }
+
+    fn describe(&self, amount: &Coin) -> String {
+        let bound = if self.is_complete { "" } else { "at least " };
+        let Self { since, until, .. } = self;
+        let days = if since == until { format!("on {since}") } else { format!("from {since} to {until}") };
+        format!("{bound}{} {days}", for_people(amount))
+    }
+}
+
+pub(super) fn judge(operator: &Operator, facts: &Facts, commands: &Commands) -> Vec<Check> {
+    let bonded = match operator {
+        Operator::Bonded(bonded) => bonded,
+        Operator::Unbonded { node_id, height, delegations } => {
+            let found = format!("node {node_id} was unbonded in block {height}, and earns nothing");
+            if *delegations == 0 {
+                return vec![Check::good("node", found)];
+            }
+            let next = commands.transaction(&format!("mixnet delegators return-all --mix-id {node_id}"));
+            return vec![Check::doubtful("node", format!("{found}; delegations left on it: {delegations}"), next)];
+        }
+    };
+    let (overview, bond) = (&bonded.node, &bonded.node.node.details.bond_information);
+    let offer = facts
+        .market
+        .as_ref()
+        .map_err(String::as_str)
+        .and_then(|market| market.nodes.get(&bond.node_id).ok_or("the node has just unbonded"));
+    let label = offer.map_or_else(|_| format!("node {}", bond.node_id), Offer::label);
+    let found = format!("{label} at {}, with a pledge of {}", bond.node.host, for_people(&bond.original_pledge));
+    let mut checks = vec![if bond.is_unbonding {
+        let next = commands.transaction("mixnet operators nymnode cancel unbond") + "  # to keep it";
+        Check::doubtful("node", format!("{found}, is unbonding"), next)
+    } else {
+        Check::good("node", found)
+    }];
+    match offer {
+        Ok(offer) => {
+            let missing = facts.market.as_ref().ok().and_then(|market| market.missing_scores.as_deref());
+            checks.extend([role(offer), score(offer, missing, commands), saturation(offer, bonded, commands)]);
+        }
+        Err(reason) => checks.push(Check::unread("score", reason, commands)),
+    }
+    checks.push(clients(bonded, facts, commands));
+    let claimable = overview.claimable_reward.clone().unwrap_or_else(|| coin(0, &bond.original_pledge.denom));
+    let earned = bonded.income.as_ref().map(|income| format!("; earned {}", income.describe(&income.rewards)));
+    checks.push(Check::good("rewards", format!("{} to claim{}", for_people(&claimable), earned.unwrap_or_default())));
+    checks.extend(tickets(bonded));
+    checks.extend(overview.queued.iter().map(|change| Check::good("queued", change.clone())));
+    checks
+}
+
+fn role(node: &Offer) -> Check {
+    let recent =
+        node.active_share.map(|share| format!("; active in {} of the last {RECENT_DAYS} days' epochs", percent(share)));
+    let now = match node.role {
+        Some(Role::Standby) => "standby in this epoch, which earns little".to_owned(),
+        Some(role) => format!("{role} in this epoch"),
+        None => "none in this epoch, so it earns nothing; roles are drawn by stake and score".to_owned(),
+    };
+    let detail = now + &recent.unwrap_or_default();
+    if node.is_active() || node.active_share >= Some(USUALLY_ACTIVE) {
+        Check::good("role", detail)
+    } else {
+        Check::doubtful("role", detail, DOCTOR.to_owned())
+    }
+}
+
+fn score(node: &Offer, missing: Option<&str>, commands: &Commands) -> Check {
+    let explain = commands.query(&format!("mixnet query score {}", node.node_id));
+    match (node.score, missing) {
+        (None, Some(reason)) => Check::unread("score", reason, commands),
+        (None, None) => Check::unknown("score", "the node has not been measured".to_owned(), DOCTOR.to_owned()),
+        (Some(score), _) if score.is_zero() => Check::bad("score", "0, so the node earns nothing".to_owned(), explain),
+        (Some(score), _) if score < GOOD_SCORE => {
+            Check::doubtful("score", format!("{score}, so the node is paid less and drawn less often"), explain)
+        }
+        (Some(score), _) => Check::good("score", score.to_string()),
+    }
+}
+
+fn saturation(node: &Offer, bonded: &Bonded, commands: &Commands) -> Check {
+    let Some(saturation) = node.saturation else {
+        let detail = "the network has no saturation point".to_owned();
+        return Check::unknown("saturation", detail, commands.query("mixnet query rewarding-params"));
+    };
+    let details = &bonded.node.node.details;
+    let (stake, denom) = (&details.rewarding_details, &details.bond_information.original_pledge.denom);
+    let total = for_people(&Coin::new(stake.operator.saturating_add(stake.delegates).to_uint_floor(), denom));
+    let found = format!("{} with a stake of {total}; delegations: {}", percent(saturation), stake.unique_delegations);
+    if saturation < LOW_SATURATION && !node.is_active() {
+        let next = commands.transaction("mixnet operators nymnode pledge increase --amount AMOUNT");
+        Check::doubtful(
+            "saturation",
+            format!("{found}; so little is seldom drawn: pledge more, or find delegators"),
+            next,
+        )
+    } else if saturation > Decimal::one() {
+        Check::good("saturation", format!("{found}; stake above 100 % earns nothing"))
+    } else {
+        Check::good("saturation", found)
+    }
+}
+
+fn clients(bonded: &Bonded, facts: &Facts, commands: &Commands) -> Check {
+    let Clients { epoch, hops } = match &bonded.clients {
+        Ok(clients) => clients,
+        Err(reason) => return Check::unread("clients", reason, commands),
+    };
+    if facts.epoch.as_ref().is_ok_and(|current| current.number != *epoch) {
+        let detail = format!("the nym-api still has the list of epoch {epoch}");
+        return Check::unknown("clients", detail, commands.query(&format!("status {}", facts.address)));
+    }
+    let shares =
+        Vec::from_iter(hops.iter().map(|hop| format!("{} as {}", percent(hop.share), hop.hop.replace('_', " "))));
+    if !shares.is_empty() {
+        Check::good("clients", format!("chosen by {}", shares.join(", ")))
+    } else if bonded.node.node.role.is_some_and(|role| role.is_active()) {
+        Check::doubtful("clients", "no client chooses the node, although it has a role".to_owned(), DOCTOR.to_owned())
+    } else {
+        Check::good("clients", "none without an active role".to_owned())
+    }
+}
+
+/// A node that only mixes takes no tickets.
+fn tickets(bonded: &Bonded) -> Option<Check> {
+    let is_gateway = matches!(bonded.node.node.role, Some(Role::EntryGateway | Role::ExitGateway))
+        || bonded.clients.as_ref().is_ok_and(|clients| clients.hops.iter().any(|hop| !hop.hop.starts_with("layer")));
+    match &bonded.income {
+        Ok(income) => (is_gateway || !income.tickets.amount.is_zero())
+            .then(|| Check::good("tickets", format!("paid to this account: {}", income.describe(&income.tickets)))),
+        Err(reason) => is_gateway.then(|| {
+            let next = "nym-node earnings  # on the node's machine".to_owned();
+            Check::unknown("tickets", format!("no nym-api gives a history: {reason}"), next)
+        }),
+    }
+}

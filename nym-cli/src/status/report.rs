@@ -1,0 +1,293 @@
+//! From the facts to the checks and the verdict, without I/O.
+
+use std::fmt;
+
+use cosmwasm_std::coin;
+use nym_governance::{PendingProposal, relative};
+use nym_input::{escape, shell_word};
+use nym_io::health::Verdict;
+use serde::Serialize;
+
+use super::{Epoch, Facts, Known, delegator, member, operator};
+use crate::output::{fit, for_people};
+
+/// An epoch that is later by so many seconds is not just being advanced.
+const MAX_EPOCH_DELAY: u64 = 600;
+/// A staker's transaction costs about a two hundredth of a token.
+const FEES_IN_A_TOKEN: u128 = 100;
+/// Lines with the same name, so that many proposals or delegations still fit a screen. JSON has all.
+const MAX_REPEATS: usize = 4;
+const NAME_WIDTH: usize = 11;
+
+#[derive(Serialize)]
+pub(super) struct Report<'a> {
+    /// The worst result of the checks.
+    verdict: Verdict,
+    checks: Vec<Check>,
+    #[serde(flatten)]
+    facts: &'a Facts,
+    #[serde(skip)]
+    commands: &'a Commands,
+}
+
+/// One line, and for a problem the command to run next.
+#[derive(Debug, Serialize)]
+pub(super) struct Check {
+    section: Section,
+    name: &'static str,
+    pub(super) result: Verdict,
+    detail: String,
+    next: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Section {
+    Governance,
+    Account,
+    Operator,
+    Delegator,
+    Member,
+}
+
+/// The options that make an advised command run as printed.
+pub(super) struct Commands {
+    /// Empty, or with a leading space.
+    pub(super) network: String,
+    /// The account's stored key.
+    pub(super) key: Option<String>,
+}
+
+impl Commands {
+    pub(super) fn query(&self, words: &str) -> String {
+        format!("nym-cli{} {words}", self.network)
+    }
+
+    pub(super) fn transaction(&self, words: &str) -> String {
+        let from = self.key.as_ref().map(|key| format!(" --from {}", shell_word(key)));
+        self.query(words) + &from.unwrap_or_default()
+    }
+}
+
+impl Check {
+    pub(super) fn good(name: &'static str, detail: String) -> Self {
+        Self { section: Section::Account, name, result: Verdict::Good, detail, next: None }
+    }
+
+    pub(super) fn unknown(name: &'static str, detail: String, next: String) -> Self {
+        Self { result: Verdict::Unknown, next: Some(next), ..Self::good(name, detail) }
+    }
+
+    pub(super) fn doubtful(name: &'static str, detail: String, next: String) -> Self {
+        Self { result: Verdict::Doubtful, next: Some(next), ..Self::good(name, detail) }
+    }
+
+    pub(super) fn bad(name: &'static str, detail: String, next: String) -> Self {
+        Self { result: Verdict::Bad, next: Some(next), ..Self::good(name, detail) }
+    }
+
+    /// Of a source that failed.
+    pub(super) fn unread(name: &'static str, reason: &str, commands: &Commands) -> Self {
+        Self::unknown(name, format!("it cannot be read: {reason}"), commands.query("network check"))
+    }
+
+    /// Higher is worse.
+    pub(super) fn severity(&self) -> u8 {
+        match self.result {
+            Verdict::Good => 0,
+            Verdict::Unknown => 1,
+            Verdict::Doubtful => 2,
+            Verdict::Bad => 3,
+        }
+    }
+}
+
+pub(super) fn judge<'a>(facts: &'a Facts, commands: &'a Commands) -> Report<'a> {
+    let sections = [
+        (Section::Governance, governance(facts, commands)),
+        (Section::Account, account(facts, commands)),
+        (Section::Operator, of_role(&facts.operator, "node", commands, |it| operator::judge(it, facts, commands))),
+        (
+            Section::Delegator,
+            of_role(&facts.delegator, "holdings", commands, |it| delegator::judge(it, facts, commands)),
+        ),
+        (
+            Section::Member,
+            of_role(&facts.member, "membership", commands, |it| member::judge(it, facts.token, commands)),
+        ),
+    ];
+    let placed = |(section, checks): (Section, Vec<Check>)| checks.into_iter().map(move |one| Check { section, ..one });
+    let checks = Vec::from_iter(sections.into_iter().flat_map(placed));
+    let verdict = checks.iter().max_by_key(|check| check.severity()).map_or(Verdict::Unknown, |check| check.result);
+    Report { verdict, checks, facts, commands }
+}
+
+fn of_role<T>(
+    role: &Known<Option<T>>,
+    name: &'static str,
+    commands: &Commands,
+    judge: impl FnOnce(&T) -> Vec<Check>,
+) -> Vec<Check> {
+    match role {
+        Ok(role) => role.as_ref().map(judge).unwrap_or_default(),
+        Err(reason) => vec![Check::unread(name, reason, commands)],
+    }
+}
+
+/// Every proposal concerns a member. Others are warned of those that can reach stakes.
+fn governance(facts: &Facts, commands: &Commands) -> Vec<Check> {
+    let (pending, is_member) = (&facts.governance, matches!(facts.member, Ok(Some(_))));
+    let warning = |proposal: &PendingProposal| {
+        let earliest = proposal.earliest.filter(|earliest| *earliest > pending.time);
+        let when = earliest.map(|earliest| format!("; at the earliest {}", relative(earliest, pending.time)));
+        let command = proposal.command();
+        let next = command.strip_prefix("nym-cli ").map_or_else(|| command.clone(), |words| commands.query(words));
+        Check::doubtful("governance", proposal.summary() + &when.unwrap_or_default(), next)
+    };
+    let concerning = pending.proposals.iter().filter(|proposal| is_member || proposal.reaches_stakes);
+    let mut checks = Vec::from_iter(concerning.map(warning));
+    if !pending.gaps.is_empty() {
+        checks.push(Check::unknown("proposals", pending.gaps.join("; "), commands.query("quorum proposals")));
+    }
+    if checks.is_empty() {
+        let detail = match pending.proposals.len() {
+            0 => "no proposal is pending".to_owned(),
+            count => {
+                format!("no pending proposal can reach stakes; `nym-cli quorum proposals` shows {count} of other kinds")
+            }
+        };
+        checks.push(Check::good("governance", detail));
+    }
+    let has_stake = matches!(facts.operator, Ok(Some(_))) || matches!(facts.delegator, Ok(Some(_)));
+    match &facts.other_admins {
+        _ if !has_stake && !is_member => {}
+        Ok(powers) => checks.extend(
+            powers.iter().map(|power| Check::doubtful("admins", power.clone(), commands.query("network check"))),
+        ),
+        Err(reason) => checks.push(Check::unread("admins", reason, commands)),
+    }
+    checks
+}
+
+fn account(facts: &Facts, commands: &Commands) -> Vec<Check> {
+    let is_staker =
+        matches!(facts.operator, Ok(Some(operator::Operator::Bonded(_)))) || matches!(facts.delegator, Ok(Some(_)));
+    let balance = for_people(&facts.balance);
+    let mut checks = vec![if is_staker && facts.balance.amount.u128() < facts.token / FEES_IN_A_TOKEN {
+        let detail = format!("{balance} may not pay the fee of a claim or an exit");
+        Check::doubtful(
+            "balance",
+            detail,
+            top_up(facts.address.as_ref(), 1, facts.token, &facts.balance.denom, commands),
+        )
+    } else {
+        Check::good("balance", balance)
+    }];
+    checks.extend(of_role(&facts.vesting, "vesting", commands, |schedule| {
+        let [granted, locked, free] = [&schedule.account.coin, &schedule.locked, &schedule.spendable].map(for_people);
+        vec![Check::good(
+            "vesting",
+            format!("of {granted}, {locked} are locked in the contract and {free} can be withdrawn"),
+        )]
+    }));
+    if is_staker || matches!(facts.member, Ok(Some(_))) {
+        checks.push(epoch(&facts.epoch, facts.time, commands));
+    } else if matches!((&facts.operator, &facts.delegator, &facts.member), (Ok(None), Ok(None), Ok(None))) {
+        let detail = "the account has no node and no delegation, and is no member of the quorum";
+        checks.push(Check {
+            next: Some(commands.query("mixnet query nodes")),
+            ..Check::good("stake", detail.to_owned())
+        });
+    }
+    checks
+}
+
+/// The command with which another account sends this one so many tokens.
+pub(super) fn top_up(address: &str, tokens: u128, token: u128, denom: &str, commands: &Commands) -> String {
+    let amount = for_people(&coin(tokens.saturating_mul(token), denom)).replace(' ', "");
+    commands.query(&format!("account send {address} {amount}  # from another account"))
+}
+
+/// This also finds a halted chain, and an RPC node that has fallen behind.
+fn epoch(epoch: &Known<Epoch>, now: u64, commands: &Commands) -> Check {
+    match *epoch {
+        Err(ref reason) => Check::unread("epoch", reason, commands),
+        Ok(Epoch { number, ends }) if now > ends.saturating_add(MAX_EPOCH_DELAY) => {
+            let detail =
+                format!("{number} should have ended {}: rewards and requests wait for it", relative(ends, now));
+            Check::doubtful("epoch", detail, commands.query("network check"))
+        }
+        Ok(Epoch { number, ends }) => Check::good("epoch", format!("{number} ends {}", relative(ends.max(now), now))),
+    }
+}
+
+impl Report<'_> {
+    fn verdict_in_words(&self) -> String {
+        let problems = self.checks.iter().filter(|check| matches!(check.result, Verdict::Doubtful | Verdict::Bad));
+        let unknown = self.checks.iter().filter(|check| check.result == Verdict::Unknown).count();
+        let attention = match problems.count() {
+            0 if unknown == 0 => return "All is well.".to_owned(),
+            0 => return format!("Not all is known: {unknown} could not be checked."),
+            1 => "1 thing needs attention".to_owned(),
+            count => format!("{count} things need attention"),
+        };
+        if unknown == 0 { format!("{attention}.") } else { format!("{attention}, and {unknown} could not be checked.") }
+    }
+
+    fn write_section(&self, f: &mut fmt::Formatter<'_>, section: Section) -> fmt::Result {
+        let checks = Vec::from_iter(self.checks.iter().filter(|check| check.section == section));
+        let indent = " ".repeat(Verdict::Good.line("", NAME_WIDTH, "").len());
+        let width = fit::width().map_or(usize::MAX, |width| width.saturating_sub(indent.len()));
+        for alike in checks.chunk_by(|one, other| one.name == other.name) {
+            for check in alike.iter().take(MAX_REPEATS) {
+                let detail = wrap(&escape(&check.detail), width).join(&format!("\n{indent}"));
+                writeln!(f, "{}", check.result.line(check.name, NAME_WIDTH, &detail))?;
+                if let Some(next) = &check.next {
+                    writeln!(f, "{indent}next: {}", escape(next))?;
+                }
+            }
+            if alike.len() > MAX_REPEATS {
+                let all = match section {
+                    Section::Delegator if alike[MAX_REPEATS..].iter().all(|check| check.result == Verdict::Good) => {
+                        self.commands.query(&format!("mixnet delegators list {}", self.facts.address))
+                    }
+                    Section::Governance => self.commands.query("quorum proposals"),
+                    _ => self.commands.query(&format!("status {} -o json", self.facts.address)),
+                };
+                writeln!(f, "{indent}and {} more: {}", alike.len() - MAX_REPEATS, escape(&all))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for Report<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write_section(f, Section::Governance)?;
+        writeln!(f, "\n{}\n\nAccount {}", self.verdict_in_words(), self.facts.address)?;
+        self.write_section(f, Section::Account)?;
+        for (section, heading) in [
+            (Section::Operator, "Operator"),
+            (Section::Delegator, "Delegator"),
+            (Section::Member, "Member of the quorum"),
+        ] {
+            if self.checks.iter().any(|check| check.section == section) {
+                writeln!(f, "{heading}")?;
+                self.write_section(f, section)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Breaks at spaces only, so that addresses stay whole.
+fn wrap(text: &str, width: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + word.chars().count() < width => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}

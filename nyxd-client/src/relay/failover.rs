@@ -1,0 +1,142 @@
+//! Which gateway carries the next connection to a server (`docs/protocol/relay.md` §1.1). These decisions do no I/O.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use nym_network::ListedGateway;
+
+use super::known::FAILURE_LIFETIME;
+
+/// Gateways that are tried for a server that does not answer. It must not make the client show its address to more.
+const MAX_FOR_SILENCE: usize = 2;
+/// The same for a server to which a gateway refuses to relay.
+const MAX_FOR_REFUSAL: usize = 3;
+/// Seconds for which a request is not repeated through a gateway that has failed.
+const RETRY_PAUSE: u64 = 15;
+
+/// Why a request has got no answer.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("the gateway at {}:{} {reason}", gateway.host, gateway.port)]
+pub(super) struct Failure {
+    pub(super) gateway: ListedGateway,
+    pub(super) cause: Cause,
+    /// It continues a sentence about the gateway, in which "it" is the server.
+    pub(super) reason: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// This address of the gateway takes no connection.
+    Address,
+    /// The gateway does not relay, whatever the server.
+    Gateway,
+    /// The gateway does not relay to this server.
+    Refusal,
+    /// The server is down, or the gateway pretends so.
+    Silence,
+}
+
+/// What a client knows of its ways to one server.
+#[derive(Debug, Default)]
+pub(super) struct Paths {
+    /// The gateway of the latest connection, answer or closed tunnel.
+    pub(super) gateway: Option<ListedGateway>,
+    /// The latest failure since the last connection or answer.
+    pub(super) failure: Option<Failure>,
+    /// The gateways that have failed for this server alone, with the cause and the Unix time.
+    failed: BTreeMap<[u8; 32], (Cause, i64)>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Choice {
+    pub(super) gateway: ListedGateway,
+    /// It has not failed a moment ago, so a request that has just failed is worth repeating.
+    pub(super) is_untried: bool,
+    pub(super) is_last: bool,
+}
+
+impl Paths {
+    pub(super) fn note_failure(&mut self, failure: Failure, now: i64) {
+        self.failed.retain(|_, (_, at)| now.abs_diff(*at) < FAILURE_LIFETIME);
+        if matches!(failure.cause, Cause::Refusal | Cause::Silence) {
+            self.failed.insert(failure.gateway.identity, (failure.cause, now));
+        }
+        self.failure = Some(failure);
+    }
+
+    pub(super) fn note_connection(&mut self, gateway: ListedGateway) {
+        self.gateway = Some(gateway);
+        self.failure = None;
+    }
+
+    pub(super) fn note_answer(&mut self) {
+        self.failure = None;
+        if let Some(gateway) = &self.gateway {
+            self.failed.remove(&gateway.identity);
+        }
+    }
+
+    /// Among the first gateways of `order`, which has their own failures, the one whose latest failure is the oldest.
+    pub(super) fn choose(&self, order: &[(ListedGateway, Option<i64>)], now: i64) -> Option<Choice> {
+        let failed = |identity: &[u8; 32]| {
+            self.failed.get(identity).copied().filter(|(_, at)| now.abs_diff(*at) < FAILURE_LIFETIME)
+        };
+        let is_refused = self.failed.keys().filter_map(failed).any(|(cause, _)| cause == Cause::Refusal);
+        let limit = if is_refused { MAX_FOR_REFUSAL } else { MAX_FOR_SILENCE };
+        let mut identities = BTreeSet::new();
+        let (gateway, failed_at) = order
+            .iter()
+            .filter(|(gateway, _)| {
+                identities.contains(&gateway.identity)
+                    || identities.len() < limit && identities.insert(gateway.identity)
+            })
+            .map(|(gateway, failed_at)| (gateway, failed(&gateway.identity).map(|(_, at)| at).max(*failed_at)))
+            .min_by_key(|(_, failed_at)| *failed_at)?;
+        Some(Choice {
+            gateway: gateway.clone(),
+            is_untried: failed_at.is_none_or(|at| now.abs_diff(at) >= RETRY_PAUSE),
+            is_last: order.iter().all(|(other, failed_at)| other == gateway || failed_at.is_some()),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use super::*;
+
+    fn gateway(number: u8, port: u16) -> ListedGateway {
+        ListedGateway::new([number; 32], url::Host::Domain("gateway.example".to_owned()), port, false)
+    }
+
+    /// The gateways that a server meets which fails in this way at every request, with some seconds between the requests.
+    fn contacted(cause: Cause, pause: usize) -> Vec<u8> {
+        let entry = [gateway(0, 1), gateway(0, 2)];
+        let order: Vec<_> = entry.into_iter().chain((1..9).map(|n| gateway(n, 1))).map(|one| (one, None)).collect();
+        let (mut paths, mut contacted) = (Paths::default(), BTreeSet::new());
+        for now in (0..5000).step_by(pause) {
+            let gateway = paths.choose(&order, now).unwrap().gateway;
+            contacted.insert(gateway.identity[0]);
+            paths.note_failure(Failure { gateway, cause, reason: String::new() }, now);
+        }
+        contacted.into_iter().collect()
+    }
+
+    #[test]
+    fn a_server_cannot_lead_the_client_through_the_list() {
+        for pause in [1, 20, 400] {
+            assert_eq!(contacted(Cause::Silence, pause), [0, 1]);
+        }
+        assert_eq!(contacted(Cause::Refusal, 1), [0, 1, 2]);
+        assert_eq!(contacted(Cause::Silence, 700), [0]);
+    }
+
+    #[test]
+    fn a_request_is_repeated_until_every_choice_has_just_failed() {
+        let (mut paths, order) = (Paths::default(), [(gateway(0, 1), None), (gateway(1, 1), Some(0))]);
+        paths.note_failure(Failure { gateway: gateway(0, 1), cause: Cause::Silence, reason: String::new() }, 5);
+        let choice = |now| paths.choose(&order, now).map(|choice| (choice.gateway.identity[0], choice.is_untried));
+        assert_eq!([choice(5), choice(100), choice(700)], [Some((1, false)), Some((1, true)), Some((0, true))]);
+        assert_eq!(paths.choose(&[], 0), None);
+    }
+}

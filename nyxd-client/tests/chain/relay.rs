@@ -1,0 +1,291 @@
+//! A client's way to an `https://` server while its first gateway fails, and the servers that it contacts directly.
+
+use std::io::{Read as _, Write as _};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
+
+use futures::future::{join_all, pending};
+use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
+use nym_network::{ApiUrl, ListedGateway, Network, NymNetworkDetails};
+use nyxd_client::internals::{RELAY_HEADER, Relay, RelayOptions};
+use nyxd_client::{QueryClient, http_builder, innermost};
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{ClientConfig, RootCertStore, ServerConfig, ServerConnection, StreamOwned};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::tungstenite::handshake::server::{Request, Response};
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Behaviour {
+    Honest,
+    /// It takes the connection and nothing more, like a paused process.
+    Hangs,
+    /// It opens the tunnel, and then hangs.
+    Mute,
+    /// It hangs once the server has finished its handshake.
+    HangsLater,
+    /// It answers pings, and passes nothing on.
+    OnlyPongs,
+    AnswersItself,
+    ResetsLater,
+    Status(u16),
+}
+use Behaviour::{AnswersItself, Hangs, HangsLater, Honest, Mute, OnlyPongs, ResetsLater, Status};
+
+struct Gateway {
+    listed: ListedGateway,
+    connections: Arc<AtomicUsize>,
+}
+
+async fn gateway(number: u8, behaviour: Behaviour, server: SocketAddr) -> Gateway {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
+    let connections = Arc::new(AtomicUsize::new(0));
+    let counted = connections.clone();
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            counted.fetch_add(1, SeqCst);
+            tokio::spawn(tunnel(client, behaviour, server));
+        }
+    });
+    Gateway {
+        listed: ListedGateway::new([number; 32], url::Host::Ipv4([127, 0, 0, 1].into()), port, false),
+        connections,
+    }
+}
+
+#[allow(clippy::result_large_err, reason = "it is the type of tungstenite's callback")]
+async fn tunnel(client: TcpStream, behaviour: Behaviour, server: SocketAddr) -> Option<()> {
+    if behaviour == Hangs {
+        return pending().await;
+    }
+    let server = TcpStream::connect(server).await;
+    let respond = |_: &Request, mut response: Response| {
+        response.headers_mut().insert(RELAY_HEADER, "1".parse().unwrap());
+        *response.status_mut() = match behaviour {
+            Status(status) => status.try_into().unwrap(),
+            _ if server.is_err() => 502.try_into().unwrap(),
+            _ => return Ok(response),
+        };
+        Err(response.map(|()| None))
+    };
+    let mut client = tokio_tungstenite::accept_hdr_async(client, respond).await.ok()?;
+    if behaviour == Mute {
+        return pending().await;
+    }
+    let (mut server, mut buffer, mut has_answered) = (server.ok()?, [0; 4096], false);
+    loop {
+        tokio::select! {
+            message = client.next() => match (message?.ok()?, behaviour) {
+                (Message::Binary(_), OnlyPongs) => {}
+                (Message::Binary(_), AnswersItself) => client.send(Message::binary("HTTP/1.1 200 OK\r\n\r\n")).await.ok()?,
+                (Message::Binary(_), HangsLater) if has_answered => return pending().await,
+                (Message::Binary(_), ResetsLater) if has_answered => return None,
+                (Message::Binary(bytes), _) => server.write_all(&bytes).await.ok()?,
+                _ => {}
+            },
+            read = server.read(&mut buffer) => {
+                let length = read.ok().filter(|length| *length > 0)?;
+                has_answered = true;
+                client.send(Message::binary(buffer[..length].to_vec())).await.ok()?;
+            }
+        }
+    }
+}
+
+/// A server at `localhost` that answers each request when `is_ready` returns, and the settings that trust it.
+fn tls_server(is_ready: impl Fn() + Clone + Send + 'static) -> (SocketAddr, ClientConfig) {
+    let folder = tempfile::tempdir().unwrap();
+    let request = "req -x509 -newkey ed25519 -nodes -keyout key.pem -out certificate.pem -subj /CN=localhost \
+                   -addext subjectAltName=DNS:localhost -addext basicConstraints=critical,CA:FALSE";
+    let made = Command::new("openssl").args(request.split(' ')).current_dir(&folder).output().expect("install openssl");
+    assert!(made.status.success(), "{made:?}");
+    let certificate = CertificateDer::from_pem_file(folder.path().join("certificate.pem")).unwrap();
+    let key = PrivateKeyDer::from_pem_file(folder.path().join("key.pem")).unwrap();
+    let mut roots = RootCertStore::empty();
+    roots.add(certificate.clone()).unwrap();
+    let config =
+        Arc::new(ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key).unwrap());
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    std::thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            let mut stream = StreamOwned::new(ServerConnection::new(config.clone()).unwrap(), stream);
+            let is_ready = is_ready.clone();
+            std::thread::spawn(move || {
+                while let Ok(1..) = stream.read(&mut [0; 4096]) {
+                    is_ready();
+                    let _gone = stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 6\r\n\r\nanswer");
+                }
+            });
+        }
+    });
+    (address, ClientConfig::builder().with_root_certificates(roots).with_no_client_auth())
+}
+
+fn network(rpc: &str, gateways: &[ListedGateway]) -> NymNetworkDetails {
+    Network::local(rpc, rpc).unwrap().details.with_gateways(gateways)
+}
+
+/// A new command of the client with this folder. The first gateway is its entry.
+fn relay(gateways: &[Gateway], folder: &Path, preferred: Option<&Gateway>) -> Relay {
+    let listed: Vec<_> = gateways.iter().map(|gateway| gateway.listed.clone()).collect();
+    let preferred = preferred.map(|gateway| bs58::encode(gateway.listed.identity).into_string());
+    let entry = format!(r#"{{"entry":["{}"]}}"#, listed[0]);
+    if !Relay::is_remembered_in(folder) {
+        nym_keyfiles::write_private(&folder.join("relay.json"), entry.as_bytes()).unwrap();
+    }
+    let options = RelayOptions { folder: Some(folder.to_owned()), preferred, ..RelayOptions::default() };
+    Relay::new(&network("http://127.0.0.1:1", &listed), options)
+}
+
+async fn gateways(behaviours: &[Behaviour], server: SocketAddr) -> Vec<Gateway> {
+    join_all(behaviours.iter().zip(0..).map(|(behaviour, number)| gateway(number, *behaviour, server))).await
+}
+
+async fn get(relay: &Relay, (server, tls): &(SocketAddr, ClientConfig)) -> Result<String, String> {
+    let http = relay.bind(http_builder).use_preconfigured_tls(tls.clone()).build().unwrap();
+    let response = http.get(format!("https://localhost:{}/", server.port())).send().await;
+    Ok(response.map_err(|error| innermost(&error))?.text().await.unwrap())
+}
+
+fn connections(gateways: &[Gateway]) -> Vec<usize> {
+    gateways.iter().map(|gateway| gateway.connections.load(SeqCst)).collect()
+}
+
+#[tokio::test]
+async fn a_request_gets_past_an_entry_that_fails_in_any_way() {
+    let server = tls_server(|| {});
+    let own_faults = [Hangs, Mute, HangsLater, Status(429)].map(|fault| (fault, true));
+    let others = [OnlyPongs, AnswersItself, ResetsLater, Status(502), Status(403)].map(|fault| (fault, false));
+    join_all(own_faults.into_iter().chain(others).map(async |(fault, is_remembered)| {
+        let (gateways, folder) = (gateways(&[fault, Honest, Honest], server.0).await, tempfile::tempdir().unwrap());
+        let first = relay(&gateways, folder.path(), None);
+        for _ in 0..2 {
+            assert_eq!(get(&first, &server).await.as_deref(), Ok("answer"), "{fault:?}");
+        }
+        assert_eq!(connections(&gateways)[0], 1, "{fault:?}: the next request does not wait for it");
+        assert_eq!(get(&relay(&gateways, folder.path(), None), &server).await.as_deref(), Ok("answer"), "{fault:?}");
+        let mut seen = connections(&gateways);
+        seen[1..].sort_unstable();
+        assert_eq!(seen, [if is_remembered { 1 } else { 2 }, 0, 3], "{fault:?}: the next command");
+    }))
+    .await;
+}
+
+#[tokio::test]
+async fn requests_that_fail_one_after_the_other_blame_their_own_gateway() {
+    let server = tls_server(|| {});
+    let (gateways, folder) = (gateways(&[HangsLater, Honest], server.0).await, tempfile::tempdir().unwrap());
+    let relay = relay(&gateways, folder.path(), None);
+    let later = async {
+        tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+        get(&relay, &server).await
+    };
+    let answers = tokio::join!(get(&relay, &server), later);
+    assert_eq!(answers, (Ok("answer".to_owned()), Ok("answer".to_owned())));
+}
+
+#[tokio::test]
+async fn a_time_offline_leaves_the_entry_first() {
+    let (server, folder) = (tls_server(|| {}), tempfile::tempdir().unwrap());
+    let sockets = [(); 4].map(|()| tokio::net::TcpSocket::new_v4().unwrap());
+    let closed = sockets.iter().zip(0..).map(|(socket, number)| {
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let (host, port) = (url::Host::Ipv4([127, 0, 0, 1].into()), socket.local_addr().unwrap().port());
+        Gateway { listed: ListedGateway::new([number; 32], host, port, false), connections: Arc::default() }
+    });
+    let gateways: Vec<_> = closed.collect();
+    let offline = relay(&gateways, folder.path(), None);
+    for _ in 0..2 {
+        assert!(get(&offline, &server).await.unwrap_err().contains("cannot be reached"));
+        // The times of failures are whole seconds.
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    }
+    for relay in [offline, relay(&gateways, folder.path(), None)] {
+        assert_eq!(relay.gateway().as_ref(), Some(&gateways[0].listed));
+    }
+}
+
+#[tokio::test]
+async fn a_slow_server_is_not_held_against_the_gateway() {
+    let server = tls_server(|| std::thread::sleep(std::time::Duration::from_secs(7)));
+    let (gateways, folder) = (gateways(&[Honest; 2], server.0).await, tempfile::tempdir().unwrap());
+    assert_eq!(get(&relay(&gateways, folder.path(), None), &server).await.as_deref(), Ok("answer"));
+    assert_eq!(connections(&gateways), [1, 0]);
+}
+
+#[tokio::test]
+async fn a_server_that_is_down_shows_the_client_to_one_more_gateway() {
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let server = (closed.local_addr().unwrap(), tls_server(|| {}).1);
+    let (gateways, folder) = (gateways(&[Honest; 6], server.0).await, tempfile::tempdir().unwrap());
+    for _ in 0..5 {
+        let error = get(&relay(&gateways, folder.path(), None), &server).await.unwrap_err();
+        assert!(error.ends_with("cannot reach it"), "{error}");
+    }
+    assert_eq!(connections(&gateways).iter().filter(|count| **count > 0).count(), 2);
+}
+
+#[tokio::test]
+async fn a_named_entry_goes_before_the_remembered_one() {
+    let server = tls_server(|| {});
+    let (gateways, folder) = (gateways(&[Honest; 3], server.0).await, tempfile::tempdir().unwrap());
+    get(&relay(&gateways, folder.path(), Some(&gateways[2])), &server).await.unwrap();
+    assert_eq!(connections(&gateways), [0, 0, 1]);
+}
+
+#[tokio::test]
+async fn an_error_names_the_gateway_and_does_not_blame_the_node() {
+    let gateways = gateways(&[Mute], tls_server(|| {}).0).await;
+    let network = network("http://127.0.0.1:1", &[gateways[0].listed.clone()]);
+    let chain = Relay::new(&network, RelayOptions::default()).bind(|| QueryClient::from_network(&network.into()));
+    let error = chain.unwrap().height().await.unwrap_err().to_string();
+    assert!(
+        error.ends_with(&format!("the gateway at 127.0.0.1:{} does not respond", gateways[0].listed.port)),
+        "{error}"
+    );
+}
+
+#[tokio::test]
+async fn only_the_users_own_private_servers_are_contacted_directly() {
+    let [own, typed, announced] = [(); 3].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let [own_url, typed_url, announced_url] =
+        [&own, &typed, &announced].map(|listener| format!("http://{}/", listener.local_addr().unwrap()));
+    let redirect = axum::response::Redirect::temporary(&announced_url);
+    let routes = axum::Router::new().route("/moved", axum::routing::get(async || redirect)).fallback(async || "answer");
+    let [own, typed, announced] = [own, typed, announced].map(|listener| {
+        listener.set_nonblocking(true).unwrap();
+        TcpListener::from_std(listener).unwrap()
+    });
+    for listener in [own, typed] {
+        tokio::spawn(axum::serve(listener, routes.clone()).into_future());
+    }
+    // A name makes it a public network. Every gateway is excluded, so nothing looks it up.
+    let public = ListedGateway::new([1; 32], url::Host::Domain("gateway.invalid".to_owned()), 9000, false);
+    let network =
+        network("https://rpc.invalid", &[public]).with_nym_api_urls(vec![ApiUrl::plain(own_url.parse().unwrap())]);
+    let relay = Relay::new(&network, RelayOptions::default());
+    relay.restrict(true, Default::default());
+    let http = relay.bind(http_builder).build().unwrap();
+    let get = async |url: &str| {
+        let sending = test_support::in_time(http.get(url).send());
+        sending.await.map(|response| response.status().as_u16()).map_err(|error| innermost(&error))
+    };
+
+    assert_eq!(get(&own_url).await, Ok(200));
+    for url in [&announced_url, &format!("{own_url}moved"), &typed_url] {
+        let error = get(url).await.unwrap_err();
+        assert!(error.starts_with("its address is private"), "{url}: {error}");
+    }
+    relay.add_own_server(&typed_url.parse().unwrap());
+    assert_eq!(get(&typed_url).await, Ok(200));
+    assert!(announced.accept().now_or_never().is_none());
+}
