@@ -77,7 +77,7 @@ start_authority() {
 make_hosts() {
     local base host
     base=$(debian_root bookworm systemd systemd-sysv dbus nginx certbot pebble sudo curl jq iproute2 ca-certificates openssl procps \
-        nftables ufw systemd-resolved knot dnsutils isc-dhcp-client)
+        libnginx-mod-stream nftables ufw systemd-resolved knot dnsutils isc-dhcp-client)
     start_switch
     create ca "$base" && boot ca
     start_authority
@@ -108,6 +108,21 @@ certificates() {
     for host in "${signers[@]}" s5; do serve_tls "$host" nym-api nym-api.conf; done
     for host in "${nodes[@]}"; do serve_tls "$host" nym-node gateway.conf; done
     on s1 certbot renew --quiet --force-renewal --no-random-sleep-on-renew
+}
+
+# has_websocket HOST: curl keeps the upgraded connection until its time is up.
+has_websocket() {
+    on "$1" ss -Hltn 'sport = :26655' | grep . &&
+        [ "$(on user curl -s --http1.1 --max-time 2 -o /dev/null -w '%{http_code}' -H 'Connection: Upgrade' -H 'Upgrade: websocket' \
+            -H 'Sec-WebSocket-Version: 13' -H "Sec-WebSocket-Key: $(openssl rand -base64 16)" "https://$1.test/websocket")" = 101 ]
+}
+
+serve_websockets() {
+    local host
+    type_on "RPC operator: serve the WebSocket" "${rpcs[@]}"
+    for host in "${rpcs[@]}"; do
+        [ "$host" = "$(liar)" ] || eventually 120 "the WebSocket of $host" has_websocket "$host"
+    done
 }
 
 plan_and_join() {
@@ -205,6 +220,7 @@ up() {
     stage "certificates" certificates
     stage "plan and join" plan_and_join
     stage "genesis and services" start_services
+    stage "WebSockets" serve_websockets
     stage "deploy and bond" deploy_and_bond
     stage "check" check_network
     stage "fee accounts" fund_nodes "${nodes[@]}"
