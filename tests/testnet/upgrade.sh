@@ -1,8 +1,8 @@
-# A network of the last release is upgraded by docs/upgrade/from-0.2.0.md, while a paying client sends. Sourced by scripts/testnet.
+# A network of the last release is upgraded by docs/upgrade/from-0.3.0.md, while a paying client sends. Sourced by scripts/testnet.
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # hosts.sh and stages.sh set the variables
 
-release=2ca1e1be
+release=931a5f76
 checkout=${XDG_CACHE_HOME:-$HOME/.cache}/nym/release-$release
 # n1 is the user's gateway. n4 keeps the release until the end, and n2 cannot relay to the credential proxy on its own machine.
 relays=(n1 n3 n5)
@@ -14,7 +14,8 @@ release_packages() {
         mkdir -p "$checkout" && git archive $release | tar --extract --directory "$checkout"
         cd "$checkout" || return
         unset CARGO_TARGET_DIR CARGO_INCREMENTAL NYM_SKIP_BUILD NYM_CLIPPY
-        export NYM_PROFILE=dev
+        # With a log of what it skips, the release packages nyxd although a registry's mirror lacks the crates for its notices.
+        export NYM_PROFILE=dev NYM_SKIP_LOG=/dev/null
         NYM_COMMIT=$release cargo build --locked --workspace --bin=nym-{node,api,cli,client,credential-proxy,vpnc,vpnd}
         scripts/contracts ours
         for package in nym-node nym-api nym-cli nym-clients nym-credential-proxy; do
@@ -42,18 +43,38 @@ still_serves() {
 # finding_is_ok CHECK
 finding_is_ok() { on coordinator nym-cli network check genesis.json | grep "^ok  *$1 "; }
 
+own_height() { on "$1" curl -fsS http://127.0.0.1:26657/abci_info | jq -e '.result.response.last_block_height | tonumber'; }
+
+# A reload that fails leaves nginx with its earlier files, and systemctl does not report that.
+has_reloaded() { ! on "$1" grep -F '[emerg]' /var/log/nginx/error.log || fail "nginx on $1 has refused its new files"; }
+
 # The signer s3 has no chain node.
-upgrade_released_chain() {
-    local at version followers=("${validators[@]}" "${rpcs[@]}" s1 s2 s4)
-    version=$(cat deploy/nyxd/VERSION)
-    install_on "$shared"/packages/nyxd_*.deb "${followers[@]}"
-    type_on "chain node: accept large contracts" "${followers[@]}"
-    at=$(($(height) + 120))
-    validators_vote "validator: propose an upgrade" VERSION="$version" HEIGHT=$at
-    install_on "$shared"/packages/nym-cli_*.deb coordinator "${signers[@]/#/p}"
-    eventually 240 "the vote's end" holds ".plan.name == \"v$version\"" on v1 nyxd query upgrade plan --output json
-    await_upgrade "$version" $at "${followers[@]}"
+switch_chain_nodes() {
+    local host package=("$shared"/packages/nyxd_*.deb) released=("$shared"/released/nyxd_*.deb) program
+    dpkg --compare-versions "$(dpkg-deb --field "${package[0]}" Version)" gt "$(dpkg-deb --field "${released[0]}" Version)" ||
+        fail "apt does not take the package of nyxd for an upgrade"
+    program=$(scripts/nyxd build)
+    for host in "${validators[@]}" "${rpcs[@]}" s1 s2 s4; do
+        cp "${package[0]}" "$(home "$host")"
+        type_on "chain node: switch without a vote" "$host"
+        eventually 120 "the chain node of $host" own_height "$host"
+        eventually 120 "new blocks on $host" holds ". > $last_output + 3" own_height "$host"
+        on "$host" cmp -s /var/lib/nyxd/releases/current/nyxd - <"$program" || fail "$host does not run the new nyxd"
+    done
+    on v1 curl -fsS http://127.0.0.1:26660/metrics | grep ^nyxd_block_time_ahead_seconds >&2 || fail "v1 lacks the metric of its clock"
     still_serves
+}
+
+upgrade_rpc_files() {
+    local host
+    serve_websockets
+    for host in "${rpcs[@]}"; do serve_tls "$host" nyxd rpc.conf; done
+    serve_lies
+    still_serves
+    for host in "${rpcs[@]}"; do
+        has_reloaded "$host"
+        eventually 60 "the limited WebSocket of $host" has_websocket "$host"
+    done
 }
 
 upgrade_signer() {
@@ -64,6 +85,7 @@ upgrade_signer() {
     eventually 120 "the upgraded signer $1" signs "$1"
     on "$1" sh -c 'test -s /var/backups/nym-api/shares/*coconut.pem*' || fail "$1 has not backed up its share"
     still_serves
+    has_reloaded "$1"
 }
 
 upgrade_signers() {
@@ -79,16 +101,16 @@ roll_signer_back() {
     upgrade_signer s2
 }
 
-# The release's gateway has requested a payout for the user's first ticket.
-no_payout_waits() {
-    eventually 300 "a payout by the release's contracts" holds '.paid > 0' node_earnings n1
-    eventually 60 "the check of the payouts" finding_is_ok payouts
-}
+# For the user's first ticket.
+release_pays() { eventually 300 "a payout by the release" holds '.paid > 0' node_earnings n1; }
 
 migrate_contracts() {
     local id ids
+    install_on "$shared"/packages/nym-cli_*.deb coordinator "${signers[@]/#/p}"
     cp "$(home coordinator)/network.env" "$(home ps1)"
-    type_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null
+    # A contract whose code has not changed is refused. `network code` fails if any other is left out.
+    paste_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null ||
+        fail "the migrations were not proposed: $(tail -n 20 "$lab/ps1/typed.log")"
     ids=$(nym user quorum proposals --governance | jq -e '.[] | select(.status == "open") | .id' | sort -n)
     for id in $ids; do
         govern s2 quorum vote "$id" yes >/dev/null &
@@ -100,9 +122,19 @@ migrate_contracts() {
     still_serves
 }
 
-adopt_shared_key() {
-    eventually 300 "the shared key" govern s4 quorum execute "$(pass shared-key)"
-    eventually 60 "the check of the shared key" finding_is_ok "shared key"
+# Leaves the options of the advised proposal in the file `floors`.
+read_advice() {
+    on coordinator nym-cli -o json network check genesis.json | jq -er '.[] | select(.check == "floors") | .advised |
+        select(.layer > 0 and .entry > 0 and .exit > 0) | "--layer \(.layer)nym --entry \(.entry)nym --exit \(.exit)nym"' >"$lab/floors"
+}
+
+set_floors() {
+    local id options
+    eventually 300 "advice on the floors" read_advice
+    read -ra options <"$lab/floors"
+    id=$(pass floors "${options[@]}")
+    eventually 300 "the floors" govern s4 quorum execute "$id"
+    eventually 300 "an epoch with the floors" finding_is_ok floors
     still_serves
 }
 
@@ -112,23 +144,17 @@ upgrade_nodes() {
     for host; do
         install_on "$shared"/packages/nym-node_*.deb "$host"
         [ "$(on "$host" nym-node --version)" = "$("$built/nym-node" --version)" ] || fail "$host does not run the new node"
-        serve_tls "$host" nym-node gateway.conf
         goes_on
     done
 }
 
-upgrade_other_servers() {
-    local host
+upgrade_proxy() {
     install_on "$shared"/packages/nym-credential-proxy_*.deb n2
     on n2 systemctl restart nym-credential-proxy
-    serve_tls n2 nym-credential-proxy credential-proxy.conf HOST=proxy.test
     eventually 60 "the proxy's doctor" on n2 bash -ec "$(block "proxy: check")"
-    for host in "${rpcs[@]}"; do serve_tls "$host" nyxd rpc.conf; done
-    serve_lies
-    still_serves
 }
 
-# Everybody's nym-cli reads the coordinator's file, the release's too.
+# Everybody's nym-cli reads the coordinator's file, so the user's purchases are relayed throughout the upgrade.
 list_gateways() {
     local host listed=()
     for host in "${relays[@]}"; do
@@ -140,13 +166,13 @@ list_gateways() {
     still_serves
 }
 
-# pays HOST GATEWAY: a new client buys a ticketbook, pays that gateway and gets its messages back.
+# pays HOST GATEWAY [OPTION…]: a new client buys a ticketbook, pays that gateway and gets its messages back.
 pays() {
     # shellcheck disable=SC2034 # new_client and stop_sending read it
     local client=$1 taken
     taken=$(node_earnings "$2" | jq -e .taken)
     cp "$(home coordinator)/network.env" "$(home "$1")"
-    new_client --gateway "$(identity_of "$2")"
+    new_client --gateway "$(identity_of "$2")" "${@:3}"
     stop_sending
     eventually 300 "the signers to confirm a ticket of $2" holds ".taken > $taken and .unconfirmed + .lost == 0" node_earnings "$2"
 }
@@ -167,13 +193,13 @@ released_clients_pay() {
     halt o1 && halt o2
 }
 
-# Signers, RPC nodes and the proxy listen on port 443, and gateways do not.
+# These clients stop unless they get the stakes. Signers, RPC nodes and the proxy listen on port 443, and gateways do not.
 upgraded_clients_pay() {
     local host
     install_on "$shared"/packages/nym-{cli,clients}_*.deb o3 o4
     for host in o3 o4; do start_capture $host "dst port 443"; done
-    pays o3 n2
-    pays o4 n4
+    pays o3 n2 --require-stake-floors true
+    pays o4 n4 --require-stake-floors true
     buys_from_proxy o3
     ! grep ^IP "$lab"/o[34]/capture || fail "an upgraded client has contacted a server directly"
     for host in o3 o4; do stop_capture $host && halt $host; done
@@ -270,23 +296,24 @@ upgrade_from_release() {
     stage "fee accounts" fund_nodes n1 n3 n5 n6
     stage "a paying client" start_released_client
     stage "a credential proxy" as_released proxy_beside_node
-    stage "1. the chain is upgraded" upgrade_released_chain
+    stage "gateways are listed" list_gateways
+    stage "a payout by the release" release_pays
+    stage "1. the chain nodes are switched" switch_chain_nodes
+    stage "1. the RPC nodes' nginx files" upgrade_rpc_files
     stage "2. the signers are upgraded" upgrade_signers
     stage "a signer is rolled back" roll_signer_back
-    stage "3. no payout waits" no_payout_waits
-    stage "4. the contracts are migrated" migrate_contracts
-    stage "5. the shared key is adopted" adopt_shared_key
-    stage "6. all nodes but one are upgraded" upgrade_nodes n1 n2 n3 n5 n6
-    stage "6. the proxy and the RPC nodes' nginx files" upgrade_other_servers
-    stage "7. gateways are listed" list_gateways
+    stage "2. all nodes but one are upgraded" upgrade_nodes n1 n2 n3 n5 n6
+    stage "2. the proxy is upgraded" upgrade_proxy
+    stage "3. the contracts are migrated" migrate_contracts
+    stage "4. the floors are set" set_floors
     stage "the release's clients pay an old and a new gateway" released_clients_pay
     stage "upgraded clients pay a new and an old gateway" upgraded_clients_pay
     stage "a new and an old gateway are paid" gateways_are_paid
     stage "the last node is upgraded" upgrade_last_node
     stage "a gateway is rolled back" roll_gateway_back
     stage "the release's VPN daemon" connect_released_daemon
-    stage "the daemon is upgraded" upgrade_daemon
-    stage "the client is upgraded" upgrade_client
+    stage "5. the daemon is upgraded" upgrade_daemon
+    stage "5. the client is upgraded" upgrade_client
     stage "nothing is lost" nothing_is_lost
     print_stages
 }
