@@ -1,4 +1,5 @@
-// `sources.mjs FOLDER SAVED PROGRAM…` writes mdBook's sources into FOLDER. SAVED holds what ./services has saved, if it could run.
+// `sources.mjs FOLDER SAVED PROGRAM…` writes mdBook's sources into FOLDER. SAVED holds what ./services has saved, if it could run,
+// and rustdoc's pages in `api`, if the site gets them.
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -52,6 +53,13 @@ const routes = [
 const contracts = readdirSync("schema").sort().filter((name) => existsSync(`schema/${name}/api.json`))
   .map((name) => ({ ...contractPage(name, JSON.parse(read(`schema/${name}/api.json`))), source: `schema/${name}/api.json` }));
 
+const libraries = [["nym-sdk", "client"], ["nyxd-client", "nyxd-client"]].map(([name, place]) => {
+  const start = `api/${name.replace("-", "_")}/index.html`;
+  const link = existsSync(join(saved, start)) ? `[Open the pages of \`${name}\`](/${start}).` : "This site was built without them; `scripts/book --api` adds them.";
+  const text = `Rustdoc's pages describe every public item. ${link} In a checkout, \`cargo doc -p ${name} --open\` also shows those of its dependencies.`;
+  return { ...page(`reference/rust/${name}.md`, `Rust API of ${name}`, [text]), source: `${place}/src/lib.rs` };
+});
+
 const reference = [
   overview("reference/commands.md", "Commands", "Each program's `--help`. Its global options apply to all its commands.", commands),
   overview("reference/settings.md", "Settings", "Configuration files, with the values of a new installation. Public IP addresses and contract addresses are examples.", settings),
@@ -59,6 +67,8 @@ const reference = [
   overview("reference/alerts.md", "Alerts", "The rules for Prometheus.", alerts),
   overview("reference/routes.md", "HTTP routes", "Each service's OpenAPI document.", routes),
   { ...overview("reference/contracts.md", "Contract messages", ABOUT_CONTRACTS, contracts), source: "schema" },
+  // Rustdoc's help and settings link to this path.
+  overview("api/index.md", "Rust API", "The SDK and the chain client.", libraries),
 ];
 
 for (const [path, content] of collect(reference)) {

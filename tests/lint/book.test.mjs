@@ -36,6 +36,13 @@ test("missing files and anchors are found, and whatever loads from another host"
   ]);
 });
 
+test("rustdoc's anchors are understood", (context) => {
+  const good = '<a href="#impl-From%3CT%3E" id="impl-From%3CT%3E"> <a href="b.html#1-2"> <script src="../trait.impl/c.js">';
+  const bad = '<a href="b.html#2-3"> <script src="c.js">';
+  enter(context, { "a.html": good + bad, "b.html": "<a href=#1 id=1 data-nosnippet> <a href=#2 id=2 data-nosnippet>" });
+  deepEqual(brokenLinks("."), ["a.html: not found: b.html#2-3", "a.html: not found: c.js"]);
+});
+
 test("files outside docs get pages, and code stays as it is", (context) => {
   const code = "`[a](../README.md)`\n```\n[a](../README.md)\n```";
   enter(context, {
