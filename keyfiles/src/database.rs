@@ -16,7 +16,7 @@ const COPY: &str = "copy.sqlite";
 /// If the database is missing or cannot be examined.
 pub fn database_stamp(database: &Path) -> Result<String, FileError> {
     let mut stamp = String::new();
-    for file in files(database)? {
+    for file in files(database, SUFFIXES)? {
         let metadata = fs::metadata(&file).map_err(failed("read", &file))?;
         let modified = metadata.modified().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
         stamp += &format!("{} bytes at {};", metadata.len(), modified.unwrap_or_default().as_nanos());
@@ -33,8 +33,8 @@ pub fn check_sqlite(database: &Path) -> Result<(), FileError> {
     use std::io::Read as _;
 
     let length = |file: &Path| file.metadata().map_or(0, |found| found.len());
-    // A write-ahead log can hold any page.
-    if length(database) == 0 || files(database)?.iter().skip(1).any(|log| length(log) > 0) {
+    // A write-ahead log can hold any page, and so can the journal of an interrupted transaction.
+    if length(database) == 0 || files(database, ["-wal", "-journal"])?.iter().any(|log| length(log) > 0) {
         return Ok(());
     }
     let mut header = Vec::new();
@@ -67,7 +67,7 @@ impl DatabaseCopy {
         drop(Self(folder.clone()));
         fs::create_dir(&folder).map_err(failed("create", &folder))?;
         let made = Self(folder);
-        for (file, suffix) in files(database)?.iter().zip(SUFFIXES) {
+        for (file, suffix) in files(database, SUFFIXES)?.iter().zip(SUFFIXES) {
             let copy = made.0.join(format!("{COPY}{suffix}"));
             let mut to = owner_only().write(true).create_new(true).open(&copy).map_err(failed("create", &copy))?;
             fs::File::open(file).and_then(|mut from| io::copy(&mut from, &mut to)).map_err(failed("copy", file))?;
@@ -92,12 +92,31 @@ impl Drop for DatabaseCopy {
     }
 }
 
-fn files(database: &Path) -> Result<Vec<PathBuf>, FileError> {
+fn files(database: &Path, suffixes: [&str; 2]) -> Result<Vec<PathBuf>, FileError> {
     let database = database.canonicalize().map_err(failed("read", database))?;
-    let named = SUFFIXES.map(|suffix| {
+    let named = suffixes.map(|suffix| {
         let mut name = database.clone().into_os_string();
         name.push(suffix);
         PathBuf::from(name)
     });
     Ok(named.into_iter().filter(|file| file.exists()).collect())
+}
+
+#[cfg(all(test, feature = "internals"))]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use super::*;
+
+    #[test]
+    fn a_short_file_is_damaged_unless_a_log_or_a_journal_can_complete_it() {
+        for suffix in ["-wal", "-journal"] {
+            let folder = tempfile::tempdir().unwrap();
+            let database = folder.path().join("db");
+            fs::write(&database, b"SQLite format 3\0").unwrap();
+            assert!(check_sqlite(&database).unwrap_err().to_string().contains("truncated"));
+            fs::write(folder.path().join(format!("db{suffix}")), b"pages").unwrap();
+            check_sqlite(&database).unwrap();
+        }
+    }
 }

@@ -140,7 +140,9 @@ impl Storage {
                         .bind(memory.lost_at)
                         .execute(&mut *connection)
                         .await?;
-                    sqlx::query("UPDATE own_memory SET records = MAX(records, ?) + 1, is_older = 0, identity = ?")
+                    let raise = "UPDATE own_memory
+                        SET records = MAX(records, ? - (SELECT entries FROM shard_entries)) + 1, is_older = 0, identity = ?";
+                    sqlx::query(raise)
                         .bind(signed(records))
                         .bind(&identity[..])
                         .execute(&mut *connection)

@@ -9,7 +9,6 @@ use sqlx::sqlite::SqliteRow;
 use sqlx::{AssertSqlSafe, Row, SqliteConnection};
 
 use super::deposits::{array, day, signed};
-use super::marks::COUNT_RECORD;
 use super::payees::{Payee, payee};
 use super::redemptions::Promise;
 use super::{Result, Storage, damaged};
@@ -20,8 +19,6 @@ const PROVIDERS_KEPT: u32 = 90;
 const PAYMENTS_KEPT: i64 = (VALIDITY_DAYS as i64 + 1) * 86_400;
 /// The end of a payment's byte form, which is kept as long as its ticket: payment info, day and epoch.
 pub(super) const LASTING: usize = PayInfo::LEN + 4 + 8;
-/// The most bytes with which four rows of `payment_start` fit into a page of 4,096.
-const QUARTER_PAGE: usize = 1009;
 /// Rows that are removed in one transaction. Each changes a page of an index, which the log has to hold.
 const REMOVED_AT_ONCE: u64 = 5000;
 
@@ -116,8 +113,8 @@ impl Storage {
     pub async fn remove_payments(&self, now: i64) -> Result<u64> {
         // Rows are numbered as they are recorded, so the oldest come first.
         self.remove_in_parts(format!(
-            "DELETE FROM payment_start WHERE id IN (
-                SELECT id FROM (SELECT id FROM payment_start ORDER BY id LIMIT {REMOVED_AT_ONCE})
+            "DELETE FROM payment WHERE id IN (
+                SELECT id FROM (SELECT id FROM payment ORDER BY id LIMIT {REMOVED_AT_ONCE})
                 CROSS JOIN verified_tickets USING (id) WHERE verified_at < {})",
             now.saturating_sub(PAYMENTS_KEPT)
         ))
@@ -231,7 +228,6 @@ fn without_payment(row: &SqliteRow) -> Result<CredentialSpendingData> {
 pub(super) async fn store(connection: &mut SqliteConnection, ticket: Encoded) -> Result<SpendOutcome> {
     let (payment, lasting) =
         ticket.bytes.split_last_chunk::<LASTING>().ok_or_else(|| damaged("ticket")("it is too short".into()))?;
-    let (start, end) = payment.split_at(payment.len().min(QUARTER_PAGE));
     let pay_info = PayInfo(*lasting.first_chunk().expect("the payment info comes first"));
     // In one call, like a ticketbook. Nothing runs after the first row, which is the earlier payment or else comes of the last
     // statement. And a second payment could not be inserted: serial numbers are unique.
@@ -242,9 +238,7 @@ pub(super) async fn store(connection: &mut SqliteConnection, ticket: Encoded) ->
          INSERT INTO verified_tickets
             (serial_number, provider_id, spending_date, ticket_data, verified_at, coin_index_proof, presenter)
          VALUES ($1, (SELECT id FROM provider WHERE identity = $2), $3, $4, $5, $6, $9);
-         INSERT INTO payment_start VALUES (last_insert_rowid(), $10);
-         INSERT INTO payment_end VALUES (last_insert_rowid(), $11);
-         {COUNT_RECORD};
+         INSERT INTO payment VALUES (last_insert_rowid(), $10);
          INSERT INTO spent_shard (spending_day, position, fingerprint)
          SELECT $7, COALESCE(MAX(position) + 1, 0), $8 FROM spent_shard WHERE spending_day = $7
          RETURNING (SELECT account FROM provider WHERE identity = $2), (SELECT issued_at FROM provider WHERE identity = $2),
@@ -259,8 +253,7 @@ pub(super) async fn store(connection: &mut SqliteConnection, ticket: Encoded) ->
     .bind(ticket.spent.julian_day())
     .bind(signed(fingerprint(&ticket.serial)))
     .bind(ticket.presenter)
-    .bind(start)
-    .bind(end)
+    .bind(payment)
     .fetch_one(connection)
     .await?;
     if row.try_column("position").is_err() {
@@ -287,8 +280,8 @@ mod tests {
         for (now, serial) in (0..).zip([real].into_iter().chain((1..40).map(|number| [number; 48]))) {
             storage.store_spending(TicketRecord { serial, data: data.clone(), now }).await.unwrap();
         }
-        let pages = "SELECT COUNT(*) FROM dbstat WHERE name LIKE 'payment%' AND pagetype = 'leaf'";
-        assert_eq!(sqlx::query_scalar::<_, i64>(pages).fetch_one(&storage.pool).await.unwrap(), 40 / 4 + 2);
+        let pages = "SELECT COUNT(*) FROM dbstat WHERE name = 'payment' AND pagetype <> 'internal'";
+        assert_eq!(sqlx::query_scalar::<_, i64>(pages).fetch_one(&storage.pool).await.unwrap(), 40 + 40 / 5);
 
         assert_eq!(storage.remove_payments(PAYMENTS_KEPT).await.unwrap(), 0);
         assert_eq!(storage.spending(&real).await.unwrap().unwrap().data, data);
@@ -298,8 +291,29 @@ mod tests {
         assert_eq!(CredentialSpendingData { payment: data.payment.clone(), ..left }, data);
 
         assert_eq!(storage.remove_spent_before(data.spend_date.plus_days(1).unwrap()).await.unwrap(), 40);
-        let rows = sqlx::query_scalar::<_, i64>("SELECT COUNT(*) FROM payment_end").fetch_one(&storage.pool).await;
+        let rows = sqlx::query_scalar::<_, i64>("SELECT COUNT(*) FROM payment").fetch_one(&storage.pool).await;
         assert_eq!(rows.unwrap(), 0, "a payment has outlived its ticket");
+        storage.close().await;
+    }
+
+    #[tokio::test]
+    async fn a_ticket_that_comes_alone_adds_less_than_eight_times_its_size_to_the_log() {
+        let folder = tempfile::tempdir().unwrap();
+        let storage = Storage::open(&folder.path().join("db.sqlite")).await.unwrap();
+        let sizes = async || {
+            let pages = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size";
+            let stored: u64 = sqlx::query_scalar(pages).fetch_one(&storage.pool).await.unwrap();
+            (stored, folder.path().join("db.sqlite-wal").metadata().unwrap().len())
+        };
+        let (data, before) = (crate::test_ticket(), sizes().await);
+        // Too few for a checkpoint, after which the log would begin again.
+        for number in 0..60_u8 {
+            let serial = [number.wrapping_mul(37); 48];
+            storage.store_spending(TicketRecord { serial, data: data.clone(), now: 0 }).await.unwrap();
+        }
+        let after = sizes().await;
+        let (stored, logged) = (after.0 - before.0, after.1 - before.1);
+        assert!((stored..8 * stored).contains(&logged), "{logged} bytes were logged for {stored}");
         storage.close().await;
     }
 
@@ -344,6 +358,9 @@ mod tests {
 
         assert!(matches!(store(2, 1, 1).await, SpendOutcome::Stored { position: 0, .. }));
         assert!(matches!(store(3, 1, 0).await, SpendOutcome::Stored { position: 1, .. }));
+        assert_eq!(storage.records().await.unwrap(), 3);
+        storage.remove_spent_before(first.spend_date.plus_days(1).unwrap()).await.unwrap();
+        assert_eq!(storage.records().await.unwrap(), 3, "erased tickets still count");
         for (days_later, known) in [(PROVIDERS_KEPT + 1, Stated::Nothing), (PROVIDERS_KEPT + 2, Stated::Unknown)] {
             storage.remove_spent_before(first.spend_date.plus_days(days_later).unwrap()).await.unwrap();
             assert_eq!(storage.stated_payee(&[1; 32]).await.unwrap(), known);

@@ -3,18 +3,21 @@
 use std::path::Path;
 use std::time::Duration;
 
-use nym_io::database::{Pool, temporary_files_pragma};
+use nym_io::database::{Pool, server_options, temporary_files_pragma};
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{AssertSqlSafe, ConnectOptions, SqliteConnection};
+use sqlx::{AssertSqlSafe, ConnectOptions, Connection, SqliteConnection};
 
 use super::migration::has_log;
 use super::{Result, Storage, StorageError, create_private};
 
 /// Free pages are kept until they are more than one in so many: what is deleted today is needed again tomorrow.
 const KEPT_FREE: i64 = 20;
+/// A commit writes every page that it changes, and one ticket changes about a dozen. A smaller size than this would make the
+/// trees deeper, and save the disk nothing, because that writes blocks of 4,096 bytes.
+const PAGE_SIZE: u32 = 1024;
 /// Pages given back in one transaction, so that nobody waits long behind it.
 const PAGES_AT_ONCE: i64 = 1000;
-/// Longest file, in bytes, that is rewritten at its opening to be able to shrink.
+/// Longest file, in bytes, that is rewritten at its opening.
 const REWRITTEN: i64 = 1 << 30;
 
 /// What waits for the quorum.
@@ -93,23 +96,31 @@ async fn pragma(pool: &Pool, question: &'static str) -> Result<i64> {
     Ok(sqlx::query_scalar(question).fetch_one(pool).await?)
 }
 
-/// New files and those of earlier releases cannot shrink until they are written anew once, which needs as much space again.
-pub(super) async fn make_shrinkable(pool: &Pool) -> Result<()> {
-    if pragma(pool, "PRAGMA auto_vacuum").await? != 0 {
-        return Ok(());
-    }
-    let bytes = pragma(pool, "PRAGMA page_count").await?.saturating_mul(pragma(pool, "PRAGMA page_size").await?);
-    if bytes > REWRITTEN {
-        tracing::info!(
+/// Gives a new file, or one of an earlier release, small pages and the ability to shrink. That rewrites it once, which needs
+/// twice its size in free space. A file that is not rewritten works as before.
+pub(super) async fn set_layout(database: &Path) -> sqlx::Result<()> {
+    let mut connection = server_options(database).connect().await?;
+    let question = format!(
+        "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size, pragma_auto_vacuum
+         WHERE page_size <> {PAGE_SIZE} OR auto_vacuum = 0"
+    );
+    match sqlx::query_scalar::<_, i64>(AssertSqlSafe(question)).fetch_optional(&mut connection).await? {
+        None => {}
+        Some(bytes) if bytes > REWRITTEN => tracing::info!(
             bytes,
-            "the database is too large to enable auto-vacuum in place: back it up and restore it to reclaim free space"
-        );
-    } else if let Err(error) =
-        sqlx::query("PRAGMA auto_vacuum = INCREMENTAL; VACUUM").execute(pool.without_deadline()).await
-    {
-        tracing::warn!(%error, "the database was not rewritten and cannot shrink");
+            "the database is too large to be rewritten in place: back it up and restore it, so that it writes less"
+        ),
+        Some(_) => {
+            // The size of pages cannot change while there is a write-ahead log.
+            let rewrite = format!(
+                "PRAGMA journal_mode = DELETE; PRAGMA page_size = {PAGE_SIZE}; PRAGMA auto_vacuum = INCREMENTAL; VACUUM"
+            );
+            if let Err(error) = sqlx::query(AssertSqlSafe(rewrite)).execute(&mut connection).await {
+                tracing::warn!(%error, "the database was not rewritten, so it writes more than it needs to");
+            }
+        }
     }
-    Ok(())
+    connection.close().await
 }
 
 /// Writes a copy of a database that others may be using, as it is at one moment.
@@ -143,6 +154,11 @@ async fn open_for_copy(database: &Path, to: &Path) -> sqlx::Result<SqliteConnect
     if sqlx::query_scalar(question).fetch_one(&mut connection).await? {
         sqlx::query("PRAGMA auto_vacuum = INCREMENTAL").execute(&mut connection).await?;
     }
+    // So does this one. The history is written in batches, and keeps its pages.
+    let has_tickets = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'verified_tickets')";
+    if sqlx::query_scalar(has_tickets).fetch_one(&mut connection).await? {
+        sqlx::query(AssertSqlSafe(format!("PRAGMA page_size = {PAGE_SIZE}"))).execute(&mut connection).await?;
+    }
     Ok(connection)
 }
 
@@ -151,6 +167,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
     use super::*;
+    use crate::storage::migration::{SCHEMA, migrator};
 
     const INCREMENTAL: i64 = 2;
 
@@ -183,6 +200,43 @@ mod tests {
         let number = sqlx::query_scalar(question).fetch_one(&mut connection).await.unwrap();
         sqlx::Connection::close(connection).await.unwrap();
         number
+    }
+
+    #[tokio::test]
+    async fn large_pages_become_small_in_a_copy_and_at_the_first_opening_that_has_the_file_to_itself() {
+        let folder = tempfile::tempdir().unwrap();
+        let [path, copied] = ["db.sqlite", "copy.sqlite"].map(|name| folder.path().join(name));
+        let options = SqliteConnectOptions::new().filename(&path).create_if_missing(true);
+        let mut old = options.pragma("auto_vacuum", "2").pragma("journal_mode", "WAL").connect().await.unwrap();
+        migrator(&SCHEMA[..10]).run(&mut old).await.unwrap();
+        let ticket = crate::test_ticket();
+        let (serial, bytes) = (ticket.payment.serial_numbers()[0], ticket.to_bytes());
+        let split = "INSERT INTO provider (id, identity, last_spent) VALUES (1, x'09', '2026-11-24');
+            INSERT INTO verified_tickets VALUES (1, substr($1, -84), $2, '2026-11-24', 0, 1, 1, NULL, NULL);
+            INSERT INTO spent_shard VALUES (2461369, 0, 7), (2461369, 1, 8), (2461371, 0, 9);
+            UPDATE own_memory SET records = 5;
+            INSERT INTO payment_start VALUES (1, substr($1, 1, 1009));
+            INSERT INTO payment_end VALUES (1, substr($1, 1010, length($1) - 1009 - 84))";
+        sqlx::query(split).bind(bytes).bind(&serial[..]).execute(&mut old).await.unwrap();
+        copy(&path, &copied).await.unwrap();
+        assert_eq!(number(&copied, "PRAGMA page_size").await, 1024);
+
+        let page_size_when_opened = async |path: &Path| {
+            let storage = Storage::open(path).await.unwrap();
+            assert_eq!(storage.spending(&serial).await.unwrap().unwrap().data, ticket);
+            assert_eq!(storage.records().await.unwrap(), 5);
+            let size = pragma(&storage.pool, "PRAGMA page_size").await.unwrap();
+            storage.close().await;
+            size
+        };
+        assert_eq!(page_size_when_opened(&path).await, 4096);
+        old.close().await.unwrap();
+        assert_eq!((page_size_when_opened(&path).await, page_size_when_opened(&copied).await), (1024, 1024));
+
+        let storage = Storage::open(&path).await.unwrap();
+        assert_eq!(storage.remove_payments(i64::MAX).await.unwrap(), 1);
+        assert_eq!(pragma(&storage.pool, "SELECT COUNT(*) FROM payment_end").await.unwrap(), 0);
+        storage.close().await;
     }
 
     #[tokio::test]

@@ -163,7 +163,7 @@ async fn among_upstreams_signers_it_goes_by_its_own_records_and_exports_them() {
     assert_eq!(numbers(&database, &whole).await, [1]);
     // Upstream's program could not read a ticket without its payment.
     execute(&database, "DELETE FROM verified_tickets").await;
-    execute(&database.with_file_name("signer.sqlite"), "DELETE FROM payment_start WHERE id = 1").await;
+    execute(&database.with_file_name("signer.sqlite"), "DELETE FROM payment WHERE id = 1").await;
     assert_eq!(QuorumKind::export(&config).await.unwrap(), (0, 1));
 }
 

@@ -9,6 +9,7 @@ use anyhow::{Context, Result};
 use localnet::{LocalSigner, Localnet, Process, Setup};
 use nym_api::Config;
 use nym_api_requests::ecash::VerifyEcashTicketBody;
+use nym_ecash::CredentialSpendingData;
 use user::User;
 
 use crate::Options;
@@ -47,9 +48,10 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
         network.discard().await?;
     }
     let network = lone_signer(options).await?;
-    rows.extend(per_core(&network).await?);
+    let (rates, payment) = per_core(&network).await?;
     memory = memory.max(peak_megabytes(&network));
     network.discard().await?;
+    rows.extend(rates.into_iter().chain(disk::measure(payment).await?));
     rows.push(Row::new("memory of a signer's process, highest of all runs", memory, "MB", Goal::Below(200.0)));
     Ok(rows)
 }
@@ -57,8 +59,9 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
 /// Only what a signer does per core.
 pub async fn measure_signer(options: &Options) -> Result<Vec<Row>> {
     let network = lone_signer(options).await?;
-    let rows = per_core(&network).await?;
+    let (mut rows, payment) = per_core(&network).await?;
     network.discard().await?;
+    rows.extend(disk::measure(payment).await?);
     Ok(rows)
 }
 
@@ -95,8 +98,8 @@ fn peak_megabytes(network: &Localnet) -> f64 {
 }
 
 /// What one signer does per second of its own processor time, user and system: neither the chain that it asks nor the
-/// client that loads it enters, but everything else that the process does meanwhile.
-async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
+/// client that loads it enters, but everything else that the process does meanwhile. Also returns one of the payments.
+async fn per_core(network: &Localnet) -> Result<(Vec<Row>, CredentialSpendingData)> {
     let signer = &network.signers[0];
     let signer = load::LoadTarget::new(signer.url().as_str(), signer.pid().context("the signer has ended")?);
     let mut user = User::new(network.quorum_of(&network.accounts.users[0]), network.signers[0].api().clone()).await?;
@@ -121,12 +124,11 @@ async fn per_core(network: &Localnet) -> Result<Vec<Row>> {
     let [bare, with_decoding] = rounds.map(median_round);
     let against = |work: &str, [ours, peer]: [f64; 2]| Row::figure(work, ours, "/s/core").against_rate(Some(peer));
     let row = |work: &str, load: &load::Load| Row::figure(work, load.per_core(), "/s/core");
-    let mut rows = vec![
+    let rows = vec![
         row("blind-sign, HTTP, deposit and blacklist asked of a nyxlet", &signed),
         row("ticket verified, HTTP, one at a time", &alone),
         against("the same, many at a time; peer: verifying alone", bare),
         against("the same; peer: decoding the points and verifying", with_decoding).at_least_times(0.9),
     ];
-    rows.extend(disk::measure(serde_json::from_slice::<VerifyEcashTicketBody>(&single[0])?.credential).await?);
-    Ok(rows)
+    Ok((rows, serde_json::from_slice::<VerifyEcashTicketBody>(&single[0])?.credential))
 }
