@@ -122,12 +122,13 @@ impl QuorumChain {
     /// [`ClientError`], as all below.
     pub async fn outlook(&self) -> Result<Outlook, ClientError> {
         let latest = self.contracts.ecash.latest_deposit().await?;
-        // In this order: the keys are those of the state that has the deposits, or of a later one.
+        self.outlook_after(latest.map_or(0, |deposit| deposit.id.saturating_add(1))).await
+    }
+
+    /// For a caller that has read the deposit before `next_deposit`. The keys are then those of that state, or of a later one.
+    pub(crate) async fn outlook_after(&self, next_deposit: u32) -> Result<Outlook, ClientError> {
         let generations = self.contracts.dkg.key_generations().await?;
-        Ok(Outlook {
-            next_deposit: latest.map_or(0, |deposit| deposit.id.saturating_add(1)),
-            in_service: generations.in_service.map(|generation| generation.epoch_id),
-        })
+        Ok(Outlook { next_deposit, in_service: generations.in_service.map(|generation| generation.epoch_id) })
     }
 
     /// The generation that was in service before another, however long ago; `None` before the first.

@@ -62,7 +62,7 @@ const AT_ONCE: usize = 50;
 const TURN: Duration = Duration::from_millis(500);
 /// The shortest time between two complete readings of the contract, unless an epoch begins or a bond changes. The digest does
 /// not cover stake.
-const REREAD: Duration = Duration::from_secs(150);
+const REREAD: Duration = Duration::from_secs(600);
 /// A node's own request counts for so many seconds.
 const REQUEST_VALIDITY: i64 = 30;
 /// Between two requests of one node.

@@ -17,6 +17,7 @@ mod votes;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use inheritance::{Presented, Witnesses, always_meets};
@@ -80,15 +81,18 @@ pub(crate) enum Recalled {
 }
 
 impl Memory {
-    /// The generation that signs for a deposit that is on the chain. No signer signs with keys that were replaced before the
+    /// The generation that signs for a deposit that was read from the chain. No signer signs with keys that were replaced before the
     /// deposit was made, even if it has not noticed: so later signers need not ask earlier ones about such deposits.
     pub(crate) async fn generation_for(&self, deposit_id: u32) -> ApiResult<Arc<Generation>> {
+        self.state.highest_deposit.fetch_max(deposit_id, Ordering::SeqCst);
         let mut outlook = self.state.outlook.lock().await;
         let generation = self.context.in_service()?;
         if deposit_id < outlook.next_deposit && outlook.in_service == Some(generation.epoch_id()) {
             return Ok(generation);
         }
-        *outlook = self.chain.outlook().await?;
+        // One query serves all deposits that were read before it began.
+        let next_deposit = self.state.highest_deposit.swap(0, Ordering::SeqCst).max(deposit_id).saturating_add(1);
+        *outlook = self.chain.outlook_after(next_deposit).await?;
         if outlook.in_service != Some(generation.epoch_id())
             && let Err(error) = self.keys.refresh().await
         {
@@ -243,6 +247,8 @@ impl Memory {
 #[derive(Debug)]
 pub(crate) struct State {
     outlook: tokio::sync::Mutex<Outlook>,
+    /// Of those that were read from the chain since the last query for the outlook began.
+    highest_deposit: AtomicU32,
     /// Held by whoever confirms that the database is the latest.
     confirming: tokio::sync::Mutex<()>,
     trust: Mutex<Trust>,
@@ -274,6 +280,7 @@ impl State {
         let trust = Trust::at_start(storage.records().await?, lost_at, storage.is_kept_under(identity).await?);
         Ok(Self {
             outlook: tokio::sync::Mutex::default(),
+            highest_deposit: AtomicU32::default(),
             confirming: tokio::sync::Mutex::default(),
             trust: Mutex::new(trust),
             started: tokio::time::Instant::now(),

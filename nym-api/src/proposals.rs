@@ -51,8 +51,9 @@ impl Proposals {
     /// and those against double spenders can be many.
     pub(crate) async fn run(self: Arc<Self>, every: Duration, shutdown: Shutdown) {
         let (mut agenda, mut is_member) = (Agenda::default(), false);
-        let QuorumContracts { ecash, group, multisig, .. } = &self.chain.contracts;
-        let mut changes = self.chain.watcher.changes([ecash.address(), group.address(), multisig.address()]);
+        let QuorumContracts { group, multisig, .. } = &self.chain.contracts;
+        // The ecash contract proposes in the multisig, and its deposits need no decision.
+        let mut changes = self.chain.watcher.changes([group.address(), multisig.address()]);
         while shutdown.sleep(every).await {
             if !self.context.fence.is_active() {
                 continue;

@@ -8,6 +8,7 @@ use hyper_util::client::legacy::connect::proxy::{SocksV5, Tunnel};
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::TokioIo;
 use nym_io::http::tls;
+use nym_io::net;
 use rustls::ClientConfig;
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
@@ -125,23 +126,20 @@ pub(crate) fn websocket_request(url: &str) -> Result<Request, String> {
 }
 
 /// A TCP connection to a URL's host, through its proxy if it has one.
-pub(crate) async fn dial(url: &Url) -> io::Result<TcpStream> {
+pub(crate) async fn dial(url: &Url) -> io::Result<net::TcpStream> {
     if crate::fronting::is_in_use(url) {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "WebSockets are not fronted"));
     }
-    if nym_io::runtime::is_simulated() {
-        return Err(io::Error::new(io::ErrorKind::Unsupported, "a simulation has no subscriptions"));
-    }
     match Proxy::for_url(url) {
-        Some(proxy) => proxy.tunnel(connect(&proxy.address()).await?).await,
+        Some(proxy) => Ok(proxy.tunnel(connect(&proxy.address()).await?.into_system()?).await?.into()),
         None => connect(&host_and_port(url).ok_or(io::ErrorKind::InvalidInput)?).await,
     }
 }
 
-async fn connect(address: &str) -> io::Result<TcpStream> {
+async fn connect(address: &str) -> io::Result<net::TcpStream> {
     let parts = address.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
     let (host, port) = parts.ok_or(io::ErrorKind::InvalidInput)?;
-    TcpStream::connect(&crate::fronting::lookup(host, port).await?[..]).await
+    net::TcpStream::connect(&crate::fronting::lookup(host, port).await?[..]).await
 }
 
 pub(crate) fn host_and_port(url: &Url) -> Option<String> {

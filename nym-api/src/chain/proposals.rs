@@ -124,11 +124,15 @@ impl QuorumChain {
     pub(crate) async fn conclude(&self, id: u64) -> bool {
         let multisig = &self.contracts.multisig;
         let Err(error) = multisig.execute_proposal(id).await else { return true };
+        // Every signer that has voted tries this, and only the first succeeds.
+        if multisig.proposal(id).await.is_ok_and(|proposal| proposal.status == Status::Executed) {
+            return true;
+        }
         if error.is_refusal() && multisig.close_proposal(id).await.is_ok() {
             tracing::info!(proposal = id, %error, "closed a passed proposal that can no longer be executed");
             return true;
         }
-        // Another signer may have been faster. A payout also waits for a pause, the daily limit or more deposits.
+        // A payout waits for a pause, the daily limit or more deposits.
         tracing::debug!(proposal = id, %error, "a passed proposal was not executed");
         false
     }

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use futures::{SinkExt as _, StreamExt as _};
 use nym_io::http::tls;
+use nym_io::net::TcpStream;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tendermint_rpc::response_error::ResponseError;
-use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
 use url::Url;

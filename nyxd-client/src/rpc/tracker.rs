@@ -39,6 +39,8 @@ enum State {
 pub(super) struct Tracker {
     search: Search,
     pub(super) waiter: Waiter,
+    /// Whether inclusions were reported before the first broadcast.
+    was_listening: bool,
     state: State,
     last_error: Option<String>,
 }
@@ -47,12 +49,13 @@ impl Tracker {
     /// For a transaction that no node has seen.
     pub(super) fn new(queries: QueryClient, signed: SignedTransaction) -> Self {
         let waiter = queries.inclusions().wait_for(Sha256::digest(signed.bytes.as_slice()).into());
-        Self { search: Search::new(queries, signed), waiter, state: State::Unsent, last_error: None }
+        let was_listening = waiter.is_listening();
+        Self { search: Search::new(queries, signed), waiter, was_listening, state: State::Unsent, last_error: None }
     }
 
     /// For one that may have been broadcast before.
     pub(super) fn resumed(queries: QueryClient, signed: SignedTransaction) -> Self {
-        Self { state: State::InDoubt, ..Self::new(queries, signed) }
+        Self { state: State::InDoubt, was_listening: false, ..Self::new(queries, signed) }
     }
 
     pub(super) fn signed(&self) -> &SignedTransaction {
@@ -102,6 +105,10 @@ impl Tracker {
                 if end.is_some() || left.is_zero() {
                     self.search.queries.forget_answers();
                     return end;
+                }
+                // A subscription that is older than the transaction cannot miss it.
+                if self.was_listening && !heard && self.is_accepted() && self.waiter.is_listening() {
+                    pause = interval * SLOW_POLL;
                 }
                 tokio::select! {
                     () = self.waiter.included(), if !heard => (heard, pause) = (true, FIRST_PAUSE),

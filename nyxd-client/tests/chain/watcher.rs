@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use nyxd_client::internals::{Changes, Watcher};
-use nyxd_client::{Config, QueryClient, SigningClient};
+use nyxd_client::{AccountKey, Config, Gas, QueryClient, SigningClient, bank_send};
 use nyxlet::Handle;
 use nyxlet::chain::{Mining, Moment};
+use nyxlet::mnemonic::PUBLIC_MNEMONIC;
 use test_support::{RpcRelay, Subscriptions, eventually, until, within};
 
 use super::{chain, client, unym};
@@ -104,4 +105,33 @@ async fn a_subscriber_sends_no_request_for_a_block_and_shares_answers_until_the_
     let before = world.queries.latest_block().await.unwrap();
     world.mine().await;
     assert!(world.queries.latest_block().await.unwrap().height > before.height);
+}
+
+#[tokio::test]
+async fn a_subscriber_waits_for_its_transaction_without_asking() {
+    let chain = chain(Mining::Manual);
+    let relay = RpcRelay::start(&chain.rpc_url(), Subscriptions::Pass).await.unwrap();
+    let mut config = Config::new(relay.url().parse().unwrap());
+    (config.poll_interval, config.inclusion_timeout) = (TIMEOUT, 10 * TIMEOUT);
+    let queries = QueryClient::connect(config).unwrap();
+    let watcher = Watcher::of(&queries, TIMEOUT);
+    let accounts = [0, 1, 2].map(|index| client(&chain, index));
+    let world = World { queries: watcher.attach(queries), chain, relay, watcher, accounts };
+    // Without a subscription, it would learn of the block only at its next poll.
+    eventually("a subscription", async || world.is_subscribed().await).await;
+
+    let sender = SigningClient::new(world.queries.clone(), AccountKey::from_mnemonic(PUBLIC_MNEMONIC, 0, "n").unwrap());
+    let message = bank_send(sender.address(), world.accounts[1].address(), &unym(1));
+    let pending = sender.submit(vec![message], "", Gas::Limit(200_000)).await.unwrap();
+    let before = world.relay.requests();
+    let late_block = async {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let requests = world.relay.requests() - before;
+        world.mine().await;
+        requests
+    };
+    let (included, requests) = tokio::join!(within(TIMEOUT, "the transaction", pending.included()), late_block);
+    included.unwrap();
+    // One look, and on a slow machine the watcher's check of a silent subscription.
+    assert!(requests <= 2, "{requests}");
 }

@@ -18,7 +18,7 @@ use nyxlet::genesis_doc::GenesisDoc;
 use nyxlet::store::Db;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
 use super::schedule::{DAY, NodeFault};
@@ -40,6 +40,8 @@ pub struct Account {
 pub struct Chain {
     pub inner: nyxlet::chain::Chain,
     pub is_halted: AtomicBool,
+    /// The latest height.
+    pub new_blocks: watch::Sender<u64>,
     rpc: DirectRpc,
     /// The answer to `status` at each height.
     statuses: Mutex<BTreeMap<u64, String>>,
@@ -91,11 +93,12 @@ impl Chain {
         let contracts = ["group", "multisig", "ecash", "dkg", "mixnet", "vesting"]
             .map(|name| (name.to_owned(), locate(name)))
             .into();
-        let (is_halted, statuses, has_transactions) = Default::default();
+        let (is_halted, new_blocks, statuses, has_transactions) = Default::default();
         let chain = Arc::new(Self {
             rpc: DirectRpc::new(inner.clone()),
             inner,
             is_halted,
+            new_blocks,
             statuses,
             has_transactions,
             contracts,
@@ -190,6 +193,7 @@ impl Chain {
     fn note_status(&self) {
         let status = self.rpc.answer(r#"{"jsonrpc":"2.0","id":1,"method":"status","params":{}}"#).unwrap();
         self.statuses.lock().insert(self.height(), status);
+        self.new_blocks.send_replace(self.height());
     }
 
     /// The response of a node that has had this fault since a height. `None` if it gives none.

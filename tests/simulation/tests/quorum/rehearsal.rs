@@ -1,5 +1,6 @@
 //! What a day costs one signer of a large network without faults (`docs/testing.md`). `scripts/bench rehearsal` runs it.
 
+mod blocks;
 mod costs;
 mod nodes;
 
@@ -28,10 +29,14 @@ use crate::system;
 const HOUR: Duration = Duration::from_secs(3600);
 const BLOCK_TIME: Duration = Duration::from_secs(5);
 /// The length of each part of the sample. It is a multiple of the signers' polling intervals, so their polls cancel out.
-const PART: Duration = Duration::from_secs(120);
+const PART: Duration = Duration::from_secs(600);
+/// For work that began earlier.
+const SETTLING: Duration = Duration::from_secs(60);
 /// Between two tickets of a million a day.
 const TICKET_PAUSE: Duration = Duration::from_millis(86);
 const TICKETS_PER_BOOK: u32 = 50;
+/// Those of the sample. They come one after another, so no two share a request.
+const BOOKS: u32 = 40;
 /// A day's tickets for each node of the network.
 const TICKETS_PER_NODE: u32 = 1000;
 
@@ -62,7 +67,7 @@ fn one_size() {
         let mut day = Day::begin();
         let [book, payout, ticket] = Box::pin(rehearsal.sample(sample)).await;
         day.add(tickets, "tickets", sample, ticket);
-        day.add(tickets / TICKETS_PER_BOOK, "ticketbooks", books_for(sample), book);
+        day.add(tickets / TICKETS_PER_BOOK, "ticketbooks", BOOKS, book);
         // Each gateway is paid once a day, and a vote costs the same for any number of tickets.
         day.add(nodes / 2, "payouts", 1, payout);
         Box::pin(rehearsal.add_nodes(nodes)).await;
@@ -76,11 +81,8 @@ fn one_size() {
         let alerts: Vec<_> =
             rehearsal.signers.iter().flat_map(alerts).filter(|alert| alert != "DiskNearlyFull").collect();
         assert!(alerts.is_empty(), "the signers have alerts: {alerts:?}");
+        day.assert_goals();
     });
-}
-
-fn books_for(tickets: u32) -> u32 {
-    2 * tickets.div_ceil(TICKETS_PER_BOOK)
 }
 
 impl Rehearsal {
@@ -98,7 +100,9 @@ impl Rehearsal {
 
         let mut signers = Vec::new();
         for number in 0..members as usize {
-            signers.push(Signer::new(number, root, &internet).await);
+            let signer = Signer::new(number, root, &internet).await;
+            blocks::serve(signer.rpc_port(), chain.clone(), signer.host.link.clone()).await;
+            signers.push(signer);
         }
         first_key::deal(&signers, &chain, &admin).await;
         nodes::write_reports(&signers, chain.mixnet(admin.ecash.ledger().clone()).address().as_ref(), nodes, hours);
@@ -113,10 +117,11 @@ impl Rehearsal {
         signers.iter_mut().for_each(|signer| signer.host.start());
         let gateways = [Gateway::start(0, root, &internet).await, Gateway::start(1, root, &internet).await];
         let rehearsal = Self { buyers: Buyers::new(root, &chain).await, internet, admin, signers, gateways, places };
-        sleep(PART / 2).await;
+        sleep(SETTLING).await;
         // The first ticketbook of a day has costs that the others share.
         rehearsal.buy(1).await;
-        sleep(PART / 2).await;
+        // The slowest poll has begun by then.
+        sleep(PART).await;
         rehearsal
     }
 
@@ -131,13 +136,14 @@ impl Rehearsal {
     /// there are many nodes, whose costs would hide them.
     async fn sample(&self, tickets: u32) -> [Costs; 3] {
         let idle = self.part(async {}).await;
-        let books = self.part(self.buy(books_for(tickets))).await;
+        let books = self.part(self.buy(BOOKS)).await;
         let one = self.part(self.pay_out(&self.gateways[0], 1)).await;
         let many = self.part(self.pay_out(&self.gateways[1], tickets)).await;
         let (one, many) = (one - idle, many - idle);
-        // Tickets need no transaction, so the fees differ only by the gas of two votes, which must not be scaled up.
+        // Tickets need nothing of the chain. The parts differ by the gas of two votes and by a few polls, which must not be scaled up.
+        assert!((many - one).requests() < 10.0, "tickets cause requests to the chain");
         assert!(many.fees() < 1.1 * one.fees(), "a payout's fee grows with its tickets");
-        [(books - idle) / books_for(tickets), one, (many - one).without_fees() / (tickets - 1)]
+        [(books - idle) / BOOKS, one, (many - one).without_chain() / (tickets - 1)]
     }
 
     async fn part(&self, work: impl Future<Output = ()>) -> Costs {
@@ -189,7 +195,7 @@ impl Rehearsal {
         })
         .await;
         // Then they hand their records over.
-        sleep(PART / 2).await;
+        sleep(SETTLING).await;
         assert!(self.signers.iter().all(|signer| signer.has_share(1) == [true; 2]), "a signer has no new share");
     }
 

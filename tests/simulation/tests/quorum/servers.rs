@@ -193,6 +193,10 @@ impl Signer {
         format!("http://{}/", local(self.port))
     }
 
+    pub fn rpc_port(&self) -> u16 {
+        rpc_port(self.port)
+    }
+
     pub fn identity(&self) -> String {
         bs58::encode(identity::load(&self.config().base.storage_paths).unwrap().verifying_key()).into_string()
     }

@@ -20,7 +20,13 @@ const COLUMNS: [(&str, f64); 7] = [
     ("RPC, MB", 1e6),
     ("fees, NYM", 1e6),
 ];
+const STORED: usize = 1;
+const WRITTEN: usize = 2;
+const REQUESTS: usize = 4;
 const FEES: usize = COLUMNS.len() - 1;
+/// The goals for a day.
+const MAX_WRITTEN_PER_STORED: f64 = 9.0;
+const MAX_REQUESTS: f64 = 100_000.0;
 
 /// A figure for each of the [`COLUMNS`].
 #[derive(Clone, Copy, Default)]
@@ -41,11 +47,18 @@ impl Day {
         self.0 = self.0.plus(count.into(), mean);
     }
 
-    pub fn end(self, signers: u32) {
+    pub fn end(&self, signers: u32) {
         println!("{:32}{}", "the day", self.0);
         let status = std::fs::read_to_string("/proc/self/status").unwrap();
         let peak: u32 = status.split("VmHWM:").nth(1).unwrap().split_whitespace().next().unwrap().parse().unwrap();
         println!("The process, with the chain, had at most {} MiB for each signer.", peak / 1024 / signers);
+    }
+
+    pub fn assert_goals(&self) {
+        let Costs(day) = self.0;
+        let ratio = day[WRITTEN] / day[STORED];
+        assert!(ratio <= MAX_WRITTEN_PER_STORED, "a signer writes {ratio:.1} times what it stores");
+        assert!(day[REQUESTS] <= MAX_REQUESTS, "a signer sends its RPC node {:.0} requests", day[REQUESTS]);
     }
 }
 
@@ -75,8 +88,12 @@ impl Costs {
         self.0[FEES]
     }
 
-    pub fn without_fees(mut self) -> Self {
-        self.0[FEES] = 0.0;
+    pub fn requests(self) -> f64 {
+        self.0[REQUESTS]
+    }
+
+    pub fn without_chain(mut self) -> Self {
+        self.0[REQUESTS..].fill(0.0);
         self
     }
 
