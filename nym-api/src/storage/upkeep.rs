@@ -97,7 +97,7 @@ async fn pragma(pool: &Pool, question: &'static str) -> Result<i64> {
 }
 
 /// Gives a new file, or one of an earlier release, small pages and the ability to shrink. That rewrites it once, which needs
-/// twice its size in free space. A file that is not rewritten works as before.
+/// twice its size in free space. A file that is not rewritten works too, but grows and writes more.
 pub(super) async fn set_layout(database: &Path) -> sqlx::Result<()> {
     let mut connection = server_options(database).connect().await?;
     let question = format!(
@@ -108,7 +108,8 @@ pub(super) async fn set_layout(database: &Path) -> sqlx::Result<()> {
         None => {}
         Some(bytes) if bytes > REWRITTEN => tracing::info!(
             bytes,
-            "the database is too large to be rewritten in place: back it up and restore it, so that it writes less"
+            "the database is too large to be rewritten in place: stop the signer, back it up and restore it, so that it \
+             writes less"
         ),
         Some(_) => {
             // The size of pages cannot change while there is a write-ahead log.

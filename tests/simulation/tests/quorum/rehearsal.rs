@@ -141,7 +141,9 @@ impl Rehearsal {
         let many = self.part(self.pay_out(&self.gateways[1], tickets)).await;
         let (one, many) = (one - idle, many - idle);
         // Tickets need nothing of the chain. The parts differ by the gas of two votes and by a few polls, which must not be scaled up.
-        assert!((many - one).requests() < 10.0, "tickets cause requests to the chain");
+        let requests = (many - one).requests();
+        println!("The part with {tickets} tickets had {requests:.1} more RPC requests than that with one.");
+        assert!(requests < 5.0, "tickets cause requests to the chain");
         assert!(many.fees() < 1.1 * one.fees(), "a payout's fee grows with its tickets");
         [(books - idle) / BOOKS, one, (many - one).without_chain() / (tickets - 1)]
     }
