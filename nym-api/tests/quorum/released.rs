@@ -239,8 +239,9 @@ async fn a_failed_migration_keeps_the_old_version() {
 #[tokio::test]
 async fn a_killed_migration_loses_nothing() {
     let signer = FIRST.unpack("signer");
-    let original = fs::read(signer.path().join(DATABASE)).unwrap();
     let storage = Storage::open(&signer.path().join(DATABASE)).await.unwrap();
+    // It has its new pages by now, and the migration is only in the log.
+    let original = fs::read(signer.path().join(DATABASE)).unwrap();
     let log = fs::read(signer.path().join("data/db.sqlite-wal")).unwrap();
     storage.close().await;
     for eighths in 0..=8 {
@@ -251,6 +252,33 @@ async fn a_killed_migration_loses_nothing() {
         assert_eq!(schema_version(&database).await == 2, eighths < 8, "{eighths} eighths");
         FIRST.assert_database(&database).await;
     }
+}
+
+/// This test starts itself to open the database, and strace kills it at ever later writes.
+#[tokio::test]
+async fn a_killed_rewrite_with_smaller_pages_loses_nothing() {
+    const TO_OPEN: &str = "NYM_DATABASE_TO_OPEN";
+    if let Some(database) = std::env::var_os(TO_OPEN) {
+        return Storage::open(database.as_ref()).await.unwrap().close().await;
+    }
+    let mut half_written = 0;
+    for write in (1..).step_by(13) {
+        let signer = FIRST.unpack("signer");
+        let database = signer.path().join(DATABASE);
+        let original = fs::read(&database).unwrap();
+        let mut strace = Command::new("strace");
+        strace.args(["-f", "-e", "trace=pwrite64", "-e", &format!("inject=pwrite64:signal=KILL:when={write}")]);
+        strace.arg(std::env::current_exe().unwrap()).arg("a_killed_rewrite_with_smaller_pages_loses_nothing");
+        let output = strace.env(TO_OPEN, &database).output().unwrap();
+        let has_journal = signer.path().join("data/db.sqlite-journal").exists();
+        half_written += usize::from(has_journal && fs::read(&database).unwrap()[100..] != original[100..]);
+        FIRST.assert_database(&database).await;
+        if !String::from_utf8_lossy(&output.stderr).contains("killed by SIGKILL") {
+            assert!(output.status.success(), "{output:?}");
+            break;
+        }
+    }
+    assert!(half_written > 0, "no kill has interrupted the rewrite");
 }
 
 #[tokio::test]
