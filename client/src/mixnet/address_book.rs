@@ -24,6 +24,9 @@ pub struct AddressBook {
     names: Mutex<HashMap<String, (Recipient, Instant)>>,
 }
 
+// The relay's socket hook would take this away from a released type. A panic leaves at worst a name that is not remembered.
+impl std::panic::UnwindSafe for AddressBook {}
+
 impl AddressBook {
     /// For the names of this network.
     pub fn new(network: NymNetworkDetails) -> Self {

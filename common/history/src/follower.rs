@@ -27,7 +27,8 @@ pub struct Follower {
     start_height: i64,
     policy: GapPolicy,
     /// Always equal to what is written. It is taken out during a step, so a step that fails or is cancelled leaves none.
-    work: Option<Work>,
+    /// The mutex is never locked. It keeps a follower `Sync`, which a transaction is not.
+    work: tokio::sync::Mutex<Option<Work>>,
     misses: Misses,
     schedule: Schedule,
     health: Health,
@@ -62,7 +63,7 @@ impl Follower {
             store,
             start_height: start_height.max(1).into(),
             policy: GapPolicy::default(),
-            work: None,
+            work: tokio::sync::Mutex::default(),
             misses: Misses::default(),
             schedule: Schedule::default(),
             health: Health::default(),
@@ -88,7 +89,7 @@ impl Follower {
         Box::pin(async move {
             // Unlike the node's status, this names a block that has been executed.
             let latest: i64 = self.chain.application().await?.last_block_height.into();
-            let mut work = match self.work.take() {
+            let mut work = match self.work.get_mut().take() {
                 Some(work) => work,
                 None => Work { replay: self.store.load().await?, fill: None, uncommitted: None },
             };
@@ -139,7 +140,8 @@ impl Follower {
 
     fn keep(&mut self, work: Work, latest: i64) {
         let (height, last_difference) = (work.replay.height(), work.replay.progress.reported.0);
-        (self.health, self.work) = (Health { height, behind: (latest - height).max(0), last_difference }, Some(work));
+        self.health = Health { height, behind: (latest - height).max(0), last_difference };
+        *self.work.get_mut() = Some(work);
     }
 
     /// Returns the first block to replay. If the contracts are older than that, the history opens with their state.
