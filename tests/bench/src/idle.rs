@@ -26,7 +26,7 @@ const MAX_WALK: Duration = Duration::from_secs(900);
 pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let quiet = ["--no-monitors", "--epoch", "5m"];
     let mut rows = vec![
-        Row::new("idle localnet", idle_percent(options, &[]).await?, "% of core", Goal::AtMost(30.0)),
+        Row::new("idle localnet", idle_percent(options, &[]).await?, "% of core", Goal::AtMost(25.0)),
         Row::new(quiet.join(" "), idle_percent(options, &quiet).await?, "% of core", Goal::AtMost(5.0)),
         Row::new("chain requests of an idle signer", signer_requests(options).await?, "a block", Goal::AtMost(2.0)),
     ];
