@@ -13,9 +13,9 @@ release_packages() {
         git cat-file -e "$release^{commit}" || fail "the commit $release is missing: run 'git fetch --unshallow'"
         mkdir -p "$checkout" && git archive $release | tar --extract --directory "$checkout"
         cd "$checkout" || return
-        unset CARGO_TARGET_DIR CARGO_INCREMENTAL NYM_SKIP_BUILD NYM_CLIPPY
+        unset CARGO_TARGET_DIR NYM_SKIP_BUILD NYM_CLIPPY
         # With a log of what it skips, the release packages nyxd although a registry's mirror lacks the crates for its notices.
-        export NYM_PROFILE=dev NYM_SKIP_LOG=/dev/null
+        export NYM_PROFILE=dev NYM_SKIP_LOG=/dev/null CARGO_INCREMENTAL=0
         NYM_COMMIT=$release cargo build --locked --workspace --bin=nym-{node,api,cli,client,credential-proxy,vpnc,vpnd}
         scripts/contracts ours
         for package in nym-node nym-api nym-cli nym-clients nym-credential-proxy; do
@@ -83,7 +83,7 @@ upgrade_signer() {
     eventually 180 "the doctor of $1" signer_is_well "$1"
     serve_tls "$1" nym-api nym-api.conf
     eventually 120 "the upgraded signer $1" signs "$1"
-    on "$1" sh -c 'test -s /var/backups/nym-api/shares/*coconut.pem*' || fail "$1 has not backed up its share"
+    on "$1" test -s /var/backups/nym-api/shares/coconut.pem || fail "$1 has not backed up its share"
     still_serves
     has_reloaded "$1"
 }

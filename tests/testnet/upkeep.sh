@@ -7,6 +7,8 @@ signs() { holds .body.hasSigningKeys on user curl -fsS "https://$1.test/v1/ecash
 # Three of four signers are needed, so a purchase without s3 needs s2.
 s2_issues() {
     eventually 120 "the key share of s2" signs s2
+    # A restored signer refuses the deposits that precede its comparison with the others. This purchase makes it compare.
+    buy_ticketbook
     on s3 systemctl stop nym-api
     eventually 300 "a ticketbook from s2" buy_ticketbook
     on s3 systemctl start nym-api
