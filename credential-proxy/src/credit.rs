@@ -160,6 +160,7 @@ mod tests {
             ("5f2fba63", "NXJHR-3DR3W-ZX0WZ-C99N7", "W3BXS-11ZS8-KH1J0-QG1EG"),
             ("d1cf9e44", "AQKT8-613K8-MQ8MP-JG25D", "GE20K-GSVN7-65RJY-YD3CQ"),
             ("be36c966", "EHQF1-B46GG-29S95-G03M9", "JY6JQ-Q7K0B-6DSA0-S8XA8"),
+            ("89fce2d3", "9EJS3-K71BS-DNHMY-CTVPD", "HMDTX-FE88K-YXV9R-0N8HT"),
         ] {
             let (released, folder) =
                 (std::path::Path::new("tests/released").join(release), tempfile::tempdir().unwrap());

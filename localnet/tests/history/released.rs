@@ -15,6 +15,7 @@ const USER: &str = "n1deatz5fv99mvdhykf7w07m5zw7wmsjluj2350t";
 async fn a_database_keeps_statements_days_and_epochs() {
     assert_keeps("7ca8ec3a", false).await;
     assert_keeps("be36c966", true).await;
+    assert_keeps("89fce2d3", true).await;
 }
 
 async fn assert_keeps(release: &str, has_costs: bool) {

@@ -30,7 +30,7 @@ use crate::support::{account, balance, get, succeed, transfer};
 const BALANCE: u128 = 1_000_000_000_007_000;
 
 /// The first one wrote no version file.
-const RELEASES: [&str; 4] = ["96829f30", "5f2fba63", "7ca8ec3a", "be36c966"];
+const RELEASES: [&str; 5] = ["96829f30", "5f2fba63", "7ca8ec3a", "be36c966", "89fce2d3"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(release).join(name)

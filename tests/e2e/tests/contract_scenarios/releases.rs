@@ -79,6 +79,11 @@ fn contracts_released_as_be36c966_migrate_and_pay_out() {
 }
 
 #[test]
+fn contracts_released_as_89fce2d3_migrate_and_pay_out() {
+    assert_all_contracts_migrate_and_pay_out("89fce2d3");
+}
+
+#[test]
 fn an_old_passed_payout_and_queued_moves_survive_the_migration() {
     let mut release = load(WITH_MOVES);
     release["time"] = (release["time"].as_u64().unwrap() + 30 * 86_400).into();

@@ -1,4 +1,5 @@
 //! What the programs of each release stored on one localnet. `@ROOT@` in the text files stands for the folder that held them.
+//! Backups with checksums keep the path that they were written with.
 //! The chain's home, the contracts' state and the databases of the history and the credential proxy have separate fixtures.
 
 use std::fs;
@@ -30,7 +31,9 @@ struct Expected {
     deposits: usize,
     spent_tickets: usize,
     node: &'static str,
-    /// By the gateway, which was paid for one of them.
+    /// The folder of a gateway of the localnet.
+    gateway: &'static str,
+    /// By that gateway, which was paid for one of them.
     tickets_taken: u64,
     socks_address: &'static str,
     client: &'static str,
@@ -38,7 +41,7 @@ struct Expected {
     unfinished_payment: &'static str,
 }
 
-const RELEASES: [Expected; 3] = [
+const RELEASES: [Expected; 4] = [
     Expected {
         commit: "5f2fba63",
         signer: "5t8NHGTtdAisbDqbTUR4imumW4ozkQGSRCbGQVngUjFR",
@@ -46,6 +49,7 @@ const RELEASES: [Expected; 3] = [
         deposits: 3,
         spent_tickets: 3,
         node: "CjATWv8hdrBmqB1ioY2v39sGiNF9cLbJLB4ZzBMvm7rD",
+        gateway: "node-2",
         tickets_taken: 1,
         socks_address: "71oUXRxKH9M9bPmTtodQ6AWeeHRgTykJUG6ZhZAdu3aP.JCoeaFmb1r4TQx5RMWkzZeu3iV2N3kkaHK777sak3Jtv\
                         @9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy",
@@ -60,6 +64,7 @@ const RELEASES: [Expected; 3] = [
         deposits: 13,
         spent_tickets: 10,
         node: "4VjrC5a1c75xwbenZopCevJYGWSW6pa6v8r3uiMfF7Ka",
+        gateway: "node-2",
         tickets_taken: 1,
         socks_address: "AkCWW3LQmDmHaDkYchpXD3qypLPBxwm4nHFrubo2E8Ro.vUu9JpbHEqEPVUVYYSiRdWEDPK8DG4Dt49XzWLqnLb7\
                         @GZUKeMmxkL1dkugfKzN82HSpiLjNSwo2BKUYvwUjicSB",
@@ -74,12 +79,28 @@ const RELEASES: [Expected; 3] = [
         deposits: 14,
         spent_tickets: 11,
         node: "EsCzJCfrxmkzc246RctC5iGWJZQQVayHVQnTV9Bn3WuT",
+        gateway: "node-2",
         tickets_taken: 1,
         socks_address: "BVFchS44CEVWXuD6Kis6usJXf3tRKyeMjSSpmDeFBurA.8cMmAn5YPU24wSJwk8MEMpNUhB5wRdU6GkLNLYubRoTS\
                         @9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy",
         client: "C5TxnRAHGNrCmJJ8dy2WM5hBL2tjw1NmRXaSpWjnTTZJ",
         client_gateway: "122zxQYP3QAdmo48Vn2RPLcbk3YTNWREqGMbHUsEemCX",
         unfinished_payment: "ACB2ED7644F06B336AFAB90C0DE4B165B1B9C662F5FA54B18509F0793CEF8E33",
+    },
+    Expected {
+        commit: "89fce2d3",
+        signer: "JBbJPcYMMBvAfksP2K6dhKgji8UnHBWu3SoTKZZ1bHz1",
+        generations: 2,
+        deposits: 13,
+        spent_tickets: 10,
+        node: "55vvVP5Md3E2YmvjVzd8o15rAXS11xwRh4mjtfEX3kWP",
+        gateway: "node-3",
+        tickets_taken: 3,
+        socks_address: "En7xDALgvoqSFbSA5oDkqg9hU1DtmWq3abacGU8fr89U.2cZaAc6RY8fB81iquG8tBXCtXks93R5fGekEBF5ntAPm\
+                        @9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy",
+        client: "8kU7FW9gJZ9tHeXEjRjPDbvmifWBJ9rrCHkD7XBohs8P",
+        client_gateway: "GZUKeMmxkL1dkugfKzN82HSpiLjNSwo2BKUYvwUjicSB",
+        unfinished_payment: "8BA88ECA1E1190BB529C281C670B4A402494C2BD40176192EC48CBACF6FE51A6",
     },
 ];
 
@@ -156,7 +177,7 @@ fn nodes_keep_identity_description_and_earnings() {
             [expected.node, "Alpine Relay"]
         );
         assert_eq!(details["x25519_primary_sphinx_key"]["rotation_id"], 0);
-        let earnings = released.run("nym-node earnings --folder localnet/nodes/node-2");
+        let earnings = released.run(&format!("nym-node earnings --folder localnet/nodes/{}", expected.gateway));
         assert_eq!(
             [&earnings["taken"], &earnings["paid"], &earnings["income"]],
             [expected.tickets_taken, 1, 1_500_000]
@@ -223,11 +244,13 @@ fn join_files_still_verify_against_their_plan() {
 
 #[test]
 fn a_signer_keeps_its_history_role_and_its_kind_of_quorum() {
-    for expected in &RELEASES[1..] {
-        let released = Released::unpack(expected.commit);
+    for (commit, kind) in
+        [("7ca8ec3a", QuorumKind::Upstream), ("be36c966", QuorumKind::Upstream), ("89fce2d3", QuorumKind::Own)]
+    {
+        let released = Released::unpack(commit);
         let config = Config::load(&instance::config_file(&released.path("localnet/signer-1"))).unwrap();
         assert!(HistorySettings::load(&config).unwrap().enabled);
-        assert_eq!(QuorumKind::of(&config), QuorumKind::Upstream);
+        assert_eq!(QuorumKind::of(&config), kind);
     }
 }
 
@@ -261,6 +284,23 @@ fn a_vpn_folder_keeps_the_roles_of_its_gateways_and_its_consent() {
     for key in ["roles", "consent"] {
         assert_eq!(stored.get(key), Some(&loaded[key]), "{key}");
     }
+}
+
+/// The setting is off by default, so the file would still load if it were no longer read.
+#[test]
+fn a_vpn_folder_still_requires_stake_floors() {
+    let released = Released::unpack("89fce2d3");
+    assert_eq!(released.run("nym-vpnc gateway get --folder vpnc")["require_stake_floors"], true);
+}
+
+/// The node was started in the folder that holds `page`, and the test runs in another.
+#[test]
+fn a_relative_path_leads_where_it_did_at_the_first_start() {
+    let released = Released::unpack("89fce2d3");
+    let mut command = localnet::command("nym-node").unwrap();
+    let output = command.args(["node-details", "--folder"]).arg(released.path("mynode")).output().unwrap();
+    let warning = String::from_utf8(output.stderr).unwrap();
+    assert!(warning.contains(&format!("is taken as {:?}", released.path("page"))), "{warning}");
 }
 
 /// A node wrote this file on a second localnet, because only `nyxd` gives proofs.
