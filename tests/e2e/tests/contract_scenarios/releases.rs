@@ -103,6 +103,35 @@ fn an_old_passed_payout_and_queued_moves_survive_the_migration() {
     assert_eq!(mixnet.checked_totals().nodes, 2);
 }
 
+#[test]
+fn queued_payouts_and_an_unfinished_transition_survive_the_migration() {
+    let release = load_file("89fce2d3", "queues.json", record_queues);
+    let mut engine = migrated(&release);
+    let [first, second] = [0, 1].map(|place| release["payouts"][place].as_u64().unwrap());
+    let limit = engine.query(&address_of(&release, "ecash"), br#"{"get_payout_limit":{}}"#).unwrap();
+    let exhausted_until = serde_json::from_slice::<Value>(&limit).unwrap()["exhausted_until"].as_u64().unwrap();
+    assert!(exhausted_until > engine.block_time());
+
+    // The limit then covers one of the two, and the one that passed first has the higher number.
+    engine.advance_to(exhausted_until + 86_400 * 75 / 10_000);
+    let (anyone, multisig) = (engine.account("anyone", &[]), address_of(&release, "multisig"));
+    let mut execute = |id: u64| {
+        engine.execute(&anyone, &multisig, json!({"execute": {"proposal_id": id}}).to_string().as_bytes(), &[])
+    };
+    assert!(execute(second).unwrap_err().contains(&format!("proposal {first} is next")));
+    execute(first).unwrap();
+    execute(second).unwrap();
+    let providers = ["first", "second"].map(|name| engine.account(name, &[]));
+    assert_eq!(providers.map(|provider| engine.balance(&provider, "unym")), [PRICE; 2]);
+
+    let mut mixnet = mixnet_of(&mut engine, &release);
+    let contract = mixnet.contract.clone();
+    mixnet.assign_all(&[]);
+    assert_eq!(mixnet.engine.query_raw(&contract, b"directory_stakes").unwrap()[..3], [1, 2, 3]);
+    mixnet.turn(&[]);
+    assert_eq!(mixnet.engine.query_raw(&contract, b"directory_stakes").unwrap()[..3], [4, 5, 6]);
+}
+
 fn assert_all_contracts_migrate_and_pay_out(commit: &str) {
     let release = load(commit);
     let mut engine = migrated(&release);
@@ -159,12 +188,16 @@ fn no_contract_migrates_back_from_a_version_released_later() {
 }
 
 fn load(commit: &str) -> Value {
+    load_file(commit, "contracts.json", record)
+}
+
+fn load_file(commit: &str, file: &str, record: fn(&Path) -> Value) -> Value {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit);
     let wasm = std::env::var_os("NYM_RECORD_RELEASE").map(|releases| Path::new(&releases).join(commit));
-    let Some(wasm) = wasm.filter(|wasm| wasm.exists()) else { return read_json(&folder.join("contracts.json")) };
+    let Some(wasm) = wasm.filter(|wasm| wasm.exists()) else { return read_json(&folder.join(file)) };
     let release = record(&wasm);
     fs::create_dir_all(&folder).unwrap();
-    fs::write(folder.join("contracts.json"), format!("{release:#}\n")).unwrap();
+    fs::write(folder.join(file), format!("{release:#}\n")).unwrap();
     release
 }
 
@@ -317,12 +350,53 @@ fn record(wasm: &Path) -> Value {
         }
     }
 
-    let contracts: Value = CONTRACTS
-        .into_iter()
-        .zip(&addresses)
-        .map(|((name, _), address)| (name, snapshot(&mut engine, name, address, &user)))
-        .collect();
+    let contracts = snapshots(&mut engine, &addresses, &user);
     json!({"time": engine.block_time(), "height": engine.block_height(), "payout": payout, "contracts": contracts})
+}
+
+/// Two payouts wait behind the daily limit. An epoch's table of stakes is written, and the floors have changed since.
+fn record_queues(wasm: &Path) -> Value {
+    let mut engine = OnChain::in_memory(wasm).unwrap();
+    let mut quorum = QuorumDeployment::with_keys(&mut engine, 2);
+    let user = quorum.engine.account("signer 1", &[nym(250 * PRICE)]);
+    let deposit = EcashMsg::DepositTicketBookFunds { identity_key: NodeIdentity::number(1).to_base58() };
+    for _ in 0..250 {
+        quorum.ecash_takes(&user, &deposit, &[nym(PRICE)]);
+    }
+    let mut request = |number: u8, provider: &str, number_of_tickets: u16| {
+        let (provider, commitment_bs58) =
+            (quorum.engine.account(provider, &[]), NodeIdentity::number(number).to_base58());
+        proposal_in(&quorum.ecash_takes(
+            &provider,
+            &EcashMsg::RequestPayout { commitment_bs58, number_of_tickets },
+            &[],
+        ))
+    };
+    let large = [request(1, "large 1", 10_000), request(2, "large 2", 2_000)];
+    let [second, first] = [request(3, "second", 50), request(4, "first", 50)];
+    for id in large {
+        quorum.pass(id);
+    }
+    for id in [first, second] {
+        quorum.vote(id, serde_json::from_value(json!("yes")).unwrap());
+        quorum.engine.advance_time(10);
+    }
+    let mut addresses = vec![quorum.group, quorum.multisig, quorum.dkg, quorum.ecash];
+
+    let mut mixnet = Mixnet::deploy(&mut engine);
+    addresses.push(mixnet.contract.clone());
+    let admin = mixnet.admin.clone();
+    let floors = |tokens: [u128; 3]| {
+        let [layer, entry, exit] = tokens.map(|tokens| (tokens * 1_000_000).into());
+        StakeMsg::UpdateStakeFloors { layer, entry, exit }
+    };
+    mixnet.execute_stake(&admin, &floors([1, 2, 3])).unwrap();
+    mixnet.begin();
+    mixnet.reconcile();
+    mixnet.execute_stake(&admin, &floors([4, 5, 6])).unwrap();
+
+    let contracts = snapshots(&mut engine, &addresses, &user);
+    json!({"time": engine.block_time(), "height": engine.block_height(), "payouts": [first, second], "contracts": contracts})
 }
 
 fn queue_moves(mixnet: &mut Mixnet<'_, OnChain<Local>>) {
@@ -342,6 +416,11 @@ fn monitors_with_an_agent(engine: &mut OnChain<Local>, user: &Addr) -> Addr {
     let agent = json!({"mixnet_address": "203.0.113.9:1789", "bs58_x25519_noise": NodeIdentity::number(9).to_base58(), "noise_version": 1});
     engine.execute(user, &monitors, json!({"authorise_network_monitor": agent}).to_string().as_bytes(), &[]).unwrap();
     monitors
+}
+
+fn snapshots(engine: &mut OnChain<Local>, addresses: &[Addr], user: &Addr) -> Value {
+    let named = CONTRACTS.into_iter().zip(addresses);
+    named.map(|((name, _), address)| (name, snapshot(engine, name, address, user))).collect()
 }
 
 fn snapshot(engine: &mut OnChain<Local>, name: &str, address: &Addr, user: &Addr) -> Value {

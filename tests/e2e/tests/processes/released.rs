@@ -293,6 +293,24 @@ fn a_vpn_folder_still_requires_stake_floors() {
     assert_eq!(released.run("nym-vpnc gateway get --folder vpnc")["require_stake_floors"], true);
 }
 
+/// The client prints no settings, but warns of each one that it does not read.
+#[test]
+fn a_clients_folder_still_requires_stake_floors() {
+    let released = Released::unpack("89fce2d3");
+    let warnings = || {
+        let mut command = localnet::command("nym-client").unwrap();
+        command.args(["socks5", "list-gateways", "--id", "kept"]).env("HOME", released.path("client-home"));
+        let output = command.output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stderr).unwrap()
+    };
+    assert_eq!(warnings(), "");
+    let file = released.path("client-home/.nym/socks5-clients/kept/config/config.toml");
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("require_stake_floors = true", "unread = true"))
+        .unwrap();
+    assert!(warnings().contains("unread"));
+}
+
 /// The node was started in the folder that holds `page`, and the test runs in another.
 #[test]
 fn a_relative_path_leads_where_it_did_at_the_first_start() {
