@@ -39,7 +39,11 @@ const delegator = () => (made ??= (async () => {
   await execute.withdrawDelegatorReward({ node_id: 1 });
   await execute.delegate({ node_id: 1 }, { funds: unym(500e6) });
   await execute.undelegate({ node_id: 2 });
-  for (let day = 0; day < 3; day++) await nextEpoch(DAY);
+  for (let day = 0; day < 3; day++) {
+    await nextEpoch(DAY);
+    // The signers are making up for skipped epochs, so that one may have been rewarded before the jump. Each day needs a reward.
+    await nextEpoch(0);
+  }
   const feeOf = ({ events }) => parseInt(events.flatMap((event) => event.attributes).find(({ key }) => key === "fee").value);
   const fees = (await chain.searchTx(`message.sender='${address}'`)).map(feeOf).reduce((a, b) => a + b);
   const balance = Number((await chain.getBalance(address, "unym")).amount);
@@ -190,7 +194,7 @@ test("history: the node list shows what nodes have paid, and sorts by it", async
 test("history: charts show a node's and the network's days, and a gap as a gap", async (t) => {
   const { now } = await recorded();
   const page = await visit(t, "#/node/1", { settings });
-  const whole = (await history("nodes/1/days")).rows.filter((row) => !row.partial && row.growth);
+  const whole = (await history("nodes/1/days")).rows.filter((row) => !row.partial && row.growth != null);
   const { date, delegations } = whole.at(-1);
   const yearly = Number((whole.reduce((sum, row) => sum + row.growth, 0) / whole.length * 36_500).toFixed(1));
   const estimate = (title, name) => part(page, title).locator(`dt:text-is("${name}") + dd`).textContent();
