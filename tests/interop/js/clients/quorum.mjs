@@ -39,20 +39,21 @@ test("Cw4Group: members, hooks and the admin change", async () => {
   });
 });
 
-test("Cw3FlexMultisig: one proposal is carried out, one expires", async () => {
+// The proposer is no contract, so its proposals cannot be executed. Those of the DKG contract are, below.
+test("Cw3FlexMultisig: one proposal passes, one expires", async () => {
   const { group, multisig, approve } = await newQuorum();
-  await multisig.propose({ title: "wanted", description: "", msgs: [] });
+  const msgs = [{ wasm: { execute: { contract_addr: multisig.sender, msg: btoa("{}"), funds: [] } } }];
+  await multisig.propose({ title: "wanted", description: "", msgs });
   await approve(1);
-  await multisig.execute({ proposalId: 1 });
   const { client } = await signer("user-1");
   const latest = { at_time: `${Date.parse((await client.getBlock()).header.time) + 300_000}000000` };
-  await multisig.propose({ title: "unwanted", description: "", msgs: [], latest });
+  await multisig.propose({ title: "unwanted", description: "", msgs, latest });
   await warp(301);
   await multisig.close({ proposalId: 2 });
   await assert.rejects(multisig.memberChangedHook({ diffs: [] }), /Unauthorized/);
 
   const answers = await everyQuery("Cw3FlexMultisig", multisig, { proposalId: 1, voter: group.sender, address: group.sender });
-  assert.deepEqual(answers.listProposals.proposals.map(({ status }) => status), ["executed", "rejected"]);
+  assert.deepEqual(answers.listProposals.proposals.map(({ status }) => status), ["passed", "rejected"]);
   assert.deepEqual(answers.vote.vote, { proposal_id: 1, voter: group.sender, vote: "yes", weight: 1 });
   assert.equal(answers.config.group_addr, group.contractAddress);
 });

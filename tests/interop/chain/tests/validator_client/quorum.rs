@@ -57,7 +57,9 @@ async fn a_group_of_one(admin: &Client, member: &str, multisig: &str) -> Result<
 }
 
 async fn proposals(member: &Client, proposer: &Client) -> Result<()> {
-    proposer.propose("unwanted".into(), String::new(), vec![], None, None).await?;
+    let call = cosmwasm_std::wasm_execute(proposer.address(), &json!({}), vec![])?;
+    refused(proposer.propose("empty".into(), String::new(), vec![], None, None).await, "one message to itself")?;
+    proposer.propose("unwanted".into(), String::new(), vec![call.into()], None, None).await?;
     ensure!(member.get_all_proposals().await?[0].status == Status::Open);
     refused(member.close_proposal(1, None).await, "must expire")?;
     member.vote(1, Vote::Veto, None).await?;
