@@ -100,13 +100,14 @@ async fn the_doctor_names_closed_ports_an_old_version_little_stake_a_copy_a_stop
     let run =
         ["run", "--folder", &folder, "--write-changes", "--public-ips", "127.0.0.2", "--http-bind-address", &address];
     let log = network.path("moved.log");
-    let _moved = Process::start(&beside("nym-node").unwrap(), &run, &log).unwrap();
+    let moved = Process::start(&beside("nym-node").unwrap(), &run, &log).unwrap();
     eventually("its listing", async || std::fs::read_to_string(&log).unwrap().contains("listed as node")).await;
     let said = doctor(&folder);
     assert!(has_line(&said, "FAILED   bond", &format!("bonded at 127.0.0.1:{http}")), "{said}");
     assert!(has_line(&said, "unknown  ports", "depends on `bond`") && !said.contains("firewall"), "{said}");
     let log = std::fs::read_to_string(&log).unwrap();
     assert!(log.contains("others cannot reach") && !log.contains("no longer observed"), "{log}");
+    moved.kill().await;
     network.discard().await.unwrap();
 }
 

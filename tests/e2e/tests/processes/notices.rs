@@ -136,6 +136,9 @@ async fn a_passed_migration_comes_first_everywhere(payouts: u64) {
     assert_report(&doctor(&blind.folder), 1, &[("unknown  proposals", "depends on `rpc`")]);
     let unread = words(&run(cli_command(&network).args(["network", "check", "--nyxd-url", &closed])));
     assert!(unread.lines().any(|line| line.starts_with("warning  proposals")), "{unread}");
+    for server in [server, blind] {
+        server.process.unwrap().kill().await;
+    }
     network.discard().await.unwrap();
 }
 
@@ -189,7 +192,7 @@ struct Server {
     url: String,
     metrics_url: String,
     folder: PathBuf,
-    _process: Option<Process>,
+    process: Option<Process>,
 }
 
 impl Server {
@@ -208,7 +211,7 @@ impl Server {
         config.store(&file).unwrap();
         let arguments = ["run", "--folder", folder.to_str().unwrap()];
         let process = Process::start(&beside("nym-api").unwrap(), &arguments, &folder.with_extension("log")).unwrap();
-        let server = Self { _process: Some(process), ..Self::at(&folder) };
+        let server = Self { process: Some(process), ..Self::at(&folder) };
         eventually("its metrics", async || server.get(&server.metrics_url).await.is_some()).await;
         server
     }
@@ -216,7 +219,7 @@ impl Server {
     fn at(folder: &Path) -> Self {
         let base = Config::load(&folder.join("config/config.toml")).unwrap().base;
         let metrics_url = format!("http://{}/metrics", base.metrics_address.unwrap_or(base.bind_address));
-        Self { url: format!("http://{}/", base.bind_address), metrics_url, folder: folder.to_owned(), _process: None }
+        Self { url: format!("http://{}/", base.bind_address), metrics_url, folder: folder.to_owned(), process: None }
     }
 
     async fn get(&self, url: &str) -> Option<String> {

@@ -297,12 +297,13 @@ async fn the_doctor_checks_a_history_server_without_an_account() {
     let doctor = || nym_api(&["doctor", "--folder", &folder]);
     assert_report(&doctor(), 1, &[("FAILED   process", "not running"), ("unknown  history", "depends on `process`")]);
 
-    let _server =
+    let server =
         Process::start(&beside("nym-api").unwrap(), &["run", "--folder", &folder], &network.path("log")).unwrap();
     eventually("a whole history", async || words(&doctor()).contains("ok       history")).await;
     let output = doctor();
     assert_report(&output, 0, &[("ok       rpc in use", "the running server"), ("ok       clock", "")]);
     assert!(["membership", "share"].iter().all(|name| !words(&output).contains(name)), "{}", words(&output));
+    server.kill().await;
     network.discard().await.unwrap();
 }
 

@@ -73,7 +73,7 @@ async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_bot
     person.types("account forget --yes").await;
     person.fails("account get", 4, "no account").await;
     assert_eq!(person.left().await, [0; 2]);
-    drop(restarted);
+    futures::future::join_all(restarted.into_iter().map(Process::kill)).await;
     soon(network.discard()).await.unwrap();
 }
 

@@ -34,9 +34,10 @@ async fn restored_stores_spend_no_ticket_twice() {
     Box::pin(a_ticketbook_file(&network)).await;
     using_up_tickets_is_announced(&network);
     a_stopped_client_names_the_command_that_checks(&network, &person).await;
-    let _gateways = move_to_gateways_that_know_the_spent_tickets(&network, &person).await;
+    let gateways = move_to_gateways_that_know_the_spent_tickets(&network, &person).await;
     Box::pin(clients_share_a_store(&network)).await;
     Box::pin(copies_connect_while_the_signer_is_down(&network, &person, &backup)).await;
+    futures::future::join_all(gateways.into_iter().map(localnet::Process::kill)).await;
     soon(network.discard()).await.unwrap();
 }
 
@@ -76,7 +77,7 @@ async fn mixnet_mode_outlasts_a_slow_check_during_which_its_connection_is_closed
     assert_eq!(status["avoided"], serde_json::json!({}));
     assert_eq!(person.types("account summary").await["ticketbooks"][0]["tickets_left"], 48);
     person.types("disconnect").await;
-    drop(entry);
+    entry.kill().await;
     soon(network.discard()).await.unwrap();
 }
 
