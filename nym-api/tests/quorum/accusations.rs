@@ -15,7 +15,7 @@ use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
 
 use crate::quorum::network::{Book, DealtQuorum, GATEWAY, NOON, Purchase, eventually, ticket};
-use crate::quorum::payment::{asked, payout, serials};
+use crate::quorum::payment::{asked, payout, present, serials, spent};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
@@ -167,4 +167,30 @@ async fn providers_are_paid_before_a_flood_of_accusations_is_judged() {
     network.resume_votes();
     eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
     assert!(network.chain.votes(last).await.is_empty(), "all accusations were judged first");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_unreadable_proposals_hold_up_no_promised_vote_and_a_third_ends_the_round() {
+    let network = DealtQuorum::start(1).await;
+    let tickets = spent(&network, 1).await;
+    present(&network, &tickets).await;
+    network.hold_votes().await;
+    let mut questions = Vec::new();
+    for number in 0..4 {
+        let id = network.chain.convict(&bs58::encode([number; 48]).into_string()).await;
+        let promise =
+            sqlx::query("INSERT INTO redemption (proposal_id, account, claimed_at, state) VALUES (?, 'n1', ?, 0)");
+        promise.bind(id.cast_signed()).bind(NOON).execute(&mut network.open_database(1).await).await.unwrap();
+        questions.push(format!(r#"{{"proposal":{{"proposal_id":{id}}}}}"#));
+    }
+    assert_eq!(asked(&network, 1, &payout(&network, &serials(&tickets), GATEWAY).await).await, Ok(true));
+
+    network.chain.told.lock().silent.extend(questions.clone());
+    network.resume_votes();
+    network.round(1).await;
+    let unanswered = network.chain.told.lock().unanswered.clone();
+    assert_eq!(Vec::from_iter(questions.iter().map(|it| unanswered.contains(it))), [true, true, true, false]);
+    assert_eq!(network.chain.paid(GATEWAY).await, 0);
+    network.chain.told.lock().silent = questions[..2].to_vec();
+    eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
 }

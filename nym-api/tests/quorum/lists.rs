@@ -92,8 +92,8 @@ async fn a_slow_signer_holds_up_nobodys_aggregate() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_list_that_grows_while_it_is_read_is_not_read_again() {
+/// The segments that a signer fetches in so many rounds, of lists that have `grown` entries more than were announced.
+async fn segments_fetched(grown: u64, rounds: usize) -> u64 {
     let mut network = DealtQuorum::start(3).await;
     network.stop_signer(1).await;
     let never = Duration::from_secs(3600);
@@ -101,11 +101,23 @@ async fn a_list_that_grows_while_it_is_read_is_not_read_again() {
     network.stop_signer(2).await;
     network.stop_signer(3).await;
     let key = nym_api::identity::load_or_create(&config(&network.folders[2], 3).base.storage_paths).unwrap();
-    let (url, given) = stand_in(key, network.today(), 5, 1000, Duration::ZERO).await;
+    let (url, given) = stand_in(key, network.today(), grown, 1000, Duration::ZERO).await;
     network.dealers[2].api = url;
     network.announce().await;
-    network.signer(1).spent_tickets().aggregate().await.unwrap();
-    assert_eq!(given.load(Ordering::SeqCst), 7, "one segment holds a day's list");
+    for _ in 0..rounds {
+        network.signer(1).spent_tickets().aggregate().await.unwrap();
+    }
+    given.load(Ordering::SeqCst)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_that_grows_while_it_is_read_is_not_read_again() {
+    assert_eq!(segments_fetched(5, 1).await, 7, "one segment holds a day's list");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_that_has_not_changed_is_not_read_again() {
+    assert_eq!(segments_fetched(0, 2).await, 7);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -72,10 +72,18 @@ async fn issued_ticketbooks_are_committed_to_and_proven() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_signer_says_whether_it_signs() {
-    let network = DealtQuorum::start(2).await;
+    let mut network = DealtQuorum::start(2).await;
     let status = network.api(1).signer_status().await.unwrap().body;
     assert!(status.is_ecash_signer && status.has_signing_keys && !status.signer_disabled);
     assert_eq!((status.dkg_ecash_epoch_id, status.current_time.as_str()), (1, "2026-11-24T12:00:00Z"));
+
+    // It is listed under the next keys, but has no share of them.
+    network.stop_signer(1).await;
+    network.lead_ceremony(network.dealers.clone(), true).await;
+    network.start_signer(1).await;
+    network.announce().await;
+    let status = network.api(1).signer_status().await.unwrap().body;
+    assert_eq!((status.is_ecash_signer, status.has_signing_keys), (true, false));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

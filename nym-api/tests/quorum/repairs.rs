@@ -4,7 +4,7 @@ use nym_api::config::ShareBackup;
 use nym_api::{Service, instance};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::ecash::TicketRejection;
-use nym_ecash::{SecretKeyUser, TicketType, Wallet};
+use nym_ecash::{EcashDay, SecretKeyUser, TicketType, Wallet};
 use rand::rngs::OsRng;
 
 use crate::quorum::network::{DealtQuorum, GATEWAY, NOON, config, eventually, ticket};
@@ -149,4 +149,21 @@ async fn a_second_process_does_not_start_in_the_same_folder() {
     );
     let error = second.await.unwrap_err().to_string();
     assert!(error.contains("another nym-api is running in"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_date_of_a_clock_that_was_ahead_is_corrected_once_clock_and_chain_agree() {
+    let mut network = DealtQuorum::start(1).await;
+    let [tomorrow, wrong] = [1, 30].map(|days| network.today().plus_days(days).unwrap());
+    // So that the first process, whose clock is right, cannot correct it.
+    clean_at(&mut network, NOON - DAY).await;
+    network.signer(1).storage().vote_after(wrong).await.unwrap();
+    let is_noted = async |network: &DealtQuorum, day: EcashDay| {
+        let query = sqlx::query_scalar::<_, String>("SELECT votes_after FROM own_memory");
+        query.fetch_one(&mut network.open_database(1).await).await.unwrap() == day.to_string()
+    };
+    clean_at(&mut network, NOON - DAY).await;
+    assert!(is_noted(&network, wrong).await, "the chain may be behind as well");
+    clean_at(&mut network, NOON).await;
+    eventually("the correction", async || is_noted(&network, tomorrow).await).await;
 }

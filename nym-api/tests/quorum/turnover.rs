@@ -1,6 +1,7 @@
 //! Signers come and go; what they signed and accepted stays known (`docs/protocol/signer-memory.md`).
 
-use std::sync::atomic::Ordering;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use axum::routing::post;
@@ -8,7 +9,7 @@ use axum::{Json, Router};
 use ed25519_dalek::SigningKey;
 use nym_api::Handle;
 use nym_api_requests::ecash::{BlindSignRequestBody, TicketRejection};
-use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion};
+use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion, TicketsQuestion};
 use nym_api_requests::{Consumed, ErrorCode, SignedMessage};
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType, Wallet, WithdrawalRequest};
 use rand::rngs::OsRng;
@@ -16,7 +17,7 @@ use tempfile::TempDir;
 
 use crate::quorum::chain::Dealer;
 use crate::quorum::generations::tarpit;
-use crate::quorum::network::{DealtQuorum, NOON, Purchase, config, eventually, serve, ticket};
+use crate::quorum::network::{DealtQuorum, NOON, Purchase, config, eventually, serve, settled, ticket};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 
@@ -352,4 +353,62 @@ async fn strangers_and_old_questions_get_no_list() {
     }
     let page = api.deposit_memory(&question(&own, NOON)).await.unwrap();
     assert_eq!(DepositPage::read_verified(&page, &own.verifying_key()).unwrap().epoch_id, 1);
+}
+
+/// Restarts the first signer, so that it does nothing for an hour unless it is asked.
+async fn poll_hourly(network: &mut DealtQuorum) {
+    network.stop_signer(1).await;
+    let hour = Duration::from_secs(3600);
+    network.start_signer_with(1, |config| config.ecash_signer.debug.quorum_polling_rate = hour).await;
+    network.signer(1).keys().refresh().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_question_of_an_unknown_identity_is_checked_against_the_chain() {
+    let mut network = DealtQuorum::start(1).await;
+    poll_hourly(&mut network).await;
+    let key = SigningKey::generate(&mut OsRng);
+    let identity = bs58::encode(key.verifying_key()).into_string();
+    let successor = Dealer { identity: identity.clone(), ..network.newcomer() };
+    network.lead_ceremony(vec![successor], true).await;
+    let question = SignedMessage::sign(TicketsQuestion::new(identity, vec![[1; 48]], NOON), &key);
+    let answer = settled(async || network.api(1).tickets_memory(&question).await).await;
+    assert_eq!(answer.body.question, question.signature);
+}
+
+/// A former signer that has not seen the new keys may still sign for a deposit that it lists as unused.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_list_that_is_not_final_is_not_taken_over_and_is_fetched_again_only_for_a_buyer() {
+    let mut network = DealtQuorum::start(1).await;
+    let purchase = network.request(&SecretKeyUser::random(&mut OsRng), TYPE).await;
+    let identity = nym_api::identity::load_or_create(&config(&network.folders[0], 1).base.storage_paths).unwrap();
+    let (questions, is_final) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
+    let (counter, has_seen_keys) = (questions.clone(), is_final.clone());
+    let answer = async move |Json(question): Json<SignedMessage<DepositsQuestion>>| {
+        counter.fetch_add(1, Ordering::SeqCst);
+        let DepositsQuestion { epoch_id, in_service, time, page, .. } = question.body;
+        let (in_service, deposit) = match has_seen_keys.load(Ordering::SeqCst) {
+            true => (in_service, DepositMemory::Used),
+            false => (epoch_id, DepositMemory::Unused),
+        };
+        let deposits = vec![deposit; DEPOSITS_PER_PAGE as usize];
+        DepositPage { epoch_id, in_service, time, number: page, deposits }.sign(&identity)
+    };
+    let router = Router::new().route("/v1/ecash/memory/deposits", post(answer));
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    network.stop_signer(1).await;
+    network.dealers[0].api = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
+    tokio::spawn(async move { axum::serve(listener, router).await });
+    network.announce().await;
+    change(&mut network, 1, [1], Former::Go).await;
+    poll_hourly(&mut network).await;
+
+    assert_eq!(refusals(&network, &purchase).await, [UNKNOWN]);
+    let asked = questions.load(Ordering::SeqCst);
+    assert_eq!(network.gather().await, 1);
+    assert_eq!(questions.load(Ordering::SeqCst), asked);
+
+    is_final.store(true, Ordering::SeqCst);
+    let refused = network.api(1).blind_sign(&purchase.body).await.unwrap_err();
+    assert!(refused.server().unwrap().message.contains("counts as used"), "{refused}");
 }

@@ -302,3 +302,43 @@ fn what_passed_under_older_code_has_a_week_from_the_first_migration() {
     }
     assert_eq!(quorum.run(id), Err(GovernanceError::TooLate { until: migrated + 7 * DAY }));
 }
+
+#[test]
+fn a_voting_period_in_blocks_counts_five_seconds_for_each() {
+    let mut quorum = VotingGroup::governing();
+    let config = Config { max_voting_period: Duration::Height(100), ..quorum.raw("config") };
+    quorum.app.contract_storage_mut(&quorum.multisig).set(b"config", &to_json_binary(&config).unwrap());
+    let start = quorum.app.block_info();
+    let id = quorum.proposed_by_contract("pay_for_tickets");
+    [0, 1].into_iter().for_each(|signer| quorum.second(signer, id));
+    quorum.wait(8 * DAY);
+    quorum.app.update_block(|block| block.height = start.height + 8 * DAY / 5);
+    assert_eq!(quorum.run(id), Err(GovernanceError::TooLate { until: start.time.seconds() + 500 + 7 * DAY }));
+}
+
+#[test]
+fn a_proposal_has_at_most_8192_bytes_of_messages() {
+    let mut quorum = VotingGroup::governing();
+    // The address is the only text that JSON holds byte for byte.
+    let messages = |length: usize| vec![call(&Addr::unchecked("a".repeat(length)), &Empty {})];
+    let longest = 8192 - to_json_binary(&messages(0)).unwrap().len();
+    assert_eq!(quorum.submit(0, messages(longest + 1)), Err(GovernanceError::Size));
+    quorum.submit(0, messages(longest)).unwrap();
+}
+
+#[test]
+fn only_a_vote_publishes_one_to_eight_different_http_endpoints() {
+    let mut quorum = VotingGroup::governing();
+    let publish = |urls: &[String]| AnyExecuteMsg::SetRpcEndpoints { urls: urls.to_vec() };
+    let url = |length: usize| format!("{:a<length$}", "https://");
+    let urls: Vec<_> = (193..=200).map(url).collect();
+    assert_eq!(quorum.send(&quorum.signers[0].clone(), &publish(&urls)), Err(GovernanceError::NeedsVote));
+    let nine = (10..19).map(url).collect();
+    for refused in [vec![], nine, vec![url(201)], vec![url(10), url(10)], vec!["ftp://a".into()]] {
+        assert_eq!(quorum.send(&quorum.multisig.clone(), &publish(&refused)), Err(GovernanceError::Endpoints));
+    }
+    let id = quorum.pass(call(&quorum.multisig, &publish(&urls)));
+    quorum.wait(3 * DAY);
+    quorum.run(id).unwrap();
+    assert_eq!(quorum.raw::<Vec<String>>("rpc_endpoints"), urls);
+}

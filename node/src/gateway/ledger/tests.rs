@@ -288,6 +288,33 @@ fn the_limits_of_signers_are_respected_before_a_fee_is_spent() {
 }
 
 #[test]
+fn upstreams_signers_are_not_asked_to_redeem_tickets_that_they_remove_today() {
+    let mut ledger = ledger(1, "abc");
+    for (today, expected) in [(7, vec![serial(0)]), (8, vec![])] {
+        ledger.advance_to(day(today));
+        assert_eq!(ledger.due_for_redemption(i64::from(today) * DAY), expected);
+    }
+}
+
+#[test]
+fn a_ticket_the_totals_and_a_batch_are_each_written_when_nothing_else_changes() {
+    let mut ledger = ledger(1, "abc");
+    let write = |ledger: &mut Ledger| {
+        let changes = ledger.begin_write()?;
+        let written = (changes.tickets.len(), changes.is_batch_changed);
+        ledger.end_write(changes, true);
+        Some(written)
+    };
+    write(&mut ledger).unwrap();
+    ledger.touch(serial(0));
+    assert_eq!(write(&mut ledger), Some((1, false)));
+    ledger.note_payout_time(5);
+    assert_eq!(write(&mut ledger), Some((0, false)));
+    ledger.touch_batches();
+    assert_eq!([write(&mut ledger), write(&mut ledger)], [Some((0, true)), None]);
+}
+
+#[test]
 fn changes_outlast_a_failed_write_and_payments_leave_memory_once_stored() {
     let mut ledger = ledger(2, "abc");
     ledger.give_back(serial(1), true);

@@ -461,3 +461,17 @@ fn objection(verdict: TicketVerdict) -> Option<String> {
         TicketVerdict::Never(reason) => Some(reason.to_string()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_objection_names_the_proposal_that_claims_a_ticket() {
+        let verdicts = [TicketVerdict::Payable, TicketVerdict::Claimed(17), TicketVerdict::Unknown];
+        assert_eq!(
+            Obstacle::NoVoters(verdicts.into_iter().find_map(objection).into_iter().collect()).to_string(),
+            "too few signers can vote for the tickets that are due; a ticket is claimed by proposal 17"
+        );
+    }
+}

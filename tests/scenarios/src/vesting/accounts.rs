@@ -120,6 +120,7 @@ pub(super) fn refusals_of_the_admin<E: Engine>(engine: &mut E) {
         (create(&other, None, None, 0, 10), vec![nym(1000)], "a period of 0 seconds"),
         (create(&other, None, None, u64::MAX, 10), vec![nym(1000)], "by the year 2554"),
         (create(&other, None, Some(u64::MAX), 1, 1), vec![nym(1000)], "by the year 2554"),
+        (create(&other, None, Some(u64::MAX / 1_000_000_000), 1, 1), vec![nym(1000)], "by the year 2554"),
         (usual.clone(), vec![nym(9)], "cannot be divided into 10 periods"),
         (usual.clone(), vec![], "No funds sent"),
         (usual.clone(), vec![coin(1000, "unyx")], "Must send reserve token 'unym'"),
