@@ -210,7 +210,10 @@ pub(super) fn becoming_the_owners_own<E: Engine>(engine: &mut E) {
     vesting.mixnet.refuses(&owner, &migrate, &[], "of the stake are still vesting");
     assert_eq!(vesting.standing(&owner)[2], 700);
     vesting.mixnet.engine.advance_time(2 * HOUR);
-    vesting.mixnet.takes(&owner, &migrate, &[]);
+    let events = vesting.mixnet.takes(&owner, &migrate, &[]).events;
+    let migration = events.iter().find(|event| event.ty == "wasm-v2_vested_stake_migration");
+    let proxy = migration.and_then(|event| event.attributes.iter().find(|attribute| attribute.key == "proxy"));
+    assert_eq!(proxy.map(|attribute| attribute.value.as_str()), Some(vesting.contract.as_str()), "{events:?}");
     assert_eq!(vesting.standing(&owner)[2..], [0, 700]);
     assert_eq!(delegation(&mut vesting, &owner, node_id), None);
     vesting.mixnet.takes(&owner, &MixnetMsg::Undelegate { node_id }, &[]);
