@@ -100,7 +100,9 @@ fn run(schedule: &Schedule, worker: Option<usize>) -> (String, Option<String>) {
     let mut command = child("quorum::one_schedule");
     command.env("NYM_SCHEDULE", serde_json::to_string(schedule).unwrap());
     let output = command.envs(worker.map(|index| ("NYM_WORKER", index.to_string()))).output().unwrap();
-    let events = String::from_utf8(output.stdout).unwrap();
+    // On a slow machine the test harness adds a line of its own.
+    let notice = "test quorum::one_schedule has been running for over 60 seconds\n";
+    let events = String::from_utf8(output.stdout).unwrap().replace(notice, "");
     let promise = events.split("\nfailed ").nth(1).and_then(|failure| failure.split([':', '\n']).nth(1));
     let failure = (!output.status.success())
         .then(|| promise.map_or_else(|| output.status.to_string(), |promise| promise.trim().to_owned()));
