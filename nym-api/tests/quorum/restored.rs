@@ -76,11 +76,14 @@ async fn forgets(lose: impl FnOnce(&Path, &Path)) {
     // Nothing else suffers.
     network.buy(&user, TYPE).await;
 
-    // When nothing that it may have signed can be used any more, the others tell it what is used.
-    let later = NOON + 8 * 86_400 + 60;
-    network.clock.set(later);
-    network.chain.pass(later - NOON).await;
+    // Only when nothing that it may have signed can be used any more, the others tell it what is used.
+    let later = NOON + 8 * 86_400;
     let today = EcashDay::containing(later).unwrap();
+    network.clock.set(later - 60);
+    network.chain.pass(later - 60 - NOON).await;
+    assert_eq!(refusal(&network, 1, &another(&unused, today)).await, unknown);
+    network.clock.set(later + 60);
+    network.chain.pass(120).await;
     let taken = (Some(ErrorCode::DepositTaken), Some(Consumed::Yes));
     assert_eq!(refusal(&network, 1, &another(&purchase, today)).await, taken);
     network.api(1).blind_sign(&another(&unused, today)).await.unwrap();
