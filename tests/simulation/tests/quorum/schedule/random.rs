@@ -53,6 +53,12 @@ impl Schedule {
                 let [buyer, provider] = cheats(rng);
                 steps.extend([(0, buyer), (0, provider), (40, *loss), (30, buyer), (0, provider)]);
                 steps.extend([(200, Action::Spend { gateway: 0 })]);
+                if let (4, Action::ChangeMembers { leaver: Some(dead), .. }) = (members, *loss) {
+                    // With a second former signer away, the newcomer has to report that it refuses tickets.
+                    let target = Target::Signer((dead + 1) % members);
+                    let outage = Action::Fault { target, fault: Fault::Kill, seconds: 150 };
+                    steps.extend([(0, outage), (160, Action::Spend { gateway: 0 })]);
+                }
             }
             for _ in 0..if kinds == 0 { 1 } else { rng.gen_range(10..=16) } {
                 let pause = *PAUSES.choose(rng).unwrap();
