@@ -72,3 +72,38 @@ impl<'a> Message<'a> {
         Some(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Layers of 120 arrays, each in the text of an object whose key makes `serde_json` parse that text.
+    fn nested(key: &str, layers: usize) -> String {
+        (0..layers).fold("0".to_owned(), |inner, _| {
+            let escaped = inner.replace('\\', r"\u005c").replace('"', r"\u0022");
+            format!(r#"{{"{key}":"{}{escaped}{}"}}"#, "[".repeat(120), "]".repeat(120))
+        })
+    }
+
+    fn request(note: &str) -> Value {
+        let contracts = Contracts {
+            denom: "unym".into(),
+            mixnet: "mixnet".into(),
+            vesting: String::new(),
+            ecash: String::new(),
+            fee_collector: String::new(),
+            distribution: String::new(),
+        };
+        let message = format!(r#"{{"delegate":{{"node_id":1,"note":{note}}}}}"#).into_bytes();
+        Message::new(&[], Some(&Call { sender: "user".into(), contract: "mixnet".into(), message }), &contracts).request
+    }
+
+    /// The contract ignores unknown fields, so anybody can put such a note into a block.
+    #[test]
+    fn nested_text_in_a_message_does_not_overflow_the_stack() {
+        assert_eq!(request("0")["delegate"]["node_id"], 1);
+        for key in ["$serde_json::private::RawValue", r"\u0024serde_json::private::RawValue"] {
+            assert!(request(&nested(key, 200)).is_null(), "{key}");
+        }
+    }
+}
