@@ -1,9 +1,9 @@
-// Compares the Rust sources with two committed lists: `growth.mjs check`, or `growth.mjs record` to rewrite them.
-// Both come from the source text, without compiling. They therefore miss what macros generate, and name `pub` items of private modules.
+// Compares the direct uses of clocks and sockets with a committed list: `growth.mjs check`, or `growth.mjs record` to rewrite it.
+// It reads the source text, and therefore misses what macros generate.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
-/** Crates that promise nothing, tests, and the browser's client, which has no sockets. */
+/** `nym-io` itself, tests, and the browser's client, which has no sockets. */
 const IGNORED = /^(program\/io|tests|client\/typescript)\/|\/(tests|benches|examples|fuzz)\/|\/(tests|build)\.rs$/;
 
 /**
@@ -19,8 +19,6 @@ const DIRECT = [
   ["environment", /\benv::vars(_os)?\(/g],
 ];
 
-const ITEM = /^\s*pub (?:(?:const|async|unsafe|extern "C") )*(fn|struct|enum|trait|type|const|static|mod) (\w+)|^\s*pub use ([^;]+);/gm;
-
 /** @type {(source: string) => string} */
 const withoutTests = (source) => source.split(/^#\[cfg\(test\)\]\nmod \w+ \{/m)[0].replace(/^\s*\/\/.*/gm, "");
 
@@ -33,39 +31,16 @@ export function directUses(source) {
   });
 }
 
-/** @type {(source: string) => string[]} */
-export function publicItems(source) {
-  const items = [...withoutTests(source).matchAll(ITEM)];
-  return items.map(([, kind, name, path]) => (path ? `use ${path.replace(/\s+/g, " ")}` : `${kind} ${name}`)).sort();
-}
-
 if (process.argv[1] === import.meta.filename) {
+  const path = "tests/lint/direct-io.txt";
   const listed = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard", "*.rs"], { encoding: "utf8" });
   const files = listed.split("\n").filter((file) => existsSync(file) && !IGNORED.test(file)).sort();
-  const sources = files.map((file) => ({ file, source: readFileSync(file, "utf8") }));
-  const lists = [
-    {
-      path: "tests/lint/direct-io.txt",
-      advice: "take clocks, sockets and HTTP from nym_io",
-      lines: sources.flatMap(({ file, source }) => directUses(source).map(([kind, count]) => `${file} ${kind} ${count}`)),
-    },
-    {
-      path: "tests/lint/public-items.txt",
-      advice: "keep new items private if you can, because a released item stays for ever",
-      lines: sources.flatMap(({ file, source }) => {
-        const items = publicItems(source);
-        return items.length ? [file, ...items.map((item) => `  ${item}`)] : [];
-      }),
-    },
-  ];
-  for (const { path, advice, lines } of lists) {
-    const text = `${lines.join("\n")}\n`;
-    if (process.argv[2] === "record") {
-      writeFileSync(path, text);
-    } else if (text !== readFileSync(path, "utf8")) {
-      execFileSync("sh", ["-c", 'diff -U0 -F "^[a-z]" "$0" - >&2 || true', path], { input: text, stdio: ["pipe", "inherit", "inherit"] });
-      console.error(`error: the sources differ from ${path}: ${advice}. Otherwise run scripts/lint --record`);
-      process.exitCode = 1;
-    }
+  const text = files.flatMap((file) => directUses(readFileSync(file, "utf8")).map(([kind, count]) => `${file} ${kind} ${count}\n`)).join("");
+  if (process.argv[2] === "record") {
+    writeFileSync(path, text);
+  } else if (text !== readFileSync(path, "utf8")) {
+    execFileSync("sh", ["-c", 'diff -U0 "$0" - >&2 || true', path], { input: text, stdio: ["pipe", "inherit", "inherit"] });
+    console.error(`error: the sources differ from ${path}: take clocks, sockets and HTTP from nym_io, or run scripts/lint --record`);
+    process.exitCode = 1;
   }
 }

@@ -1,8 +1,8 @@
-// The choice of stages for a change, and the lists of public items and direct I/O.
+// The choice of stages for a change, and the list of direct I/O.
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { select } from "./changed.mjs";
-import { directUses, publicItems } from "./growth.mjs";
+import { directUses } from "./growth.mjs";
 
 const packages = [
   { name: "nym-node", folder: "node" },
@@ -32,9 +32,4 @@ test("only the system's clocks and sockets count, and not in tests", () => {
 test("our own wall clock is no direct use", () => {
   deepEqual(directUses("nym_io::clock::now_utc(); clock::now_utc(); now_utc();"), []);
   deepEqual(directUses("time::OffsetDateTime::now_utc(); UtcDateTime::now(); SystemTime::now();"), [["wall-clock", 3]]);
-});
-
-test("items count if they are public", () => {
-  const source = "pub const fn a() {}\npub(crate) fn b() {}\n    pub const C: u8 = 0;\n/// pub fn d()\npub use e::{\n    F, G};";
-  deepEqual(publicItems(source), ["const C", "fn a", "use e::{ F, G}"]);
 });
