@@ -21,7 +21,7 @@ const STAGES = [
   ["interfaces", /^(tests\/compat|schema)\/|^scripts\/compat$/],
   ["book", /\.md$|^(docs|schema|deploy\/(book|config|prometheus))\/|^scripts\/book$/],
   ["witnesses", /^(client\/typescript|explorer|schema)\/|^scripts\/(mixnet-client|wg-quick|typescript|explorer)$/],
-  ["vpn-daemon", /^vpn\/|^scripts\/vpn-daemon$/],
+  ["vpn-daemon", /^client\/vpn\/|^scripts\/vpn-daemon$/],
   ["deployment", /^(deploy|tests\/nginx)\/|^scripts\/package$/],
 ];
 

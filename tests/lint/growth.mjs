@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /** `nym-io` itself, tests, and the browser's client, which has no sockets. */
-const IGNORED = /^(program\/io|tests|client\/typescript)\/|\/(tests|benches|examples|fuzz)\/|\/(tests|build)\.rs$/;
+const IGNORED = /^(base\/io|tests|client\/typescript)\/|\/(tests|benches|examples|fuzz)\/|\/(tests|build)\.rs$/;
 
 /**
  * What `nym_io` replaces. Names that are imported count where they are used.

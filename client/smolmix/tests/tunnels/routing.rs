@@ -1,4 +1,4 @@
-//! What a router changes in packets. `vpn/client/tests/daemon` has the kernel judge the results.
+//! What a router changes in packets. `client/vpn/tests/daemon` has the kernel judge the results.
 
 use std::net::IpAddr;
 

@@ -1,7 +1,7 @@
-//! The VPN with tickets that a quorum sells. Faults at exact places need no chain: `vpn/client/tests`.
+//! The VPN with tickets that a quorum sells. Faults at exact places need no chain: `client/vpn/tests`.
 
 mod outages;
-#[path = "../../../../vpn/client/tests/vpnc/person.rs"]
+#[path = "../../../../client/vpn/tests/vpnc/person.rs"]
 mod person;
 mod relay;
 mod restored;

@@ -92,7 +92,7 @@ mod tests {
     use crate::sphinx::lioness::{Keyed, decrypt, encrypt};
 
     fn vectors() -> serde_json::Value {
-        serde_json::from_str(include_str!("../../../docs/protocol/vectors/sphinx.json")).expect("JSON")
+        serde_json::from_str(include_str!("../../../../docs/protocol/vectors/sphinx.json")).expect("JSON")
     }
 
     fn bytes(value: &serde_json::Value) -> Vec<u8> {

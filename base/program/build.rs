@@ -15,7 +15,7 @@ fn main() {
 
 fn checked_out() -> Option<String> {
     // A vendored copy must not report the commit of the repository around it.
-    git(&["rev-parse", "--show-prefix"]).filter(|prefix| prefix == "program/")?;
+    git(&["rev-parse", "--show-prefix"]).filter(|prefix| prefix == "base/program/")?;
     for name in ["HEAD", "logs/HEAD"] {
         // Cargo takes a missing file for a changed one.
         if let Some(file) = git(&["rev-parse", "--git-path", name]).filter(|file| Path::new(file).exists()) {

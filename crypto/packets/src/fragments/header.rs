@@ -136,7 +136,7 @@ mod tests {
     #[test]
     fn headers_are_written_and_read_as_the_vectors_say() {
         let vectors: serde_json::Value =
-            serde_json::from_str(include_str!("../../../docs/protocol/vectors/messages.json")).expect("JSON");
+            serde_json::from_str(include_str!("../../../../docs/protocol/vectors/messages.json")).expect("JSON");
         let header =
             |set, index, total, link| FragmentHeader { id: FragmentId { set: SetId(set), index }, total, link };
         let cases = [

@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 
 /// A file of `docs/protocol/vectors`.
 pub fn vectors(name: &str) -> Value {
-    let path = format!("{}/../docs/protocol/vectors/{name}.json", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../docs/protocol/vectors/{name}.json", env!("CARGO_MANIFEST_DIR"));
     serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap()
 }
 

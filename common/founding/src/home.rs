@@ -74,10 +74,10 @@ impl Home {
         let peers = founding.operators().filter_map(|operator| Some(operator.validator.as_ref()?.peer.as_str()));
         let peers: Vec<_> = peers.filter(|peer| !peer.starts_with(&own_id)).collect();
 
-        let mut config = self.settings("config/config.toml", include_str!("../../deploy/config/nyxd-config.toml"))?;
+        let mut config = self.settings("config/config.toml", include_str!("../../../deploy/config/nyxd-config.toml"))?;
         config["p2p"]["persistent_peers"] = value(peers.join(","));
         config["consensus"]["timeout_commit"] = value(String::from(founding.plan.chain.block_time));
-        let mut app = self.settings("config/app.toml", include_str!("../../deploy/config/nyxd-app.toml"))?;
+        let mut app = self.settings("config/app.toml", include_str!("../../../deploy/config/nyxd-app.toml"))?;
         if let Some(name) = self.validator(founding)? {
             config["moniker"] = value(name);
         } else {
@@ -190,7 +190,7 @@ mod tests {
     fn the_recommended_settings_leave_the_operators_own() {
         let own = "priv_validator_laddr = 'tcp://10.0.0.1:26659'\n[rpc]\nmax_body_bytes = 1\n[p2p]\nseeds = 'a@b:1'\n";
         let mut present: DocumentMut = own.parse().unwrap();
-        let recommended: DocumentMut = include_str!("../../deploy/config/nyxd-config.toml").parse().unwrap();
+        let recommended: DocumentMut = include_str!("../../../deploy/config/nyxd-config.toml").parse().unwrap();
         merge(&mut present, &recommended);
         assert_eq!(present["priv_validator_laddr"].as_str(), Some("tcp://10.0.0.1:26659"));
         assert_eq!(present["p2p"]["seeds"].as_str(), Some("a@b:1"));

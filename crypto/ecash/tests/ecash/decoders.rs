@@ -2,7 +2,7 @@
 //!
 //! `cargo test -p nym-ecash` feeds a few thousand inputs to each. The long run is
 //! `NYM_FUZZ_INPUTS=10000000 cargo test --release -p nym-ecash decoders -- --nocapture`; the same decoders are targets
-//! of `ecash/fuzz` for a coverage-guided run.
+//! of `crypto/ecash/fuzz` for a coverage-guided run.
 
 use nym_curve::testing::survive_mutations;
 use nym_ecash::decoders::DECODERS;
