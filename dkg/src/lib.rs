@@ -73,7 +73,6 @@ mod dealing;
 #[doc(hidden)]
 pub mod decoders;
 mod decryption;
-mod deprecated;
 mod encoding;
 mod equations;
 mod error;
@@ -98,8 +97,6 @@ pub use coefficients::PublicCoefficients;
 pub use combination::{Contribution, CopiedDealing, Decrypted, Keys, PublicKeys};
 pub use dealing::{Dealing, MAX_DEALING_BYTES};
 pub use decryption::{SearchProgress, keep_searching};
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use deprecated::{RecoveredVerificationKeys, combine_coefficients, combine_shares};
 pub use error::{DealingPart, DkgError, KeyComponent};
 pub use index::NodeIndex;
 pub use keys::{DecryptionKey, KeyPair, PublicKey, PublicKeyWithProof};

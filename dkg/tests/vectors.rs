@@ -191,32 +191,6 @@ fn verify_from_bytes(stored: &Ceremony) {
     assert_eq!(recovered(&ceremony, &stored.dealers), stored.recovered);
 }
 
-#[test]
-#[allow(deprecated, reason = "this tests the deprecated API")]
-fn the_deprecated_functions_combine_the_same_keys() {
-    use nym_curve::{G2Affine, Scalar};
-    use nym_dkg::{RecoveredVerificationKeys, combine_shares};
-
-    let stored: Ceremony = serde_json::from_slice(&std::fs::read(path("ceremony.json")).unwrap()).unwrap();
-    let ceremony = begin(Session::FORMAT_1, stored.threshold, &stored.receivers);
-    let (threshold, receivers) = (ceremony.threshold(), ceremony.receivers());
-    let dealers = [&stored.dealers[0], &stored.dealers[1]];
-    let dealings = dealers.map(|dealer| (node(dealer.node), Dealing::from_bytes(&dealer.dealing.0).unwrap()));
-    let coefficients = dealings.each_ref().map(|(dealer, dealing)| (*dealer, dealing.coefficients()));
-    let mut keys = RecoveredVerificationKeys::recover(threshold, &coefficients, receivers).unwrap();
-    assert_eq!(keys.to_bytes(), stored.recovered.0);
-    assert_eq!(RecoveredVerificationKeys::from_bytes(&stored.recovered.0).unwrap(), keys);
-    keys.check(threshold, receivers).unwrap();
-    keys.partials[2] = keys.master;
-    assert_eq!(keys.check(threshold, receivers), Err(DkgError::ShapeMismatch { node: node(7) }));
-
-    let mut shares = dealers.map(|dealer| (node(dealer.node), Scalar::from_slice(&dealer.shares[0].0).unwrap().into()));
-    assert_eq!(G2Affine::generator() * *combine_shares(threshold, &shares).unwrap(), keys.partials[0].into());
-    assert_eq!(combine_shares(threshold, &shares[..1]).err(), Some(DkgError::NotEnoughDealers { threshold, got: 1 }));
-    shares[1].0 = node(2);
-    assert_eq!(combine_shares(threshold, &shares).err(), Some(DkgError::DuplicateNode(node(2))));
-}
-
 fn released(name: &str) -> String {
     std::fs::read_to_string(format!("tests/released/{name}")).unwrap()
 }

@@ -29,7 +29,6 @@ mod chain;
 mod contracts;
 mod custodian;
 mod deploy;
-mod deprecated;
 mod error;
 mod floors;
 mod funds;
@@ -53,8 +52,6 @@ mod user;
 mod words;
 
 pub use accounts::{Account, Accounts};
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use deprecated::{NodePerformance, Performance};
 pub use error::LocalnetError;
 pub use monitors::NodeLoss;
 pub use network::Localnet;

@@ -10,9 +10,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use nym_io::net::TcpListener;
 use nym_io::runtime::is_simulated;
-use nym_topology::Topology;
-use nym_topology::internals::StakedTopology;
-use nyxd_client::AccountId;
+use nym_topology::{StakedTopology, Topology};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -64,19 +62,6 @@ impl Node {
     /// [`NodeError::Topology`] if nobody tells which packet key to make.
     pub fn start(config: Config, keys: NodeKeys) -> BoxFuture<'static, Result<Self, NodeError>> {
         Self::start_with(config, keys, GatewayOptions::default())
-    }
-
-    /// Starts a node whose ticket payouts go to `payee`. The account in [`Config::tickets`] then only pays the fees.
-    ///
-    /// # Errors
-    /// As [`Self::start`].
-    #[deprecated(note = "use `start_with`, and set `GatewayOptions::payee`")]
-    pub fn start_with_payee(
-        config: Config,
-        keys: NodeKeys,
-        payee: Option<AccountId>,
-    ) -> BoxFuture<'static, Result<Self, NodeError>> {
-        Self::start_with(config, keys, GatewayOptions { payee, ..GatewayOptions::default() })
     }
 
     /// Starts a node with further settings for its gateway.

@@ -36,12 +36,7 @@ pub use controller::{Clock, Controller, Pass, Settings};
 pub use doctor::{Check, CheckResult, Checkup, check_up};
 pub use driver::Pace;
 pub use error::CeremonyError;
-#[doc(hidden)]
-#[doc(hidden)]
-pub use nym_dkg::PublicKeys;
 pub use reader::Reader;
 pub use record::{Ballot, Outcome, Record, Verdict};
 pub use status::{SignerStatus, Status};
 pub use store::{ChainIdentity, Store};
-
-pub use crate::deprecated::work;

@@ -7,8 +7,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_input::is_private;
 use nym_network::{Network, TrustAnchor};
-use nym_topology::is_private;
 use nyxd_client::internals::{Watcher, single_clients, with_witnesses};
 use nyxd_client::{
     AccountId, AccountKey, ClientError, Confirmed, Ledger, LightClient, Proven, QueryClient, SigningClient,

@@ -18,10 +18,7 @@ pub(crate) use roles::Roles;
 
 use self::tasks::Tasks;
 use crate::Clock;
-use crate::config::{Config, ConfigError, HistorySettings, Options};
-#[doc(hidden)]
-#[allow(deprecated, reason = "its old path")]
-pub use crate::deprecated::connect;
+use crate::config::{Config, ConfigError, Options};
 use crate::dkg::CeremonyError;
 use crate::identity::IdentityError;
 use crate::keys::{Generations, KeyError, KeyFollower};
@@ -102,20 +99,6 @@ impl Service {
     pub fn start(config: Config, network: &Network) -> BoxFuture<'_, Result<Handle, ServiceError>> {
         Box::pin(async move {
             let options = Options::load(&config)?;
-            Self::start_with(config, options, network).await
-        })
-    }
-
-    /// The same with other settings of the history than the stored ones.
-    #[doc(hidden)]
-    #[deprecated(note = "use `start_with`")]
-    pub fn start_with_history(
-        config: Config,
-        history: HistorySettings,
-        network: &Network,
-    ) -> BoxFuture<'_, Result<Handle, ServiceError>> {
-        Box::pin(async move {
-            let options = Options { history, ..Options::load(&config)? };
             Self::start_with(config, options, network).await
         })
     }

@@ -16,8 +16,6 @@ use serde::Serialize;
 use zeroize::Zeroizing;
 
 use crate::CliError;
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use crate::deprecated::{read_public_key, write_public_key};
 
 /// The documents that a node's key may sign (`docs/protocol/mixnet-contract.md §7`). The key also authenticates the node
 /// to others, so it must not sign whatever somebody hands it.

@@ -31,7 +31,6 @@ mod args;
 pub mod block;
 mod bulk;
 pub mod cosmwasm;
-mod deprecated;
 pub mod ecash;
 mod error;
 mod help;
@@ -57,8 +56,6 @@ pub mod vesting;
 pub use amount::Amount;
 pub use args::{Cli, run, run_with};
 pub use error::CliError;
-#[doc(hidden)]
-pub use nym_program::Exit as ExitCode;
 pub use nym_program::{Exit, Format};
 pub use output::{Done, Receipt};
 pub use secrets::SecretSource;

@@ -153,33 +153,6 @@ fn released_key_files_keep_their_identity() {
 }
 
 #[test]
-#[allow(deprecated, reason = "this tests the deprecated API")]
-fn the_deprecated_library_functions_work() {
-    use clap::Parser;
-    use nym_cli::mixnet::operators::{Bonding, cost_params};
-
-    assert_eq!(nym_cli::Cli::parse_from(["nym-cli", "-o", "json", "generate-fig"]).format(), nym_cli::Format::Json);
-    assert_eq!(cost_params(101, 0, "unym").unwrap_err().exit_code(), nym_cli::ExitCode::Input);
-
-    let (file, key) = (tempfile::NamedTempFile::new().unwrap(), identity_key::from_seed([7; 32]));
-    assert_eq!(identity_key::read_public_key(file.path()).unwrap_err().exit_code(), nym_cli::ExitCode::Secret);
-    identity_key::write_public_key(file.path(), &key.verifying_key()).unwrap();
-    assert_eq!(identity_key::read_public_key(file.path()).unwrap(), key.verifying_key());
-
-    let bonding = Bonding {
-        host: "203.0.113.7".into(),
-        custom_http_port: None,
-        profit_margin_percent: 20,
-        interval_operating_cost: 40,
-        pledge: 100,
-    };
-    let owner = "n1qqqsyqcyq5rqwzqfpg9scrgwpugpzysn3jxcwu".parse().unwrap();
-    let payload = bonding.payload(&owner, 3, &identity_key::public_text(&key), "unym").unwrap();
-    let message = identity_key::sign_contract_message(&key, &payload).unwrap().message;
-    assert!(message.contains(r#""nonce":3"#) && message.contains("203.0.113.7"), "{message}");
-}
-
-#[test]
 fn the_manual_checks_tickets_with_a_network_and_a_client() {
     let mut quoted = include_str!("../../docs/clients.md").split('`');
     let line = quoted.find(|text| text.starts_with("nym-cli ") && text.contains("check-tickets")).unwrap();

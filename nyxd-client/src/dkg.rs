@@ -9,8 +9,6 @@ mod transactions;
 pub use nym_dkg_contract as contract;
 use nym_dkg_contract::msg::{ExecuteMsg, QueryMsg};
 
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use crate::deprecated::{DkgQueries, DkgTransactions};
 use crate::{Administered, Contract, QueryClient};
 
 /// The DKG contract, on any ledger.

@@ -10,8 +10,6 @@ pub use nym_ecash_contract as contract;
 use nym_ecash_contract::msg::{ExecuteMsg, QueryMsg};
 pub use transactions::deposit_id_of;
 
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use crate::deprecated::{EcashQueries, EcashTransactions};
 use crate::{Administered, Contract, QueryClient};
 
 /// The ecash contract, on any ledger.

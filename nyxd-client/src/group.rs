@@ -8,8 +8,6 @@ pub use nym_group_contract as contract;
 use nym_group_contract::msg::{ExecuteMsg, QueryMsg};
 
 use crate::contract::Sent;
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use crate::deprecated::{GroupQueries, GroupTransactions};
 use crate::paging::{CW_PAGE, cw_page, paged};
 use crate::{AccountId, Administered, ClientError, Contract, Ledger, QueryClient};
 

@@ -27,7 +27,6 @@ mod clock;
 mod config;
 mod confirmed;
 mod contract;
-mod deprecated;
 pub mod dkg;
 pub mod ecash;
 mod error;
@@ -58,8 +57,6 @@ pub use confirmed::Confirmed;
 pub use contract::{Administered, Contract};
 pub use cosmrs::crypto::PublicKey;
 pub use cosmrs::{AccountId, Any};
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use deprecated::Signer;
 pub use error::ClientError;
 pub use failure::{ChainFailure, Stage};
 pub use ledger::{Block, Execution, Ledger, Terms};

@@ -16,8 +16,6 @@ use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 pub use queries::ContractVersion;
 pub use rewarded_set::RewardedSet;
 
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use crate::deprecated::{MixnetQueries, MixnetTransactions};
 use crate::{Administered, Contract, QueryClient};
 
 /// The mixnet contract, on any ledger.

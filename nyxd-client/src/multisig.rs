@@ -16,8 +16,6 @@ use nym_multisig_contract::state::{
 };
 
 use crate::contract::{Sent, number};
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use crate::deprecated::{MultisigQueries, MultisigTransactions};
 use crate::paging::{CW_PAGE, cw_page, paged};
 use crate::{AccountId, ClientError, Contract, Execution, Ledger, QueryClient, Terms, Transaction};
 

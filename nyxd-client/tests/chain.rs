@@ -383,49 +383,6 @@ async fn a_node_that_is_silent_or_absent_is_named() {
     assert!(matches!(absent, ClientError::Rpc { .. }) && absent.to_string().contains(&url), "{absent}");
 }
 
-#[tokio::test]
-#[allow(deprecated, reason = "this tests the deprecated API")]
-async fn the_deprecated_clients_query_and_execute() {
-    use nyxd_client::{Signer, dkg, ecash, group, mixnet, multisig};
-
-    let chain = chain(Mining::OnDemand);
-    let signer = Signer::from_mnemonic(PUBLIC_MNEMONIC, 0, "n").unwrap();
-    let alice = SigningClient::new(client(&chain, 1).queries().clone(), signer);
-    let (code_id, _) = alice.upload(&contract_wasm("cw4_group"), "").await.unwrap();
-    let new = Instantiation { code_id, label: "group".into(), admin: None, funds: vec![] };
-    let (address, _) = alice.instantiate(&new, &json!({"admin": alice.address(), "members": []}), "").await.unwrap();
-    let add = |index, weight| group::contract::msg::ExecuteMsg::UpdateMembers {
-        add: vec![cw4::Member { addr: client(&chain, index).address().to_string(), weight }],
-        remove: vec![],
-    };
-    let group = group::GroupTransactions::new(alice.clone(), address.clone());
-    group.execute(&add(0, 1), "").await.unwrap();
-    let executions = [(add(1, 2), vec![]), (add(2, 4), vec![])];
-    group.client().execute_many(group.queries().contract(), &executions, "").await.unwrap();
-    assert_eq!(group.queries().total_weight().await.unwrap(), 7);
-    group.update_members(vec![], &[alice.address().clone()]).await.unwrap();
-    assert_eq!(group.queries().members().try_collect::<Vec<_>>().await.unwrap().len(), 2);
-
-    // The group contract rejects the messages of other contracts by name, which shows what each client sends.
-    let mixnet = mixnet::MixnetQueries::new(alice.queries().clone(), address.clone());
-    let ecash = ecash::EcashQueries::new(alice.queries().clone(), address.clone());
-    let multisig = multisig::MultisigTransactions::new(alice.clone(), address.clone());
-    let dkg = dkg::DkgTransactions::new(alice.clone(), address);
-    let advance = dkg::contract::msg::ExecuteMsg::AdvanceEpochState {};
-    let close = multisig::contract::msg::ExecuteMsg::Close { proposal_id: 1 };
-    for (error, message) in [
-        (mixnet.state().await.err(), "get_state"),
-        (ecash.deposit(1).await.err(), "get_deposit"),
-        (multisig.queries().vote(1, alice.address()).await.err(), "vote"),
-        (multisig.execute(&close, "").await.err(), "close"),
-        (dkg.execute(&advance, "").await.err(), "advance_epoch_state"),
-        (dkg.execute_many(vec![advance.clone()], "").await.err(), "advance_epoch_state"),
-    ] {
-        let error = error.unwrap().to_string();
-        assert!(error.contains(&format!("unknown variant `{message}`")), "{error}");
-    }
-}
-
 fn contract_wasm(name: &str) -> Vec<u8> {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("../target/contracts/{name}.wasm"));
     std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}; run scripts/contracts first", path.display()))

@@ -14,9 +14,6 @@ mod write;
 pub use search::{Found, search_blocks, search_txs};
 pub use write::BlockIndex;
 
-#[doc(hidden)]
-#[allow(deprecated, reason = "its path in an earlier release")]
-pub use crate::deprecated::write_events;
 use crate::store::Table;
 
 /// Attributes of transactions' events.

@@ -23,7 +23,6 @@ pub mod app_state;
 pub mod chain;
 pub mod clock;
 pub mod config;
-mod deprecated;
 pub mod error;
 mod fork;
 pub mod gas;

@@ -29,17 +29,10 @@ use cosmwasm_vm::VmError;
 use prost::Message;
 
 use self::keeper::Keeper;
-use self::service::msg::Msg;
+use self::service::msg::{self, Msg};
 use self::service::proto::{AccessConfig, AccessType, Params};
 use self::service::{amino, query};
 use self::vm::engine::Engine;
-// The paths that these modules had in an earlier release.
-#[doc(hidden)]
-pub use self::{
-    contract::{events, wire, wire_msg, wire_query},
-    service::{access, msg, proto, proto_query},
-    vm::{api, calls, engine, gas_register, querier, storage},
-};
 use crate::app::{Context, Genesis, Module};
 use crate::app_state::AppState;
 use crate::error::{ExecResult, SdkError};

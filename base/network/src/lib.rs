@@ -22,7 +22,6 @@
 mod anchor;
 mod chain;
 mod choice;
-mod deprecated;
 mod details;
 mod env_file;
 mod environment;
@@ -41,8 +40,6 @@ pub use chain::{
     TOTAL_SUPPLY, fee_for_gas,
 };
 pub use choice::{NetworkChoice, Overrides};
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use deprecated::{DEFAULT_DEPOSIT, MINIMUM_SERVED_TICKETBOOKS, TicketType};
 pub use details::{ApiUrl, NymContracts, NymNetworkDetails, ValidatorDetails};
 pub use env_file::{parse_variables, variable};
 pub use error::NetworkError;

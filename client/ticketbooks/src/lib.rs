@@ -29,7 +29,6 @@ mod acquisition;
 mod apis;
 pub mod collection;
 mod deposit;
-mod deprecated;
 mod encoded;
 mod error;
 mod exchange;
@@ -49,7 +48,6 @@ pub mod store;
 
 pub use acquisition::{Buyer, Deadlines, Recovered};
 pub use apis::{Apis, HttpApis};
-pub use deprecated::{network, quorum, services};
 pub use encoded::Encoded;
 pub use error::{Result, TicketbookError};
 pub use exchange::{ALL_TICKETS, Include, Tickets};

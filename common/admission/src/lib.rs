@@ -44,9 +44,3 @@ pub mod internals {
         if proxies.iter().any(|range| range.contains(address)) { Peer::Proxy } else { Peer::at(address) }
     }
 }
-
-/// The files that a process may open, by the text of Linux's `/proc/self/limits`; `None` if that names no limit.
-#[deprecated(note = "ask the system for `RLIMIT_NOFILE`")]
-pub fn most_files(limits: &str) -> Option<usize> {
-    limits.lines().find_map(|line| line.strip_prefix("Max open files"))?.split_whitespace().next()?.parse().ok()
-}

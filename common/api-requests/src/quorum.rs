@@ -175,12 +175,6 @@ impl KeyGeneration {
         &self.master
     }
 
-    /// The earlier name of [`Self::master`].
-    #[deprecated(note = "use `master`")]
-    pub fn master_key(&self) -> &Arc<PreparedKey> {
-        self.master()
-    }
-
     /// The signer at an index.
     pub fn signer(&self, index: u64) -> Option<&Signer> {
         self.signers.iter().find(|signer| signer.index == index)

@@ -6,6 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use nym_input::is_private;
 use nym_io::http::{BodyError, read_body, send};
 use nym_node_requests::{Announcement, Signed, SignedDescription, SignedHostInformation};
 use nyxd_client::innermost;
@@ -255,11 +256,6 @@ pub fn is_allowed(address: IpAddr, is_local: bool) -> bool {
         }
     };
     !is_nowhere && (is_local || !is_private(address))
-}
-
-/// Loopback, private networks, and those that VPNs and providers use inside.
-pub fn is_private(address: IpAddr) -> bool {
-    nym_input::is_private(address)
 }
 
 /// The process's, without addresses that nobody may have this service connect to.

@@ -50,7 +50,7 @@ mod topology;
 mod unsigned;
 
 pub use agents::Agents;
-pub use asking::{Asker, AskingError, Found, is_allowed, is_private};
+pub use asking::{Asker, AskingError, Found, is_allowed};
 pub use cache::{Cache, CachedFile};
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};

@@ -1,10 +1,11 @@
 //! Whom to ask.
 
+use nym_input::is_private;
 use nym_network::{NymNetworkDetails, TrustAnchor};
 use nyxd_client::{AccountId, parse_address};
 use url::{Host, Url};
 
-use crate::{TopologyError, is_private};
+use crate::TopologyError;
 
 /// Where the network's nodes are read.
 #[derive(Clone, Debug, Default)]

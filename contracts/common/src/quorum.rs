@@ -114,20 +114,6 @@ pub const fn is_alive(status: Status) -> bool {
     matches!(status, Status::Pending | Status::Open | Status::Passed)
 }
 
-/// Whether a proposal can still have, or is still to have, an effect.
-///
-/// # Errors
-/// When the multisig knows no such proposal.
-#[deprecated(since = "0.1.1", note = "use `proposal_status` and `is_alive`, which cost less gas")]
-pub fn is_proposal_alive(querier: QuerierWrapper, multisig: &Addr, proposal_id: ProposalId) -> StdResult<bool> {
-    #[derive(serde::Deserialize)]
-    struct Answer {
-        status: Status,
-    }
-    let answer: Answer = querier.query_wasm_smart(multisig, &cw3::Cw3QueryMsg::Proposal { proposal_id })?;
-    Ok(is_alive(answer.status))
-}
-
 /// Whether a proposal with this status waits for votes.
 #[must_use]
 pub const fn is_undecided(status: Status) -> bool {

@@ -135,20 +135,6 @@ fn the_proposers_ballot_weighs_nothing() {
 }
 
 #[test]
-#[allow(deprecated, reason = "it tests the deprecated function")]
-fn the_released_check_sees_a_proposal_expire() {
-    let mut quorum = VotingGroup::new(3, "0.67");
-    quorum.propose(&quorum.dkg.clone(), None).unwrap();
-    let is_alive = |quorum: &VotingGroup, id| {
-        nym_contracts_common::quorum::is_proposal_alive(quorum.app.wrap(), &quorum.multisig, id)
-    };
-    assert_eq!(is_alive(&quorum, 1), Ok(true));
-    is_alive(&quorum, 2).unwrap_err();
-    quorum.app.update_block(|block| block.time = block.time.plus_seconds(3600));
-    assert_eq!(is_alive(&quorum, 1), Ok(false));
-}
-
-#[test]
 fn two_thirds_let_two_of_three_suffice() {
     for (percentage, signers, needed) in
         [("0.666666666", 3, 2), ("0.67", 3, 3), ("0.67", 4, 3), ("0.67", 1, 1), ("0.67", 7, 5), ("0.67", 10, 7)]

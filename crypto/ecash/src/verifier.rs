@@ -7,16 +7,12 @@
 //! the payment is stored. Of payments that are made with one ticket at the same moment the database takes one, since it
 //! stores a payment only if it has no other with one of its tickets, in one transaction.
 
-mod deprecated;
-
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use rand_core::{CryptoRng, RngCore};
 use thiserror::Error;
 
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use self::deprecated::SpentTickets;
 use crate::payment::{CoinIndexProof, Identification, SerialNumber, identify, verify_batch};
 use crate::spending::CredentialSpendingData;
 use crate::{EcashDay, EcashError, PreparedKey, PublicKeyUser, TicketType};

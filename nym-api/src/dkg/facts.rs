@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nym_dkg::{Registration, Session};
-#[doc(hidden)]
-pub use nyxd_client::Block;
+use nyxd_client::Block;
 
 /// A picture of the contracts, as far as the phase of the key generation needs it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

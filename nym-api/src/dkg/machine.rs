@@ -10,9 +10,6 @@ use super::facts::{Dealer, Facts, Phase, ProposalStatus};
 use super::messages::Piece;
 use super::record::Record;
 use super::step::Step;
-#[doc(hidden)]
-#[allow(deprecated, reason = "its old path")]
-pub use crate::deprecated::Signer;
 
 /// What this signer holds of the DKG epoch that the facts are about.
 #[derive(Clone, Copy, Debug)]

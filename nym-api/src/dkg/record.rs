@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-#[doc(hidden)]
-pub use nym_dkg::PublicKeys;
-use nym_dkg::{Ceremony, Contribution, CopiedDealing, Decrypted, DkgError};
+use nym_dkg::{Ceremony, Contribution, CopiedDealing, Decrypted, DkgError, PublicKeys};
 use serde::{Deserialize, Serialize};
 
 /// The steps of one DKG epoch that cannot be read off the chain. Written before the transaction that makes it public.

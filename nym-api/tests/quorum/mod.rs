@@ -6,7 +6,6 @@
 mod accusations;
 mod chain;
 mod departures;
-mod deprecated;
 mod directory;
 mod evidence;
 mod faults;

@@ -8,9 +8,7 @@ use ed25519_dalek::{Signature, Signer, VerifyingKey};
 use nym_contracts_common::{MessageSignature, Percent, decode_identity_key};
 use nym_mixnet_contract::events;
 use nym_mixnet_contract::types::{NodeConfigUpdate, NodeCostParams, NodeId, NymNode, NymNodeDetails};
-#[doc(hidden)]
-pub use nyxd_client::mixnet::Bonding;
-use nyxd_client::mixnet::{Mixnet, UnsignedBonding, check_host};
+use nyxd_client::mixnet::{Bonding, Mixnet, UnsignedBonding, check_host};
 use nyxd_client::{AccountId, ClientError, Ledger, SigningClient, Transaction};
 use serde::Serialize;
 
@@ -18,8 +16,6 @@ use super::NodeName;
 use super::moments::{epoch_end, exit_time, interval_end, send};
 use super::overview::{describe_costs, queued_costs};
 use super::report::unbonded;
-#[allow(deprecated, reason = "kept for programs written against earlier releases")]
-pub use crate::deprecated::{cost_params, payload_for};
 use crate::journal::once;
 use crate::output::{display_amount, for_people, once_sent, say};
 use crate::{CliError, Done, Receipt, identity_key};

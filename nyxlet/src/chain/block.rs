@@ -8,10 +8,7 @@ use tendermint_proto::v0_38::version::Consensus;
 
 use super::merkle;
 use super::validator::Validator;
-use crate::clock::Nanos;
-// Their paths in an earlier release.
-#[doc(hidden)]
-pub use crate::clock::{from_timestamp, timestamp};
+use crate::clock::{Nanos, timestamp};
 
 /// The version of the block format.
 pub const BLOCK_PROTOCOL: u64 = 11;

@@ -10,9 +10,6 @@ use tendermint_proto::v0_38::types::{BlockId, Commit, Header};
 
 use super::block::Parent;
 use crate::clock::{Nanos, from_timestamp};
-#[doc(hidden)]
-#[allow(deprecated, reason = "its path in an earlier release")]
-pub use crate::deprecated::write_block;
 use crate::index::BlockIndex;
 use crate::store::{Order, Snapshot, StoreError, Table, WriteBatch};
 

@@ -9,16 +9,8 @@ use std::path::{Path, PathBuf};
 
 use flate2::read::GzDecoder;
 use nym_network::LOCAL_CHAIN_ID;
-use nyxlet::chain::{block, record};
-use nyxlet::clock::Nanos;
-use nyxlet::store::{Db, StoreError, WriteBatch};
-#[allow(unused_imports, reason = "the compiler checks that these paths exist")]
-use nyxlet::wasm::{
-    access::is_type_subset, api::ChainApi, calls::NewContract, engine::Engine, events::wasm_event,
-    gas_register::GAS_MULTIPLIER, msg::Msg, proto::CodeInfo, proto_query::QueryCodeRequest, querier::ChainQuerier,
-    storage::ContractStorage, wire::Env, wire_msg::CosmosMsg, wire_query::QueryRequest,
-};
-use nyxlet::{Config, Nyxlet, NyxletError, index};
+use nyxlet::store::{Db, StoreError};
+use nyxlet::{Config, Nyxlet, NyxletError};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -115,28 +107,4 @@ fn nyxlet_log_overrides_rust_log_but_not_the_flag() {
         let process = Process::of(command.env("RUST_LOG", "off").env("NYXLET_LOG", variable));
         assert_eq!(process.said().contains("WARN"), is_logged, "{variable:?} {flag:?}");
     }
-}
-
-#[test]
-#[allow(deprecated, reason = "it tests the deprecated functions")]
-fn the_deprecated_functions_store_and_index_a_block() {
-    let home = released_home();
-    let source = Db::open(home.path()).unwrap();
-    let block = record::load_block(&source.snapshot().unwrap(), 2).unwrap().unwrap();
-    let txs = record::load_txs(&source.snapshot().unwrap(), 2).unwrap();
-
-    let (db, mut batch, mut events) = (Db::memory(), WriteBatch::new(), WriteBatch::new());
-    record::write_block(&mut batch, &db.snapshot().unwrap(), &block, &txs, &[[7; 32]]).unwrap();
-    db.commit(batch).unwrap();
-    let written = db.snapshot().unwrap();
-    assert_eq!(record::last_block(&written).unwrap(), Some(block));
-    let place = record::find_tx(&written, &[7; 32]).unwrap().unwrap();
-    assert_eq!(record::load_tx(&written, place).unwrap().as_ref(), txs.first());
-
-    index::write_events(&mut events, 2, &txs, &[]);
-    assert!(!events.is_empty());
-    for (table, key, value) in events.changes() {
-        assert_eq!(source.snapshot().unwrap().get(*table, key).unwrap(), *value);
-    }
-    assert_eq!(block::from_timestamp(Some(&block::timestamp(Nanos(1_500_000_000)))), Nanos(1_500_000_000));
 }

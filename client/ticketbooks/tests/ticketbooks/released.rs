@@ -1,20 +1,14 @@
-//! Stores and ticketbook files as earlier releases wrote them, and the API that those releases offered.
+//! Stores and ticketbook files as earlier releases wrote them.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use flate2::read::GzDecoder;
 use nym_ecash::{EcashDay, ImportableTicketBook, Stored, TicketType};
-use nym_ticketbooks::store::{Purchase, SentDeposit, Stage};
 use nym_ticketbooks::{ALL_TICKETS, Store, TicketbookError};
-use rand::SeedableRng;
-use rand_chacha::ChaCha20Rng;
 use sqlx::{AssertSqlSafe, Connection, SqliteConnection};
 use tempfile::{TempDir, tempdir};
-
-use super::quorum::{Issuers, user};
 
 const RELEASES: [&str; 2] = ["ccd6d9b", "96829f30"];
 const TYPE: TicketType = TicketType::V1MixnetEntry;
@@ -92,31 +86,6 @@ async fn a_newer_store_is_refused_unchanged() {
             assert!(files(&folder) == before, "{journal}: the files changed");
         }
     }
-}
-
-#[tokio::test]
-#[allow(deprecated, reason = "the deprecated API is under test")]
-async fn the_api_of_ccd6d9b_works() {
-    use nym_ticketbooks::{network, quorum, services};
-
-    let store = Store::in_memory().await.unwrap();
-    let purchase = Purchase::new(&user(1), TYPE, today(), &mut ChaCha20Rng::seed_from_u64(1));
-    let id = store.prepare(&purchase).await.unwrap().id;
-    store.broadcasting(id, SentDeposit { last_block: 9, latest_before: None, missed_at: None }).await.unwrap();
-    store.not_paid(id).await.unwrap();
-    assert_eq!(store.purchases().await.unwrap()[0].stage, Stage::Prepared);
-    store.paid(id, 5).await.unwrap();
-    assert!(matches!(store.not_paid(id).await, Err(TicketbookError::TakenOver)));
-    store.drop_purchase(id).await.unwrap();
-    assert!(store.purchases().await.unwrap().is_empty());
-
-    let issuers = Issuers::new(3).await;
-    let buyer = issuers.buyer(store);
-    let signers: Vec<quorum::Signer> = quorum::KeyGeneration::in_service(&buyer.dkg).await.unwrap().unwrap().signers;
-    assert_eq!(signers.len(), 3);
-    assert!(network::chain_time(buyer.dkg.ledger()).await.unwrap() >= issuers.now().await);
-    fn implements_apis(_: impl services::Apis) {}
-    implements_apis(network::HttpApis::new(Duration::from_secs(1)).unwrap());
 }
 
 async fn open_and_check(folder: &TempDir) -> Store {

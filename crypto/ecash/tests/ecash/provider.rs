@@ -190,19 +190,3 @@ fn a_provider_forgets_what_nobody_can_spend_again() {
     gateway.store.forget_before(quorum().today.plus_days(1).unwrap());
     assert!(gateway.store.is_empty());
 }
-
-#[test]
-#[allow(deprecated, reason = "this tests the deprecated API")]
-fn the_deprecated_store_takes_only_verified_payments_and_each_once() {
-    use nym_ecash::verifier::SpentTickets;
-
-    let Provider { verifier, mut store } = Provider::gateway();
-    let data = ticket(0, noon(), 1);
-    let serial = &data.payment.serial_numbers()[0];
-    let admit = || verifier.admit(data.clone(), noon(), None).unwrap();
-    assert!(verifier.conclude(admit(), Err(Rejection::UnknownEpoch(1)), &mut store).is_err());
-    assert_eq!(store.contains(serial), Ok(false));
-    verifier.conclude(admit(), Ok(()), &mut store).unwrap();
-    assert_eq!(store.find(serial), Ok(Some(data.clone())));
-    assert_eq!(verifier.conclude(admit(), Ok(()), &mut store), Err(Rejection::ReplayedTicket));
-}
