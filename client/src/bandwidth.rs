@@ -32,8 +32,7 @@ pub use nym_ecash::TicketType;
 use nym_network::{Network, NymNetworkDetails};
 use nym_ticketbooks::{Buyer, HttpApis};
 pub use nym_ticketbooks::{CredentialProxy, ProxyError};
-use nyxd_client::internals::Relay;
-use nyxd_client::{AccountKey, QueryClient, QuorumContracts, SigningClient};
+use nyxd_client::{AccountKey, QueryClient, QuorumContracts, Relay, SigningClient};
 
 use crate::{Error, Result};
 

@@ -10,10 +10,8 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use nym_keyfiles::internals::{Restoration, copy_private, rename_without_replacing, sha256};
-use nym_keyfiles::{failed, folder_of};
-use nym_program::internals::repair_ownership;
-use nym_program::{Exit, Format};
+use nym_keyfiles::{Restoration, copy_private, failed, folder_of, rename_without_replacing, sha256};
+use nym_program::{Exit, Format, repair_ownership};
 use serde_json::json;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};

@@ -6,8 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use nym_io::database::{Pool, server_options, warn_of_network_file_system};
-use nym_keyfiles::internals::ServerFolder;
-use nym_keyfiles::{FolderFormat, failed, owner_only};
+use nym_keyfiles::{FolderFormat, ServerFolder, failed, owner_only};
 use nym_program::Exit;
 use nyxd_client::machine_time;
 use sqlx::sqlite::{SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};

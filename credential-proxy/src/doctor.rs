@@ -9,7 +9,7 @@ use nym_api_requests::NymApiClient;
 use nym_io::health::observe::{self, Process};
 use nym_io::health::{Check, Fact, Report, Verdict};
 use nym_network::Network;
-use nym_program::internals::doctor::{self, Checks, Layout, Server};
+use nym_program::doctor::{self, Checks, Layout, Server};
 use nym_program::{Exit, Format};
 use nyxd_client::redacted;
 
@@ -90,7 +90,7 @@ impl Examined {
 
 impl Proxy {
     pub(crate) fn disk(&self) -> Fact {
-        Fact::Disk { free: nym_program::internals::free_space(&self.folder), reserve: DISK_RESERVE, takes_writes: None }
+        Fact::Disk { free: nym_program::free_space(&self.folder), reserve: DISK_RESERVE, takes_writes: None }
     }
 
     async fn check_wallet(&self, checks: &mut Checks) -> Result<()> {

@@ -1,8 +1,7 @@
 //! Orders in the database. One takes a unit of credit when it is placed, and gives it back if it fails. It holds one deposit at a time.
 
 use nym_ecash::EcashDay;
-use nyxd_client::internals::TimeBounds;
-use nyxd_client::machine_time;
+use nyxd_client::{TimeBounds, machine_time};
 use serde::de::DeserializeOwned;
 use sqlx::sqlite::SqliteRow;
 use sqlx::{AssertSqlSafe, FromRow, Row, SqliteConnection, query, query_as, query_scalar};

@@ -210,7 +210,7 @@ impl Proxy {
 
     async fn open_planned(folder: &Path, plan: Plan) -> Result<Self> {
         let Plan { config, chain, contracts: QuorumContracts { ecash, dkg, .. }, address, denom, unit } = plan;
-        let endpoints = nyxd_client::internals::single_clients(&chain);
+        let endpoints = chain.single_clients();
         let no_http = |error| Error::setup(Exit::Other, error);
         let database = Database::open(folder).await?;
         let store =

@@ -3,10 +3,9 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use nym_keyfiles::failed;
-use nym_keyfiles::internals::Rule::{Database, Pinned, Recorded, Saved, Written};
-use nym_keyfiles::internals::{INVENTORY_FILE, NETWORK_FILE, Parts, Rules, Table, undo_interrupted_restore};
-use nym_program::internals::{SPARE_FILE, check_access};
+use nym_keyfiles::Rule::{Database, Pinned, Recorded, Saved, Written};
+use nym_keyfiles::{INVENTORY_FILE, NETWORK_FILE, Parts, Rules, Table, failed, undo_interrupted_restore};
+use nym_program::{SPARE_FILE, check_access};
 
 use crate::database;
 use crate::error::Result;

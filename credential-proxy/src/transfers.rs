@@ -8,8 +8,7 @@ use std::time::Duration;
 use cosmrs::bank::MsgSend;
 use cosmrs::tx::Msg;
 use nym_program::Exit;
-use nyxd_client::internals::{Answer, Policy, Round, ensure_recent, is_nyxlet};
-use nyxd_client::{Block, ClientError, Hash, QueryClient, parse_address};
+use nyxd_client::{Answer, Block, ClientError, Hash, Policy, QueryClient, Round, parse_address};
 use sha2::{Digest, Sha256};
 use sqlx::{query, query_scalar};
 use tokio::time::sleep;
@@ -159,7 +158,7 @@ pub(crate) async fn latest_height(endpoints: &[QueryClient]) -> Result<u64> {
         endpoint.checked_chain_id().await?;
         let block = endpoint.latest_block().await?;
         // An idle development chain produces no blocks.
-        let is_current = ensure_recent(block).is_ok() || is_nyxlet(endpoint).await?;
+        let is_current = block.ensure_recent().is_ok() || endpoint.is_nyxlet().await?;
         is_current.then_some((Block { time: 0, ..block }, ())).ok_or(None::<ClientError>)
     });
     let requests: Vec<_> = requests.enumerate().collect();

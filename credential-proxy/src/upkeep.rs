@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use nyxd_client::internals::TimeBounds;
-use nyxd_client::{innermost, machine_time};
+use nyxd_client::{TimeBounds, innermost, machine_time};
 use serde_json::json;
 use tokio::time::timeout;
 

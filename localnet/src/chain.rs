@@ -5,7 +5,6 @@ use std::time::Duration;
 use cosmrs::tx::{Body, Fee, Raw, SignerInfo};
 use cosmwasm_std::Coin;
 use nym_network::TrustAnchor;
-use nyxd_client::internals::is_nyxlet;
 use nyxd_client::{AccountId, Any, Config, QueryClient};
 use nyxlet::chain::{Mining, Moment};
 use nyxlet::clock::Nanos;
@@ -143,7 +142,7 @@ impl Chain {
 
     /// The latest block; `None` on a nyxlet, which gives no proofs.
     pub async fn trust_anchor(&self) -> Result<Option<TrustAnchor>, LocalnetError> {
-        if self.node.is_some() || is_nyxlet(&self.queries).await? {
+        if self.node.is_some() || self.queries.is_nyxlet().await? {
             return Ok(None);
         }
         let header = self.queries.block(Some(self.queries.height().await?)).await?.block.header;

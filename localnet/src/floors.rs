@@ -3,7 +3,7 @@
 use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_mixnet_contract::msg::StakeMsg;
 use nym_mixnet_contract::types::RewardedSetParams;
-use nym_topology::internals::StakeTable;
+use nym_topology::StakeTable;
 use nyxd_client::Ledger as _;
 
 use crate::error::LocalnetError;

@@ -266,7 +266,7 @@ async fn one_endpoint_cannot_choose_the_version_that_a_node_announces() {
     let history = async |endpoints: &[&Url]| {
         let source =
             ChainSource::new(endpoints.iter().copied().cloned().collect(), network.mixnet.address().as_ref(), None);
-        nym_topology::internals::version_history(source.unwrap()).await.unwrap()
+        nym_topology::version_history(source.unwrap()).await.unwrap()
     };
     let truth = history(&[&chain]).await;
     assert_ne!(history(&[&liar.url]).await, truth);

@@ -2,8 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use nym_admission::internals::{holding, localhost, peer_among};
-use nym_admission::{Peer, Places};
+use nym_admission::{Peer, Places, holding, localhost, peer_among};
 use nym_io::accept::Listener;
 use nym_io::net::TcpStream;
 use nym_io::open_files;

@@ -153,7 +153,7 @@ impl Default for GatewayOptions {
     fn default() -> Self {
         Self {
             payee: None,
-            trusted_proxies: nym_admission::internals::localhost().into(),
+            trusted_proxies: nym_admission::localhost().into(),
             upstream_database: None,
             verloc_address: None,
             verloc_port: None,

@@ -4,15 +4,14 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use ed25519_dalek::SigningKey;
-use nym_exits::internals::open_ports;
-use nym_exits::{Exit, Service};
+use nym_exits::{Exit, Service, open_ports};
 use nym_node_requests::{
     AnnouncedPorts, Announcement, AuxiliaryDetails, BuildInformation, Exits, HostInformation, HostKeys,
     NodeDescription, NoiseKey, Roles, Signed, SignedHostInformation, SphinxPublicKey, Vpn, Websockets,
 };
 use nym_packets::{NoiseVersion, PublicKey};
 use nym_sdk::mixnet::Recipient;
-use nym_topology::internals::{PortStatement, Ports};
+use nym_topology::{PortStatement, Ports};
 use parking_lot::Mutex;
 
 use crate::ExitAddresses;

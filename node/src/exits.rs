@@ -17,7 +17,7 @@ use nym_sdk::mixnet::{
     NodeIdentity, NymNetworkDetails, RawFd, Recipient, ed25519, x25519,
 };
 use nym_sdk::{DebugConfig, Error};
-use nym_topology::internals::StakedTopology;
+use nym_topology::StakedTopology;
 use rand::rngs::OsRng;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

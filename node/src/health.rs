@@ -24,7 +24,7 @@ const DISK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The disk of the node's data folder.
 pub fn disk(folder: &Path) -> Fact {
-    Fact::Disk { free: nym_program::internals::free_space(folder), reserve: DISK_RESERVE, takes_writes: None }
+    Fact::Disk { free: nym_program::free_space(folder), reserve: DISK_RESERVE, takes_writes: None }
 }
 
 /// Connects to the bonded address as a nym-api would, to see whether `process` answers there.

@@ -10,10 +10,8 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
 use nym_io::clock;
 use nym_io::supervisor::idle;
-use nym_topology::internals::{StakedTopology, follow_with_kind, read_agents, woken_by};
-use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources};
-use nyxd_client::internals::{Changes, Watcher};
-use nyxd_client::{QueryClient, machine_time};
+use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources, StakedTopology};
+use nyxd_client::{Changes, QueryClient, Watcher, machine_time};
 use rand::rngs::OsRng;
 use tokio::sync::watch;
 
@@ -81,7 +79,7 @@ impl NetworkListener {
         let agents = config.chain.as_ref().map_or(Ok(None), |chain| Agents::new(chain, &settings))?;
         let (watcher, nodes, monitors) =
             config.chain.as_ref().and_then(|chain| changes(chain, look)).unwrap_or_default();
-        let mut follower = woken_by(Follower::new(sources, settings)?, nodes);
+        let mut follower = Follower::new(sources, settings)?.woken_by(nodes);
         if config.mode.has_clients() {
             follower = follower.serving(self.cache.clone());
         }
@@ -99,7 +97,7 @@ impl NetworkListener {
                 next_hops.upstream.set_upstream(is_upstream);
                 heard.send_replace(Some(network));
             };
-            follow_with_kind(follower, || next_hops.take_missed(), tell).await;
+            follower.follow_with_kind(|| next_hops.take_missed(), tell).await;
         };
         let this = Arc::new(self);
         let agents = agents
@@ -125,7 +123,7 @@ impl NetworkListener {
 
     async fn follow_agents(self: Arc<Self>, agents: Agents, watcher: Watcher, changes: Changes, pause: Duration) {
         let read = || async {
-            match read_agents(&agents).await {
+            match agents.read_all().await {
                 Ok(agents) => {
                     let links: Vec<_> = agents.iter().map(|agent| (agent.address, agent.noise_key)).collect();
                     self.next_hops.replace_agents(&links);

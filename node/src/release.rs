@@ -4,8 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use nym_io::supervisor;
-use nym_topology::ChainSource;
-use nym_topology::internals::version_history;
+use nym_topology::{ChainSource, version_history};
 use semver::Version;
 use tokio::sync::watch;
 use tokio::time::timeout;

@@ -9,7 +9,6 @@ use futures::TryStreamExt as _;
 use nym_io::health::observe;
 use nym_mixnet_contract::performance::version_score;
 use nym_mixnet_contract::types::{ConfigScoreParams, HistoricalNymNodeVersion};
-use nyxd_client::internals::query_module;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, ClientError, Ledger, QueryClient};
 use serde_json::Value;
@@ -190,7 +189,6 @@ struct Allowances {
 /// A chain without that module has no grants.
 async fn has_fee_grant(chain: &QueryClient, account: &AccountId) -> bool {
     let request = AllowancesRequest { grantee: account.to_string() };
-    let answer: Result<Allowances, _> =
-        query_module(chain, "/cosmos.feegrant.v1beta1.Query/Allowances", &request).await;
+    let answer: Result<Allowances, _> = chain.service("/cosmos.feegrant.v1beta1.Query/Allowances", &request).await;
     answer.is_ok_and(|found| !found.grants.is_empty())
 }

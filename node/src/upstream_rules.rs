@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use agent_reads::AgentReads;
 use nym_packets::PublicKey;
-use nym_topology::internals::Agent;
+use nym_topology::Agent;
 use parking_lot::RwLock;
 
 /// Answers each question that depends on the kind of contracts.

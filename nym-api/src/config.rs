@@ -183,7 +183,7 @@ impl Default for Base {
             second_validator: None,
             bind_address: SocketAddr::from(([0, 0, 0, 0], 8000)),
             metrics_address: None,
-            reverse_proxies: nym_admission::internals::localhost().into(),
+            reverse_proxies: nym_admission::localhost().into(),
             explorer: false,
             utility_routes_bearer: None,
             mnemonic: None,

@@ -36,10 +36,9 @@ use nym_api_requests::scores::Scores;
 use nym_network::{Network, variable};
 use nym_node_requests::{Announcement, USUAL_MIX_PORT};
 use nym_topology::Cache;
-use nyxd_client::internals::{Changes, Watcher};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, NymNodeBond};
-use nyxd_client::{ClientError, Ledger, parse_address};
+use nyxd_client::{Changes, ClientError, Ledger, Watcher, parse_address};
 use parking_lot::{Mutex, RwLock};
 use ports::PortChecks;
 use records::Records;
@@ -361,9 +360,9 @@ impl Directory {
         let registry = &facts.registry;
         let at = (registry.interval.current_epoch_absolute_id(), self.height.load(Ordering::Relaxed));
         let bonds = registry.bonds().map(|bond| (bond.node_id, bond.node.clone())).collect();
-        registry.stakes.iter().for_each(|table| nym_topology::internals::serve_stakes(&self.topology, table));
+        registry.stakes.iter().for_each(|table| self.topology.add_stakes(table));
         let statements = facts.described.values().filter_map(|said| said.exit_ports.as_ref());
-        nym_topology::internals::serve_ports(&self.topology, statements);
+        self.topology.set_ports(statements);
         self.topology.publish(
             at,
             bonds,

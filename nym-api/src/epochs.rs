@@ -17,8 +17,8 @@ pub(crate) use history::ConfirmedHistory;
 use nym_api_requests::scores::Scores;
 use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_sheet, monitors_of};
 use nym_io::supervisor;
+use nyxd_client::Changes;
 use nyxd_client::dkg::Dkg;
-use nyxd_client::internals::Changes;
 use nyxd_client::mixnet::contract::types::{EpochId, Holder};
 use prometheus::IntGauge;
 

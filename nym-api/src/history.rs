@@ -7,8 +7,7 @@ use std::time::Duration;
 use nym_history::{Contracts, Follower, GapPolicy, HistoryError, Store};
 use nym_io::database::within;
 use nym_network::Network;
-use nyxd_client::QueryClient;
-use nyxd_client::internals::Changes;
+use nyxd_client::{Changes, QueryClient};
 use prometheus::{IntGauge, Registry};
 pub(crate) use yields::YieldsCache;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use nym_api_requests::filter;
 use nym_api_requests::payouts::{PAYABLE_DAYS, RETENTION_DAYS};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
-use nyxd_client::internals::TimeBounds;
+use nyxd_client::TimeBounds;
 
 use crate::config::EcashDebug;
 use crate::context::Context;

@@ -27,7 +27,7 @@ use nym_api_requests::payouts::RETENTION_DAYS;
 use nym_api_requests::quorum::KeyGeneration;
 use nym_api_requests::{Consumed, ErrorCode};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
-use nyxd_client::internals::TimeBounds;
+use nyxd_client::TimeBounds;
 use parking_lot::Mutex;
 use peers::{FORMER_RETENTION_DAYS, History};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};

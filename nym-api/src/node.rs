@@ -9,9 +9,8 @@ use std::time::Duration;
 
 use nym_input::is_private;
 use nym_network::{Network, TrustAnchor};
-use nyxd_client::internals::{Watcher, single_clients, with_witnesses};
 use nyxd_client::{
-    AccountId, AccountKey, ClientError, Confirmed, Ledger, LightClient, Proven, QueryClient, SigningClient,
+    AccountId, AccountKey, ClientError, Confirmed, Ledger, LightClient, Proven, QueryClient, SigningClient, Watcher,
     parse_address, redacted,
 };
 use tokio::net::TcpStream;
@@ -98,7 +97,7 @@ fn ledger_at(
     metrics: &Metrics,
 ) -> Result<Arc<dyn Ledger>, ClientError> {
     if !config.base.chain_time {
-        nyxd_client::internals::refuse_reverts(&queries);
+        queries.refuse_reverts();
     }
     let queries = watcher.attach(queries);
     let mut first: Arc<dyn Ledger> = match &config.base.mnemonic {
@@ -142,8 +141,8 @@ pub async fn check_trust(
         let Check { name, result, detail } = check(queries, second).await;
         return Check { name, result, detail: format!("answers are not proved; {detail}") };
     };
-    let nodes = single_clients(queries);
-    let (is_alone, light) = (nodes.len() == 1 && second.is_none(), with_witnesses(light, nodes));
+    let nodes = queries.single_clients();
+    let (is_alone, light) = (nodes.len() == 1 && second.is_none(), light.with_witnesses(nodes));
     let proved = async {
         let (state, contract) = (light.latest_state(queries).await?, dkg_contract(network)?);
         state.stored(&contract, b"state").await.map(|_| state.block().height)

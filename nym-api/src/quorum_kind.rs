@@ -7,8 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_keyfiles::{failed, write_public};
-use nyxd_client::internals::UpstreamLedger;
-use nyxd_client::{ClientError, Ledger, QuorumContracts};
+use nyxd_client::{ClientError, Ledger, QuorumContracts, UpstreamLedger};
 
 use crate::config::{Config, ConfigError};
 use crate::dkg::doctor::{Check, CheckResult};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::FutureExt as _;
-use nyxd_client::internals::Changes;
+use nyxd_client::Changes;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use nym_epochs::{Mixnet, mixnet_of};
 use nym_network::{ChainDetails, Network};
-use nyxd_client::internals::{Changes, display_amount};
-use nyxd_client::{ClientError, QueryClient};
+use nyxd_client::{Changes, ClientError, QueryClient, display_amount};
 use prometheus::{IntGauge, Registry};
 
 use crate::dkg::{Check, CheckResult};

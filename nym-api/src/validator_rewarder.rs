@@ -144,7 +144,7 @@ pub async fn check(config: &Config, chain: &QueryClient, account: &AccountId) ->
         let suffices = settings.monitor_only || balance.amount.u128() >= owed + ahead;
         let mode = if settings.monitor_only { "only monitors" } else { "pays" };
         let [balance, owed, ahead] = [balance.amount.u128(), owed, ahead]
-            .map(|amount| nyxd_client::internals::display_amount(amount, chain.mix_denom(), &chain.config().chain));
+            .map(|amount| nyxd_client::display_amount(amount, chain.mix_denom(), &chain.config().chain));
         let detail = format!("{mode}; {account} holds {balance}, owes {owed} and needs {ahead} for a week");
         Ok::<_, RewarderError>((if suffices { CheckResult::Good } else { CheckResult::Doubtful }, detail))
     };

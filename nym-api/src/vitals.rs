@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_io::health::{Cause, Fact};
-use nyxd_client::internals::{Changes, MAX_CLOCK_SKEW};
+use nyxd_client::{Changes, MAX_CLOCK_SKEW};
 use tokio::time::Instant;
 
 use crate::chain::QuorumChain;

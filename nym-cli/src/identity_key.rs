@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ed25519_dalek::{Signer, SigningKey};
 use nym_client_core::ed25519::KeyPair;
-use nym_client_core::internals::identity_at;
+use nym_client_core::identity_at;
 use nym_keyfiles::{ED25519, KeyFileError, create_private, warn_if_others_can_read};
 use rand::RngCore;
 use rand::rngs::OsRng;

@@ -7,7 +7,6 @@ use cosmwasm_std::Coin;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
-use nyxd_client::internals::{gas_price, with_fixed_gas_price};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::vesting::Vesting;
 use nyxd_client::{AccountId, Ledger, QueryClient, SigningClient, chain_time, machine_time};
@@ -41,9 +40,9 @@ pub(crate) fn connect(network: &Network) -> Result<QueryClient, CliError> {
         return Ok(chain);
     };
     let mut config = chain.config().clone();
-    config.gas.price = gas_price(&text, &chain).map_err(|reason| CliError::value("the gas price", text, reason))?;
+    config.gas.price = chain.parse_gas_price(&text).map_err(|reason| CliError::value("the gas price", text, reason))?;
     let urls = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
-    Ok(with_fixed_gas_price(QueryClient::connect_with_fallbacks(config, urls)?))
+    Ok(QueryClient::connect_with_fallbacks(config, urls)?.with_fixed_gas_price())
 }
 
 impl Session {

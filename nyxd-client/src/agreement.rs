@@ -1,7 +1,5 @@
 //! The one rule for believing the chain's endpoints, with a policy for each use (`docs/protocol/topology.md` §1.1).
 
-#![cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
-
 use std::time::Duration;
 
 use futures::StreamExt as _;

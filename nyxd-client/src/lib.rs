@@ -23,6 +23,8 @@
 
 mod address;
 mod agreement;
+mod amounts;
+mod chain_proposals;
 mod clock;
 mod config;
 mod confirmed;
@@ -33,8 +35,6 @@ mod error;
 mod failure;
 pub mod fronting;
 pub mod group;
-#[cfg(feature = "internals")]
-pub mod internals;
 pub mod leases;
 mod ledger;
 pub mod mixnet;
@@ -46,9 +46,12 @@ mod quorum;
 mod relay;
 mod rpc;
 mod signer;
+mod time_bounds;
 mod transport;
 mod upstream;
+mod upstream_ledger;
 pub mod vesting;
+mod watcher;
 
 pub use address::{contract_address, parse_address};
 pub use clock::{chain_time, machine_time};
@@ -67,3 +70,18 @@ pub use signer::{AccountKey, verify_signature};
 pub use tendermint::Hash;
 pub use tendermint_rpc::endpoint::block::Response as BlockResponse;
 pub use transport::{Proxy, http_builder, innermost, redacted, system_trust};
+
+// For this project's programs alone.
+#[doc(hidden)]
+pub use self::{
+    agreement::{Answer, Doubt, Evidence, Policy, Round},
+    amounts::display_amount,
+    chain_proposals::ChainProposal,
+    proofs::light::{genesis_anchor, relayed::RelayedProof},
+    relay::{
+        MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions, SocketHook, is_local_network, listed_servers,
+    },
+    time_bounds::{MAX_CLOCK_SKEW, TimeBounds},
+    upstream_ledger::UpstreamLedger,
+    watcher::{Changes, Watcher},
+};

@@ -1,7 +1,5 @@
 //! A client's requests to the network's servers, sent through a gateway (`docs/protocol/relay.md`).
 
-#![cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
-
 mod connector;
 mod failover;
 mod known;

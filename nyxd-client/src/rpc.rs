@@ -30,9 +30,11 @@ mod validators;
 mod wasm;
 
 pub use accounts::Account;
+pub(crate) use answers::Answers;
 pub use connection::QueryClient;
 pub use gas::{GasPolicy, MAX_TRANSACTION_GAS, Margin};
 pub use http::HttpClient;
+pub(crate) use inclusion::Inclusions;
 pub use messages::{
     Instantiation, bank_send, execute_contract, instantiate2, migrate, multi_send, store_code, update_admin,
 };
@@ -43,8 +45,7 @@ pub use preview::Preview;
 pub use signed::SignedTransaction;
 pub use signing::{Gas, SigningClient};
 pub use simulation::{Estimate, MAX_TRANSACTION_BYTES};
+pub(crate) use subscription::Subscription;
 pub use transactions::{Transaction, TransactionEvent};
 pub use validators::{ConsensusAddress, Precommits};
 pub use wasm::{Code, ContractHistoryEntry, ContractInfo, RawEntry};
-#[cfg(feature = "internals")]
-pub(crate) use {answers::Answers, inclusion::Inclusions, subscription::Subscription};

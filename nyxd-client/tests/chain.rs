@@ -8,14 +8,12 @@ mod exactly_once;
 mod pool;
 #[path = "chain/proxy.rs"]
 mod proxy;
-#[cfg(feature = "internals")]
 #[path = "chain/relay.rs"]
 mod relay;
 #[path = "chain/sending.rs"]
 mod sending;
 #[path = "chain/upstream.rs"]
 mod upstream;
-#[cfg(feature = "internals")]
 #[path = "chain/watcher.rs"]
 mod watcher;
 

@@ -28,7 +28,6 @@ pub fn database_stamp(database: &Path) -> Result<String, FileError> {
 ///
 /// # Errors
 /// It cannot be read, or SQLite would refuse it.
-#[cfg(feature = "internals")]
 pub fn check_sqlite(database: &Path) -> Result<(), FileError> {
     use std::io::Read as _;
 
@@ -102,7 +101,7 @@ fn files(database: &Path, suffixes: [&str; 2]) -> Result<Vec<PathBuf>, FileError
     Ok(named.into_iter().filter(|file| file.exists()).collect())
 }
 
-#[cfg(all(test, feature = "internals"))]
+#[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 

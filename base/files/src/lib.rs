@@ -12,39 +12,28 @@
 //! # }
 //! ```
 
-#[cfg(feature = "internals")]
 mod backup;
 mod database;
 mod files;
 mod format;
 mod lock;
 pub mod pem;
-#[cfg(feature = "internals")]
 mod restore;
 mod secret;
-#[cfg(feature = "internals")]
 mod server;
 pub mod settings;
-#[cfg(feature = "internals")]
 mod table;
 
-pub use database::{DatabaseCopy, database_stamp};
+pub use backup::{NewBackup, copy_missing, copy_private, entries, sha256};
+pub use database::{DatabaseCopy, check_sqlite, database_stamp};
 pub use files::{
-    FileError, create_private, failed, folder_of, owner_only, read, read_text, warn_if_others_can_read, wipe,
-    write_private, write_public,
+    FileError, create_private, failed, folder_of, owner_only, read, read_text, rename_without_replacing,
+    warn_if_others_can_read, wipe, write_private, write_public,
 };
 pub use format::FolderFormat;
 pub use lock::FileLock;
 pub use pem::{ED25519, KeyFileError, KeyKind, X25519};
+pub use restore::{Parts, Restoration, undo_interrupted_restore};
 pub use secret::{Secret, empty_is_none};
-
-/// For this project's programs alone. These items may change in any release.
-#[cfg(feature = "internals")]
-pub mod internals {
-    pub use crate::backup::{NewBackup, copy_missing, copy_private, entries, sha256};
-    pub use crate::database::check_sqlite;
-    pub use crate::files::rename_without_replacing;
-    pub use crate::restore::{Parts, Restoration, undo_interrupted_restore};
-    pub use crate::server::{FolderError, INVENTORY_FILE, Location, NETWORK_FILE, SETTINGS_FILE, ServerFolder};
-    pub use crate::table::{Rule, Rules, Table};
-}
+pub use server::{FolderError, INVENTORY_FILE, Location, NETWORK_FILE, SETTINGS_FILE, ServerFolder};
+pub use table::{Rule, Rules, Table};

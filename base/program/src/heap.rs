@@ -31,7 +31,6 @@ pub fn return_large_blocks() {
 
 /// The same for a program with many short-lived threads. [`trim`] leaves the free memory at the end of their arenas, of which
 /// there are up to eight per core, so this limits it to 256 KiB in each.
-#[cfg(feature = "internals")]
 pub fn keep_arenas_small() {
     set_thresholds(256 << 10);
 }

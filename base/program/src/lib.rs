@@ -24,12 +24,9 @@
 
 mod arguments;
 mod completions;
-#[cfg(feature = "internals")]
 mod disk;
-#[cfg(feature = "internals")]
-mod doctor;
+pub mod doctor;
 mod exit;
-#[cfg(feature = "internals")]
 mod flag_groups;
 mod format;
 pub mod heap;
@@ -37,35 +34,22 @@ mod journal;
 mod json;
 mod log;
 mod man;
-#[cfg(feature = "internals")]
 mod owner;
 #[cfg(unix)]
 mod ready;
 mod stop;
 
 pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};
+pub use disk::{SPARE_FILE, free_space, keep_spare_space, make_room_for_start};
 pub use exit::Exit;
+pub use flag_groups::{FlagGroup, group_flags};
 pub use format::{Format, quoted, sentence};
 pub use json::plain_value;
 pub use log::KeptLog;
+pub use owner::{OwnerGuard, SERVER_PARTS, check_access, repair_ownership};
 #[cfg(unix)]
 pub use ready::notify_systemd;
 pub use stop::{end_of_stdin, hangup, stop_signal};
-
-/// For this project's programs alone. These items may change in any release.
-#[cfg(feature = "internals")]
-pub mod internals {
-    pub use crate::disk::{SPARE_FILE, free_space, keep_spare_space, make_room_for_start};
-    pub use crate::flag_groups::{FlagGroup, group_flags};
-    pub use crate::owner::{OwnerGuard, SERVER_PARTS, check_access, repair_ownership};
-
-    /// The `doctor` of the servers.
-    pub mod doctor {
-        pub use crate::doctor::{
-            Checks, Layout, Outcome, RPC_TIMEOUT, Row, Server, check_files, check_rpc, check_signers, run,
-        };
-    }
-}
 
 /// The commit that this program was built from, or `unknown`.
 pub const COMMIT: &str = env!("NYM_PROGRAM_COMMIT");

@@ -9,8 +9,7 @@ use clap::Args;
 use futures::future::join_all;
 use nym_program::sentence;
 use nym_sdk::mixnet::ExitKind;
-use nym_topology::internals::{HopStake, Service, StakedTopology, staked, with_stakes};
-use nym_topology::{ChainSource, Follower, Settings, Sources};
+use nym_topology::{ChainSource, Follower, HopStake, Service, Settings, Sources, StakedTopology};
 use report::{Outcome, Report, Stage};
 use url::Url;
 
@@ -54,9 +53,9 @@ impl Diagnosis {
         self.chain(sources.chain.as_ref()).await;
         self.nym_apis(&sources.nym_apis).await;
         let read = async {
-            let mut follower = with_stakes(self.follower(sources)?);
+            let mut follower = self.follower(sources)?.with_stakes();
             let topology = follower.read().await?;
-            Ok::<_, nym_topology::TopologyError>((staked(&follower, topology), follower.verification()))
+            Ok::<_, nym_topology::TopologyError>((follower.staked(topology), follower.verification()))
         };
         let read = read.await.map_err(|error| sentence(&error));
         let (network, verification) = self.report.unless_failed(Stage::Nodes, read)?;

@@ -10,9 +10,8 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nym_network::{ApiUrl, NetworkChoice, NetworkError, NymNetworkDetails, ValidatorDetails};
 use nym_sdk::mixnet::{AddressBook, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient};
-use nym_topology::internals::{Pool, Service, StakedTopology, read_staked};
-use nym_topology::{Follower, HardcodedTopologyProvider, Node, Settings, Sources};
-use nyxd_client::internals::{Relay, RelayOptions};
+use nym_topology::{Follower, HardcodedTopologyProvider, Node, Pool, Service, Settings, Sources, StakedTopology};
+use nyxd_client::{Relay, RelayOptions};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use url::Url;
@@ -174,7 +173,7 @@ impl Setup {
     pub async fn topology(&self) -> Result<StakedTopology> {
         let sources = Sources::of(&self.network)?;
         let settings = Settings::for_client(&sources);
-        Ok(read_staked(self.relay().bind(|| Follower::new(sources, settings))?).await?)
+        Ok(self.relay().bind(|| Follower::new(sources, settings))?.read_staked().await?)
     }
 
     /// The gateways that this client may use, with their websockets.

@@ -9,8 +9,7 @@ use nym_ecash::{
     ImportableTicketBook, IssuedTicketBook, Stored,
 };
 use nym_network::Network;
-use nym_ticketbooks::internals::check_tickets;
-use nym_ticketbooks::{ALL_TICKETS, Buyer, CredentialProxy, Encoded, HttpApis, Store, TicketbookError};
+use nym_ticketbooks::{ALL_TICKETS, Buyer, CredentialProxy, Encoded, HttpApis, Store, TicketbookError, check_tickets};
 use nyxd_client::{AccountKey, QueryClient, QuorumContracts, chain_time, machine_time};
 use serde_json::{Value, json};
 

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::DescribedNode;
 use nym_http_api_client::{Client, ClientBuilder};
-use nym_topology::internals::{HopKind, reported_stakes};
+use nym_topology::{HopKind, reported_stakes};
 
 use super::current::MIN_RELEASE_VERSION;
 use crate::mixnet::{ApiUrl, Recipient, ed25519};

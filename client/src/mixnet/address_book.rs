@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use nym_network::NymNetworkDetails;
-use nyxd_client::internals::Relay;
+use nyxd_client::Relay;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nym_node_requests::{ClientMessage, GatewayMessage, TypedError};
 use nym_packets::SessionKey;
-use nym_ticketbooks::internals::Answer;
+use nym_ticketbooks::Answer;
 use rand::rngs::OsRng;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;

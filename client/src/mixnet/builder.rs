@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nym_credential_storage::{Purse, ReadyStorage};
 use nym_network_defaults::NymNetworkDetails;
-use nyxd_client::internals::Relay;
+use nyxd_client::Relay;
 use parking_lot::Mutex;
 
 use super::directory::Provider;
@@ -193,11 +193,11 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     }
 
     /// The same with stakes. For this project's programs alone.
-    #[cfg(feature = "internals")]
+    #[doc(hidden)]
     #[must_use]
     pub fn follow_staked_topology(
         mut self,
-        network: tokio::sync::watch::Receiver<Option<nym_topology::internals::StakedTopology>>,
+        network: tokio::sync::watch::Receiver<Option<nym_topology::StakedTopology>>,
     ) -> Self {
         self.settings.provider = Some(Provider::Staked(network));
         self.with_wait_for_initial_topology(true)
@@ -220,7 +220,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     }
 
     /// The same with an open store, whose checks for spent tickets outlast this client. For this project's programs alone.
-    #[cfg(feature = "internals")]
+    #[doc(hidden)]
     #[must_use]
     pub fn with_shared_ticket_store(mut self, store: nym_ticketbooks::Store) -> Self {
         self.settings.tickets = Some(Purse::new(ReadyStorage::shared(store)));
@@ -228,7 +228,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     }
 
     /// The client's requests take this relay instead of one of its own. For this project's programs alone.
-    #[cfg(feature = "internals")]
+    #[doc(hidden)]
     #[must_use]
     pub fn with_shared_relay(mut self, relay: Relay) -> Self {
         self.settings.relay = Some(relay);

@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use nym_client_core::gateways::GatewayListeners;
 use nym_network::NymNetworkDetails;
-use nym_topology::internals::{
-    EntryGateway, ExitPorts, HopKind, Pool, Service, StakedTopology, ThroughGateway as _, follow_with_kind, staked,
-    stakes_of, with_stakes,
+use nym_topology::{
+    Confirmation, EntryGateway, ExitPorts, Follower, HopKind, NymTopology, Pool, RoutingNode, Service, Settings,
+    Sources, StakedTopology, Status, TopologyProvider,
 };
-use nym_topology::{Confirmation, Follower, NymTopology, RoutingNode, Settings, Sources, Status, TopologyProvider};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -32,7 +31,6 @@ const PROVIDER_PATIENCE: Duration = Duration::from_secs(60);
 pub(super) enum Provider {
     Asked(Arc<tokio::sync::Mutex<Box<dyn TopologyProvider + Send + Sync>>>),
     Followed(watch::Receiver<Option<Arc<nym_topology::Topology>>>),
-    #[cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
     Staked(watch::Receiver<Option<StakedTopology>>),
 }
 
@@ -98,7 +96,7 @@ impl Directory {
         let request_timeout = settings.topology_resolution_timeout;
         let settings_of_follower =
             Settings { look: refresh, refresh, request_timeout, file, user_agent, ..Settings::for_client(&sources) };
-        let follower = with_stakes(Follower::new(sources, settings_of_follower)?);
+        let follower = Follower::new(sources, settings_of_follower)?.with_stakes();
         Ok(Self { source: Source::Network(Box::new(follower)), settings })
     }
 
@@ -133,7 +131,7 @@ impl Directory {
         match &mut self.source {
             Source::Network(follower) => {
                 let network = follower.read().await?;
-                Listing::new(staked(follower, network), &self.settings)
+                Listing::new(follower.staked(network), &self.settings)
             }
             Source::Program(Provider::Followed(network)) => {
                 let network = network.borrow_and_update().clone().ok_or(ClientCoreError::NoTopologyProvided)?;
@@ -155,7 +153,7 @@ impl Directory {
         let settings = self.settings;
         if let Source::Network(follower) = self.source {
             let take = |network: StakedTopology, _| listings.take(Listing::new(network, &settings));
-            return follow_with_kind(*follower, || false, take).await;
+            return follower.follow_with_kind(|| false, take).await;
         }
         loop {
             self.pause(settings.topology_refresh_rate.max(SHORTEST_LOOK)).await;
@@ -246,7 +244,7 @@ impl Listing {
         let (topology, metadata) = (chosen_routes(&nodes, settings)?, nodes.metadata());
         let gateways: Vec<_> = nodes.entry_capable_nodes().filter_map(Gateway::new).collect();
         let candidates = gateways.iter().map(|gateway| (gateway.clone(), gateway.identity.to_bytes(), ()));
-        let entries = stakes_of(&nodes).pool(HopKind::Entry, candidates, ());
+        let entries = nodes.stakes().pool(HopKind::Entry, candidates, ());
         let read_at = metadata.refreshed_at.unix_timestamp().try_into().unwrap_or(0);
         let status = Status { epoch: metadata.absolute_epoch_id, confirmation: Confirmation::Program, read_at };
         Ok(Self { topology, nodes, gateways, entries, status, network: None, ports: Arc::default() })

@@ -7,8 +7,7 @@ use futures::future::{BoxFuture, FutureExt};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{DescribedNode, NodeRole};
 use nym_node_requests::Exits;
-use nym_topology::Node;
-use nym_topology::internals::{ExitPorts, HopKind, Pool, stakes_of};
+use nym_topology::{ExitPorts, HopKind, Node, Pool};
 use url::Url;
 
 use super::directory::Listings;
@@ -72,7 +71,7 @@ impl ExitDirectory {
             let is_in = |country: &String| nym_input::country(country).is_ok_and(|code| Some(code) == *location);
             countries.is_none_or(|countries| countries.iter().any(is_in))
         };
-        let pool = stakes_of(&listing.nodes).pool(HopKind::Exit, reachable, percent(self.minimum_performance));
+        let pool = listing.nodes.stakes().pool(HopKind::Exit, reachable, percent(self.minimum_performance));
         let pool = pool.narrowed(is_wanted).filter_map(|(exit, _)| Some(exit));
         self.listings.stakes.admit(pool.weights().next().map(|_| pool.report()))?;
         Ok(pool)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use nym_network::NymNetworkDetails;
-use nyxd_client::internals::Relay;
+use nyxd_client::Relay;
 use nyxd_client::leases::names::types::outline;
 
 use super::Recipient;

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::NodeRole;
-use nym_topology::internals::{ReportedStakes, StakedTopology};
 use nym_topology::provider_trait::async_trait;
-use nym_topology::{Follower, NymTopology, Settings, Sources, TopologyError, TopologyProvider};
+use nym_topology::{
+    Follower, NymTopology, ReportedStakes, Settings, Sources, StakedTopology, TopologyError, TopologyProvider,
+};
 use url::Url;
 
 use super::topology::percent;

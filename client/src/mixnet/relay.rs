@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use nym_network::{ListedGateway, NymNetworkDetails};
-use nyxd_client::internals::{Relay, RelayOptions, SocketHook};
+use nyxd_client::{Relay, RelayOptions, SocketHook};
 
 use super::builder::Settings;
 use super::directory::Gateway;

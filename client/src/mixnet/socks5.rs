@@ -124,7 +124,7 @@ impl<S> MixnetClientBuilder<S> {
 
     /// Whether the proxy reports success before the exit has connected. Applications then send a round trip sooner, and get a
     /// reset instead of the reason for a refusal. For this project's programs alone.
-    #[cfg(feature = "internals")]
+    #[doc(hidden)]
     #[must_use]
     pub fn with_optimistic_socks5(mut self, is_optimistic: bool) -> Self {
         self.settings.is_optimistic = is_optimistic;

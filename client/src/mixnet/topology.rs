@@ -7,8 +7,7 @@ use nym_client_core::topology::Node;
 pub use nym_client_core::topology::{HopKind, HopStake, Topology, TopologyError};
 use nym_contracts_common::Percent;
 use nym_packets::NodeAddress;
-use nym_topology::NymTopology;
-use nym_topology::internals::{Stakes, stakes_of};
+use nym_topology::{NymTopology, Stakes};
 
 use crate::config;
 
@@ -45,7 +44,7 @@ pub(super) fn chosen_routes(chosen: &NymTopology, settings: &config::Topology) -
         performance: (),
     });
     let nodes: Vec<_> = nodes.map(|node| in_its_role(node, settings)).collect();
-    Topology::by_stake(&nodes, &stakes_of(chosen), chosen.metadata().key_rotation_id, USUAL_EPOCH, ())
+    Topology::by_stake(&nodes, &chosen.stakes(), chosen.metadata().key_rotation_id, USUAL_EPOCH, ())
 }
 
 fn in_its_role<P>(node: Node<P>, settings: &config::Topology) -> Node<P> {

@@ -97,7 +97,7 @@ impl NymProxyClient {
     }
 
     /// [`Self::with_builder`] for a port that may be simulated. For this project's tests alone; it may change in any release.
-    #[cfg(feature = "internals")]
+    #[doc(hidden)]
     pub fn with_any_listener(
         server: Recipient,
         listener: TcpListener,

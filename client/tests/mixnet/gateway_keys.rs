@@ -5,7 +5,7 @@ use std::path::Path;
 
 use futures::StreamExt;
 use mixnet_rig::{TestMixnet, quiet};
-use nym_client_core::internals::{encryption_at, identity_at};
+use nym_client_core::{encryption_at, identity_at};
 use nym_keyfiles::ED25519;
 use nym_node_requests::ClientMessage;
 use nym_sdk::mixnet::{

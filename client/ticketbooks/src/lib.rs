@@ -32,10 +32,10 @@ mod deposit;
 mod encoded;
 mod error;
 mod exchange;
-#[cfg(feature = "internals")]
-pub mod internals;
 mod ordering;
+mod owner;
 mod payer;
+mod paying;
 mod pending;
 mod progress;
 mod proxy;
@@ -51,6 +51,8 @@ pub use apis::{Apis, HttpApis};
 pub use encoded::Encoded;
 pub use error::{Result, TicketbookError};
 pub use exchange::{ALL_TICKETS, Include, Tickets};
+pub use payer::{Answer, FEW_TICKETS, Fate, Occasion, Stock, Stop, is_renewal_due, ticket_limit};
+pub use paying::{Payer, PaymentError, barred_gateways, check_tickets, is_check_due, is_listed};
 pub use progress::Progress;
 #[doc(hidden)]
 pub use proxy::request_digest;

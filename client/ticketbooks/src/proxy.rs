@@ -75,7 +75,7 @@ impl CredentialProxy {
     /// The URL is none, or would send vouchers over a network without TLS.
     pub fn new(url: &str, key: impl Into<Arc<AccountKey>>) -> Result<Self, ProxyError> {
         let (url, key) = (Self::check_url(url)?, key.into());
-        nyxd_client::internals::Relay::bound().add_own_server(&url);
+        nyxd_client::Relay::bound().add_own_server(&url);
         let account = format!("{}/api/public/v1/account/{}", url.as_str().trim_end_matches('/'), key.address());
         Ok(Self { account, key, http: http_client(PATIENCE).map_err(|error| ProxyError::Unusable(error.to_string()))? })
     }

@@ -53,10 +53,8 @@ pub(crate) struct Checks {
     /// Held throughout a check, so that concurrent callers share it.
     turn: tokio::sync::Mutex<()>,
     /// Held before a payment, so that none overtakes the skipping that follows a check.
-    #[cfg(feature = "internals")]
     pub(crate) preparing: tokio::sync::Mutex<()>,
     /// The living owners of reservations, if the store is in memory.
-    #[cfg(feature = "internals")]
     pub(crate) owners: Mutex<std::collections::HashSet<Vec<u8>>>,
 }
 

@@ -11,7 +11,6 @@ mod globals;
 mod orders;
 mod published;
 mod purchases;
-#[cfg(feature = "internals")]
 mod refusals;
 mod stamp;
 mod unanswered;

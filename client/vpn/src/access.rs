@@ -15,7 +15,7 @@ use nym_keyfiles::{read, write_private};
 use nym_netstack::dns::{Family, Question};
 use nym_network::{Network, NymNetworkDetails};
 use nyxd_client::fronting::{self, Policy};
-use nyxd_client::internals::{Relay, RelayOptions};
+use nyxd_client::{Relay, RelayOptions};
 use rand::seq::IteratorRandom;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use tokio::time::timeout;

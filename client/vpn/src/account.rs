@@ -10,13 +10,14 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_keyfiles::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::internals::{Occasion, Payer, Stock, check_tickets, is_renewal_due};
 use nym_ticketbooks::store::HeldTicketbook;
-use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, Progress, Recovered, SpentCheck, Store, TicketbookError};
-use nym_topology::internals::is_development;
-use nyxd_client::internals::Relay;
+use nym_ticketbooks::{
+    Buyer, CredentialProxy, HttpApis, Occasion, Payer, Progress, Recovered, SpentCheck, Stock, Store, TicketbookError,
+    check_tickets, is_renewal_due,
+};
+use nym_topology::is_development;
 use nyxd_client::{
-    AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time, redacted,
+    AccountId, AccountKey, QueryClient, QuorumContracts, Relay, SigningClient, chain_time, machine_time, redacted,
 };
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;

@@ -12,9 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_keyfiles::FileLock;
-use nym_netstack::Stack;
-use nym_netstack::internals::Mask;
-use nym_topology::internals::{HopStake, StakedTopology};
+use nym_netstack::{Mask, Stack};
+use nym_topology::{HopStake, StakedTopology};
 use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
 use outage::Connections;

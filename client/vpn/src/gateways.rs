@@ -10,9 +10,8 @@ use std::time::Duration;
 
 pub(crate) use listing::Listed;
 use nym_network::NymNetworkDetails;
-use nym_topology::internals::{HopKind, Pool, StakedTopology, Stakes, with_stakes};
-use nym_topology::{Follower, Node, Sources};
-use nyxd_client::internals::Relay;
+use nym_topology::{Follower, HopKind, Node, Pool, Sources, StakedTopology, Stakes};
+use nyxd_client::Relay;
 use rand::Rng;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -108,7 +107,7 @@ impl Directory {
         let (sources, file) = (Sources::of(network)?, Some(home.path("nodes.json")));
         let settings = nym_topology::Settings { with_vpn: true, file, ..nym_topology::Settings::for_client(&sources) };
         let (apis, features) = (sources.nym_apis.clone(), home.path("features.json"));
-        let follower = with_stakes(relay.bind(|| Follower::new(sources, settings))?);
+        let follower = relay.bind(|| Follower::new(sources, settings))?.with_stakes();
         Ok(Self { follower, relay, apis, features, topology: watch::Sender::default() })
     }
 

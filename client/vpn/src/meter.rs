@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use nym_ticketbooks::internals::ticket_limit;
+use nym_ticketbooks::ticket_limit;
 use serde::{Deserialize, Serialize};
 
 /// A gateway may count one part in so many more than the client: it counts what is lost on the way, too.

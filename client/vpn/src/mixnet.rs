@@ -13,8 +13,8 @@ use nym_program::Exit;
 use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
-use nym_ticketbooks::internals::{FEW_TICKETS, Occasion, Payer};
-use nym_topology::internals::{HopKind, HopStake};
+use nym_ticketbooks::{FEW_TICKETS, Occasion, Payer};
+use nym_topology::{HopKind, HopStake};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 

@@ -9,7 +9,6 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nym_netstack::Stack;
 use nym_netstack::dns::{Family, Query, Question, Resolver};
-use nym_netstack::internals::{lacks_signatures, wants_signatures};
 use nym_wireguard::GATEWAY_IPV4;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
@@ -102,7 +101,7 @@ impl Names {
         if !rules.ipv6 && query.family() == Some(Family::V6) {
             return query.no_records();
         }
-        let preferred = &self.preferred[usize::from(wants_signatures(query))];
+        let preferred = &self.preferred[usize::from(query.wants_signatures())];
         let mut servers = rules.servers.clone();
         if servers.is_empty() {
             servers = default_servers(self.is_mixnet);
@@ -118,7 +117,7 @@ impl Names {
             }
             let response = self.ask(server, query, message).await?;
             // An older exit strips signatures, so the next server gets its turn first.
-            if rules.servers.is_empty() && lacks_signatures(query, &response) {
+            if rules.servers.is_empty() && query.lacks_signatures(&response) {
                 sleep(self.pause() * 2).await;
             } else if rules.servers.is_empty() {
                 preferred.get_or_init(|| server);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use nym_ecash::CredentialSpendingData;
 use nym_program::Exit;
-use nym_ticketbooks::internals::{self, Fate, Payer};
+use nym_ticketbooks::{Fate, Payer};
 use nym_vpn_requests::{Error as Unanswered, Refusal};
 use nym_wireguard::{PublicKey, StaticSecret};
 use nyxd_client::machine_time;
@@ -114,10 +114,10 @@ impl<'a> Tab<'a> {
     /// Notes what has become of the last payment.
     pub(crate) async fn outcome<T>(&mut self, answer: Answer<T>) -> Result<T> {
         let said = match &answer {
-            Ok(_) => internals::Answer::Accepted,
-            Err(Unanswered::Refused(Refusal::Spent)) => internals::Answer::Spent,
-            Err(Unanswered::Refused(Refusal::Later(_))) => internals::Answer::Postponed,
-            Err(Unanswered::Refused(_)) => internals::Answer::Refused,
+            Ok(_) => nym_ticketbooks::Answer::Accepted,
+            Err(Unanswered::Refused(Refusal::Spent)) => nym_ticketbooks::Answer::Spent,
+            Err(Unanswered::Refused(Refusal::Later(_))) => nym_ticketbooks::Answer::Postponed,
+            Err(Unanswered::Refused(_)) => nym_ticketbooks::Answer::Refused,
             Err(error) => return Err(self.fault(format_args!("does not confirm a payment: {error}"))),
         };
         let account = &self.client.account;

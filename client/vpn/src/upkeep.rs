@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use nym_netstack::Stack;
-use nym_ticketbooks::internals::FEW_TICKETS;
+use nym_ticketbooks::FEW_TICKETS;
 use nym_vpn_requests::metadata;
 use nym_wireguard::{Entry, Exit, Health, Hop, Path, TcpStream, Traffic, Transport};
 use tokio::time::{Instant, sleep};

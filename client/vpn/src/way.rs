@@ -25,7 +25,7 @@ pub(crate) struct Sockets {
     pub(crate) names: Arc<Names>,
     /// The key of the offsets that hide the kernel's TCP clocks.
     #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only the daemon reads it"))]
-    pub(crate) mask: nym_netstack::internals::Mask,
+    pub(crate) mask: nym_netstack::Mask,
     pub(crate) used: Used,
 }
 

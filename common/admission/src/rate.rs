@@ -39,7 +39,11 @@ impl RateLimit {
         self.take_many(peer, now, 1)
     }
 
-    pub(crate) fn take_many(&self, peer: Peer, now: u64, count: u64) -> Result<(), u64> {
+    /// As [`Self::take`], for up to a burst of tokens at once.
+    ///
+    /// # Errors
+    /// The time until the peer has that many.
+    pub fn take_many(&self, peer: Peer, now: u64, count: u64) -> Result<(), u64> {
         let Peer::At(address) = peer else { return Ok(()) };
         let Buckets { by_address, by_time } = &mut *self.buckets.lock();
         let full_at =

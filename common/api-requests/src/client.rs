@@ -384,7 +384,6 @@ impl NymApiClient {
     }
 
     /// A route whose types are in another of this project's crates.
-    #[cfg(feature = "internals")]
     pub async fn get_json<T: DeserializeOwned>(&self, path: &str, query: &[(&'static str, String)]) -> Result<T> {
         let (url, response) = self.get_with_retries(path, query).await?;
         let bytes = read(response, MAX_ANSWER, &url).await?;
@@ -473,7 +472,7 @@ pub fn http_client(timeout: Duration) -> Result<reqwest::Client> {
 /// # Errors
 /// [`ClientError::Build`].
 pub fn http_client_as(timeout: Duration, user_agent: &str) -> Result<reqwest::Client> {
-    let (mut builder, relay) = (nyxd_client::http_builder(), nyxd_client::internals::Relay::bound());
+    let (mut builder, relay) = (nyxd_client::http_builder(), nyxd_client::Relay::bound());
     // A relay has its own timeouts for a connection, and tries another gateway after them.
     if !relay.is_active() {
         builder = builder.connect_timeout(timeout.min(Duration::from_secs(5)));

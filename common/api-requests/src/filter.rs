@@ -24,7 +24,6 @@ use crate::encoding;
 /// Version of everything in this module.
 pub const VERSION: u8 = 1;
 /// Signers that must list a ticket before a client skips it, unless the threshold is lower.
-#[cfg(feature = "internals")]
 pub const WITNESSES: usize = 2;
 /// Bytes of an entry.
 pub const ENTRY_LENGTH: usize = 5;
@@ -32,7 +31,6 @@ pub const ENTRY_LENGTH: usize = 5;
 pub(crate) const COMPLETE_HEADER: &str = "nym-complete-lists";
 
 /// The headers with which a segment is served. A whole block changes only if the signer is restored from a backup.
-#[cfg(feature = "internals")]
 pub fn segment_headers(segment: &[u8]) -> [(&'static str, &'static str); 3] {
     let caching = if segment.len() == shard::WHOLE_BLOCK_LENGTH { "public, max-age=300" } else { "no-store" };
     [("content-type", "application/octet-stream"), ("cache-control", caching), (COMPLETE_HEADER, "1")]

@@ -16,7 +16,6 @@
 //! # }
 //! ```
 
-#[cfg(feature = "internals")]
 pub mod attestations;
 pub mod client;
 mod clock;

@@ -100,7 +100,6 @@ impl ProviderClient {
     ///
     /// # Errors
     /// As [`Self::present`].
-    #[cfg(feature = "internals")]
     pub async fn present_encoded(
         &self,
         credential: &serde_json::value::RawValue,

@@ -1,7 +1,5 @@
 //! How a client chooses every hop: mixnodes, entries and exits (`docs/protocol/hops.md` §2).
 
-#![cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
-
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::fmt;

@@ -5,14 +5,14 @@
 
 mod address;
 pub mod config;
+#[cfg(not(target_arch = "wasm32"))]
+mod derived;
 pub mod ed25519;
 pub mod engine;
 mod error;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod gateways;
 mod hops;
-#[cfg(feature = "internals")]
-pub mod internals;
 mod key_forms;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod key_sources;
@@ -25,6 +25,9 @@ pub mod x25519;
 
 pub use address::{AnonymousSenderTag, ClientIdentity, NodeIdentity, Recipient, RecipientFormattingError};
 pub use config::DebugConfig;
+#[cfg(not(target_arch = "wasm32"))]
+pub use derived::{encryption_at, identity_at};
 pub use error::{Error, Result};
+pub use hops::{Floors, NodeStake, Pool, Stakes};
 pub use keys::ClientKeys;
 pub use messages::{IncludedSurbs, InputMessage, MixPacket, PacketType, ReconstructedMessage, TransmissionLane};

@@ -74,7 +74,6 @@ impl Topology {
     ///
     /// # Errors
     /// Layers without nodes.
-    #[cfg(feature = "internals")]
     pub fn by_stake<P: Copy + Ord>(
         nodes: &[Node<P>],
         stakes: &Stakes,
@@ -86,7 +85,6 @@ impl Topology {
     }
 
     /// The stake of each layer. For this project's programs alone.
-    #[cfg(feature = "internals")]
     pub fn layer_stakes(&self) -> impl Iterator<Item = HopStake> {
         self.layers.iter().map(Pool::report)
     }

@@ -6,8 +6,7 @@ use std::path::Path;
 use cosmwasm_std::{Binary, coin};
 use futures::TryStreamExt;
 use nym_network::{ApiUrl, Network, NymNetworkDetails, TrustAnchor, ValidatorDetails};
-use nyxd_client::internals::genesis_anchor;
-use nyxd_client::{AccountId, Any, Code, MAX_TRANSACTION_GAS, QueryClient, contract_address};
+use nyxd_client::{AccountId, Any, Code, MAX_TRANSACTION_GAS, QueryClient, contract_address, genesis_anchor};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

@@ -74,7 +74,8 @@ impl Home {
         let peers = founding.operators().filter_map(|operator| Some(operator.validator.as_ref()?.peer.as_str()));
         let peers: Vec<_> = peers.filter(|peer| !peer.starts_with(&own_id)).collect();
 
-        let mut config = self.settings("config/config.toml", include_str!("../../../deploy/config/nyxd-config.toml"))?;
+        let mut config =
+            self.settings("config/config.toml", include_str!("../../../deploy/config/nyxd-config.toml"))?;
         config["p2p"]["persistent_peers"] = value(peers.join(","));
         config["consensus"]["timeout_commit"] = value(String::from(founding.plan.chain.block_time));
         let mut app = self.settings("config/app.toml", include_str!("../../../deploy/config/nyxd-app.toml"))?;
@@ -107,7 +108,6 @@ impl Home {
     }
 
     /// Whether the home has the consensus key of a founding validator.
-    #[cfg(feature = "internals")]
     pub(crate) fn has_consensus_key(&self, founding: &Founding) -> bool {
         let key = self.0.join(CONSENSUS_KEY).exists().then(|| self.key(CONSENSUS_KEY).ok()).flatten();
         let mut validators = founding.operators().filter_map(|operator| operator.validator.as_ref());

@@ -93,7 +93,6 @@ macro_rules! messages {
             }
 
             /// Reads JSON as that contract does.
-            #[cfg(any(test, feature = "internals"))]
             pub fn parse(contract: ContractKind, json: &[u8]) -> Option<Self> {
                 $(if contract == ContractKind::$contract && let Ok(message) = serde_json::from_slice(json) {
                     return Some(Self::$variant(message));

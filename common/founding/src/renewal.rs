@@ -7,7 +7,6 @@ use std::time::Duration;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
 use nym_network::{ApiUrl, Network, TrustAnchor, ValidatorDetails};
-use nyxd_client::internals::{ensure_recent, last_state, single_clients, with_witnesses};
 use nyxd_client::multisig::contract::state::RPC_ENDPOINTS;
 use nyxd_client::{ClientError, Config, Ledger, LightClient, ProofError, Proven, QueryClient, QuorumContracts};
 use url::Url;
@@ -91,13 +90,13 @@ async fn read(
     genesis: TrustAnchor,
 ) -> std::result::Result<(Vec<Url>, TrustAnchor), ClientError> {
     let pool = connect(network, urls)?;
-    let (multisig, nodes) = (QuorumContracts::of(network, pool.clone())?.multisig, single_clients(&pool));
-    let light = with_witnesses(LightClient::new(genesis, None), nodes.clone());
+    let (multisig, nodes) = (QuorumContracts::of(network, pool.clone())?.multisig, pool.single_clients());
+    let light = LightClient::new(genesis, None).with_witnesses(nodes.clone());
     let mut failure = ClientError::NoEndpoint { network: network.details.network_name.clone() };
     for node in &nodes {
         let read = async {
-            let (state, anchor) = last_state(&light, node).await?;
-            ensure_recent(state.block())?;
+            let (state, anchor) = light.last_state(node).await?;
+            state.block().ensure_recent()?;
             let stored = state.stored(multisig.address(), RPC_ENDPOINTS.as_slice()).await?;
             Ok::<_, ProofError>((serde_json::from_slice::<Vec<String>>(&stored).unwrap_or_default(), anchor))
         };

@@ -5,7 +5,6 @@ use cosmrs::proto::cosmwasm::wasm::v1::{CodeInfoResponse, QueryCodesRequest, Que
 use cosmwasm_std::{BankMsg, Coin, CosmosMsg, WasmMsg};
 use nym_input::escape;
 use nym_network::ChainDetails;
-use nyxd_client::internals::query_module;
 use serde_json::Value;
 
 use crate::json::{fields, has_only_fields_of, parsed, unreadable, words};
@@ -75,7 +74,7 @@ impl Governance {
     async fn stored_code(&self, id: u64) -> Result<Option<CodeInfoResponse>> {
         let pagination = Some(PageRequest { key: id.to_be_bytes().to_vec(), limit: 1, ..PageRequest::default() });
         let request = QueryCodesRequest { pagination };
-        let page: QueryCodesResponse = query_module(&self.chain, "/cosmwasm.wasm.v1.Query/Codes", &request).await?;
+        let page: QueryCodesResponse = self.chain.service("/cosmwasm.wasm.v1.Query/Codes", &request).await?;
         Ok(page.code_infos.into_iter().find(|code| code.code_id == id))
     }
 }

@@ -10,7 +10,7 @@ use cw3::Status;
 use futures::{StreamExt, stream};
 use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
 use nym_contracts_common::quorum::is_alive;
-use nyxd_client::internals::{MAX_CLOCK_SKEW, is_nyxlet, query_module};
+use nyxd_client::MAX_CLOCK_SKEW;
 use nyxd_client::multisig::contract::state::{Rules, SCHEDULES, Schedule};
 use nyxd_client::multisig::{Multisig, Proposal};
 use tokio::time::timeout;
@@ -41,7 +41,7 @@ impl Governance {
             pending.time = self.chain.latest_block().await?.time;
             let age = nym_io::clock::unix_seconds().saturating_sub(pending.time);
             // The development chain may make blocks only for transactions.
-            if age > MAX_CLOCK_SKEW && !is_nyxlet(&self.chain).await.unwrap_or(false) {
+            if age > MAX_CLOCK_SKEW && !self.chain.is_nyxlet().await.unwrap_or(false) {
                 pending.gaps.push(format!(
                     "the RPC node's latest block is {} old, so later proposals may be missing",
                     span(age)
@@ -161,7 +161,7 @@ async fn schedules_up_to(multisig: &Multisig, last: u64) -> Result<Vec<(u64, Sch
     let key = SCHEDULES.key(last.saturating_sub(PAGE - 1)).to_vec();
     let pagination = Some(PageRequest { key, limit: PAGE, ..PageRequest::default() });
     let request = QueryAllContractStateRequest { address: multisig.address().to_string(), pagination };
-    let page: QueryAllContractStateResponse = query_module(multisig.ledger(), PATH, &request).await?;
+    let page: QueryAllContractStateResponse = multisig.ledger().service(PATH, &request).await?;
     let mut schedules = Vec::new();
     for entry in &page.models {
         let id = entry.key.last_chunk().copied().map(u64::from_be_bytes);

@@ -8,7 +8,7 @@ use cosmrs::proto::cosmwasm::wasm::v1 as wasm;
 use cosmrs::proto::traits::Message;
 use cosmwasm_std::WasmMsg;
 use nym_input::{escape, quote, shorten};
-use nyxd_client::internals::{ChainProposal, query_module};
+use nyxd_client::ChainProposal;
 use tokio::time::timeout;
 
 use crate::{Governance, Pending, PendingProposal, Result, State, Voters};
@@ -33,7 +33,7 @@ impl Governance {
         const PLAN: &str = "/cosmos.upgrade.v1beta1.Query/CurrentPlan";
         let request = upgrade::QueryCurrentPlanRequest {};
         let (answer, open) = futures::join!(
-            query_module::<upgrade::QueryCurrentPlanResponse>(&self.chain, PLAN, &request),
+            self.chain.service::<upgrade::QueryCurrentPlanResponse>(PLAN, &request),
             ChainProposal::open(&self.chain)
         );
         let open = open?;

@@ -9,7 +9,6 @@ use cosmrs::proto::cosmos::tx::v1beta1::{TxBody, TxRaw};
 use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContract;
 use cosmrs::proto::traits::Message as _;
 use futures::future::try_join;
-use nyxd_client::internals::{request, single_clients};
 use nyxd_client::{Any, ClientError, QueryClient};
 use sha2::{Digest as _, Sha256};
 use tendermint::abci::EventAttribute;
@@ -29,7 +28,7 @@ const PRUNING_MARGIN: i64 = 50;
 pub async fn block(chain: &QueryClient, height: i64) -> Result<Block> {
     let what = || format!("the results of block {height}");
     let named = Height::try_from(height).map_err(|_| missing(what(), "no block has this height"))?;
-    let results = request(chain, "block_results", chain.rpc().block_results(named));
+    let results = chain.within("block_results", chain.rpc().block_results(named));
     let both = try_join(chain.block(Some(height.unsigned_abs())), results).await;
     let (block, results) = both.map_err(|error| match error {
         ClientError::Refused { what: "block", reason } => missing(format!("block {height}"), reason),
@@ -74,8 +73,8 @@ pub(crate) async fn is_before_creation(chain: &QueryClient, contracts: &Contract
 /// The first block that any endpoint has. All must answer unless one has block `wanted`.
 pub(crate) async fn oldest_block(chain: &QueryClient, wanted: i64) -> Result<i64> {
     let (mut oldest, mut failure) = (i64::MAX, None);
-    for node in single_clients(chain) {
-        match request(&node, "status", node.rpc().status()).await {
+    for node in chain.single_clients() {
+        match node.within("status", node.rpc().status()).await {
             Ok(status) => oldest = oldest.min(status.sync_info.earliest_block_height.into()),
             Err(error) => failure = Some(HistoryError::from(error)),
         }
@@ -96,7 +95,7 @@ pub(crate) async fn oldest_state(chain: &QueryClient, contract: &str, first: i64
 /// It is false only if every endpoint refuses.
 pub(crate) async fn has_state(chain: &QueryClient, contract: &str, height: i64) -> Result<bool> {
     let mut verdict = Ok(false);
-    for node in single_clients(chain) {
+    for node in chain.single_clients() {
         match node.at(height.unsigned_abs())?.contract_info(&chain.address(contract)?).await {
             Ok(_) => return Ok(true),
             Err(ClientError::Chain(_) | ClientError::Refused { .. }) => {}

@@ -11,17 +11,24 @@
 
 mod connection;
 pub mod dns;
-#[cfg(feature = "internals")]
-pub mod internals;
+mod masking;
 mod opaque;
 pub mod packet;
+mod routing;
 mod schedule;
 mod sender;
+mod sizing;
 mod stack;
 mod tcp;
 mod timer;
+mod translation;
 mod udp;
 
-pub use stack::{Settings, Stack};
+pub use masking::{Mask, mask_tcp};
+pub use opaque::parse_opaque;
+pub use routing::{is_opaque, outgoing, parse_routed};
+pub use sizing::{clamp_mss, fit};
+pub use stack::{Settings, Stack, alike};
 pub use tcp::TcpStream;
+pub use translation::{End, replace_address};
 pub use udp::UdpSocket;

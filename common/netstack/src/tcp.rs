@@ -59,6 +59,14 @@ impl Stack {
         self.accept(opening, WINDOW, now)
     }
 
+    /// As [`Self::tcp_accept`], with buffers of 48 KiB on a wide stack and of 16 KiB on another.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn tcp_accept_small(&self, opening: &Packet<'_>, now: Duration) -> io::Result<TcpStream> {
+        self.accept(opening, SMALL_WINDOW, now)
+    }
+
     pub(crate) fn accept(&self, opening: &Packet<'_>, window: usize, now: Duration) -> io::Result<TcpStream> {
         self.open(&mut self.0.lock(), (opening.destination, opening.source), window, |connection| {
             connection.socket().listen(opening.destination).map_err(io::Error::other)?;

@@ -31,7 +31,6 @@ mod features;
 mod machine;
 mod registration;
 mod services;
-#[cfg(feature = "internals")]
 pub mod spent_query;
 mod statistics;
 mod vpn;

@@ -6,10 +6,9 @@ use std::net::SocketAddr;
 
 use nym_api_requests::directory::NoiseKey;
 use nym_api_requests::quorum::key_of_base58;
-use nyxd_client::internals::Policy;
 use nyxd_client::network_monitors::NetworkMonitors;
 use nyxd_client::network_monitors::contract::msg::QueryMsg;
-use nyxd_client::{AccountId, ClientError};
+use nyxd_client::{AccountId, ClientError, Policy};
 use serde::Deserialize;
 
 use crate::asking::is_allowed;
@@ -75,7 +74,11 @@ impl Agents {
         Ok(self.read_all().await?.into_iter().map(|agent| (agent.address, agent.noise_key)).collect())
     }
 
-    pub(crate) async fn read_all(&self) -> Result<Vec<Agent>, TopologyError> {
+    /// [`Self::read`], with their identities.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn read_all(&self) -> Result<Vec<Agent>, TopologyError> {
         let listed = self
             .chain
             .agreed(Policy::TOPOLOGY, &|mixnet| {

@@ -14,7 +14,7 @@ use flate2::write::GzEncoder;
 use nym_api_requests::directory::AnnouncedNode;
 use nym_contracts_common::Percent;
 use nym_node_requests::SignedDescription;
-use nyxd_client::internals::RelayedProof;
+use nyxd_client::RelayedProof;
 use nyxd_client::mixnet::contract::directory::{self, Hash, decode_scores, encode_scores};
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, RoleAssignment};
 use serde::de::IgnoredAny;

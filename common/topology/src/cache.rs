@@ -80,11 +80,13 @@ impl Cache {
         files.retain(|path, _| bodies.iter().take(TARGETS).chain(&*lists).any(|body| path.starts_with(&body.version)));
     }
 
-    pub(crate) fn set_lists<'a>(&self, lists: impl IntoIterator<Item = &'a DescriptionList>) {
+    /// Serves these lists, instead of those that it was given before.
+    pub fn set_lists<'a>(&self, lists: impl IntoIterator<Item = &'a DescriptionList>) {
         self.state.lock().lists = lists.into_iter().map(|list| list.body.clone()).collect();
     }
 
-    pub(crate) fn add_stakes(&self, table: &StakeTable) {
+    /// Serves this table of stakes, beside those of the last epochs.
+    pub fn add_stakes(&self, table: &StakeTable) {
         let (path, stakes) = (hex::encode(table.hash()), &mut self.state.lock().stakes);
         if stakes.iter().all(|(known, _)| *known != path) {
             stakes.push_front((path, table.compress().into()));
@@ -92,7 +94,8 @@ impl Cache {
         }
     }
 
-    pub(crate) fn set_ports<'a>(&self, statements: impl IntoIterator<Item = &'a Signed<PortStatement>>) {
+    /// Serves these statements, instead of those that it was given before.
+    pub fn set_ports<'a>(&self, statements: impl IntoIterator<Item = &'a Signed<PortStatement>>) {
         let file = ports::compress(statements);
         self.state.lock().ports = Some(file.into());
     }

@@ -8,13 +8,13 @@ use cosmwasm_std::HexBinary;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 use nym_network::TrustAnchor;
-use nyxd_client::internals::{
-    Answer, Doubt, Evidence, Policy, RelayedProof, Round, ensure_recent, last_state, with_witnesses,
-};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, Commitment, Hash, SCORES_KEY, STAKES_KEY};
 use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, NodeId, NymNode, Role, RoleAssignment};
-use nyxd_client::{AccountId, Block, ClientError, Config, LightClient, ProofError, QueryClient, redacted};
+use nyxd_client::{
+    AccountId, Answer, Block, ClientError, Config, Doubt, Evidence, LightClient, Policy, ProofError, QueryClient,
+    RelayedProof, Round, redacted,
+};
 use parking_lot::Mutex;
 use rand::seq::SliceRandom as _;
 use serde::{Deserialize, Serialize};
@@ -117,7 +117,7 @@ impl Chain {
         let mut order: Vec<_> = (0..endpoints.len()).collect();
         order.shuffle(&mut rand::thread_rng());
         let witnesses = order.iter().map(|index| endpoints[*index].clone()).collect();
-        let light = anchor.map(|anchor| with_witnesses(LightClient::new(anchor, trust_file), witnesses));
+        let light = anchor.map(|anchor| LightClient::new(anchor, trust_file).with_witnesses(witnesses));
         Ok(Self { endpoints, order: Mutex::new(order), contract: source.contract, light })
     }
 
@@ -253,7 +253,7 @@ impl Chain {
             let prove = async {
                 let state = match height {
                     Some(height) => light.state_after(endpoint, height).await?,
-                    None => last_state(light, endpoint).await?.0,
+                    None => light.last_state(endpoint).await?.0,
                 };
                 Ok((state.block(), state.stored(&self.contract, COMMITMENT_KEY).await?))
             };
@@ -261,7 +261,7 @@ impl Chain {
         };
         let policy = if height.is_some() { Policy::PAST_PROOF } else { Policy::LATEST_PROOF };
         let (answer, evidence) = self.ask::<Vec<u8>>(policy, &|endpoint| Box::pin(read(endpoint)), &mut None).await?;
-        if let (None, Err(error)) = (height, ensure_recent(answer.block)) {
+        if let (None, Err(error)) = (height, answer.block.ensure_recent()) {
             tracing::warn!(%error, "the node list is proved, but may be out of date");
         }
         let head = (!answer.value.is_empty()).then(|| parse_head(&answer.value)).transpose()?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nym_api_requests::client::USER_AGENT;
 use nym_network::ListedGateway;
-use nyxd_client::internals::Relay;
+use nyxd_client::Relay;
 use url::{Host, Url};
 
 use crate::mirror::Mirror;

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use nyxd_client::internals::Policy;
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{AccountId, ClientError, Contract, QueryClient};
+use nyxd_client::{AccountId, ClientError, Contract, Policy, QueryClient};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -15,8 +15,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
 use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
 use nym_contracts_common::Percent;
-use nyxd_client::internals::{Changes, Evidence, Relay};
-use nyxd_client::machine_time;
+use nyxd_client::{Changes, Evidence, Relay, machine_time};
 use tokio::time::Instant;
 
 use self::approved::HeldList;
@@ -270,8 +269,14 @@ impl Follower {
         self.follow_with_kind(wants, move |network, _| tell(network.topology)).await;
     }
 
-    /// Also tells the stakes, and whether the mixnet contract is upstream's.
-    pub(crate) async fn follow_with_kind(
+    /// Makes it ask the chain only when `changes` has a read due, or descriptions are.
+    #[must_use]
+    pub fn woken_by(self, changes: Changes) -> Self {
+        Self { changes, ..self }
+    }
+
+    /// [`Self::follow`], which also tells the stakes, and whether the mixnet contract is upstream's. That has the evidence of the topology.
+    pub async fn follow_with_kind(
         mut self,
         wants: impl Fn() -> bool + Send,
         mut tell: impl FnMut(StakedTopology, bool) + Send,

@@ -18,8 +18,6 @@
 //! # }
 //! ```
 
-#![cfg_attr(not(feature = "internals"), allow(dead_code, reason = "our programs use it through that feature"))]
-
 mod agents;
 mod approved;
 mod asking;
@@ -32,8 +30,6 @@ mod entry_gateway;
 mod error;
 mod families;
 mod follower;
-#[cfg(feature = "internals")]
-pub mod internals;
 mod known;
 mod lists;
 mod mirror;
@@ -48,19 +44,29 @@ mod staked;
 mod stakes;
 mod topology;
 mod unsigned;
+mod versions;
 
-pub use agents::Agents;
+pub use agents::{Agent, Agents};
+pub use approved::{DescriptionList, Review};
 pub use asking::{Asker, AskingError, Found, is_allowed};
 pub use cache::{Cache, CachedFile};
+pub use entry_gateway::EntryGateway;
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};
 pub use names::address_of;
+pub use nym_client_core::topology::{HopKind, HopStake};
+pub use nym_client_core::{Floors, Pool, Stakes};
 pub use nyxd_client::mixnet::contract::types::{NodeId, Role};
+pub use ports::{ExitPorts, PortStatement, Ports, StakeShare};
+pub use price::{GroupStake, HopReport, HopsReport, NodeWeight, OperatorStake, Price, report_hops};
 pub use provider_trait::{HardcodedTopologyProvider, TopologyProvider};
 pub use routing::{
     EntryDetails, EpochRewardedSet, EpochRewardedSet as CachedEpochRewardedSet, NymRouteProvider, NymTopology,
     NymTopologyError, NymTopologyMetadata, RoutingNode, SkimmedNodeV1, SupportedRoles,
 };
-pub use sources::{ChainSource, Sources};
+pub use sources::{ChainSource, Sources, is_development};
+pub use staked::{Service, StakedTopology};
+pub use stakes::{ReportedStakes, StakeTable, reported_stakes};
 pub use topology::{Confirmation, Node, Status, Topology, packet_key};
 pub use unsigned::UnsignedDetails;
+pub use versions::version_history;

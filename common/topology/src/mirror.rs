@@ -53,7 +53,7 @@ pub(crate) enum MirrorError {
 impl Mirror {
     /// The settings of the HTTP client for [`Self::new`].
     pub(crate) fn client(request_timeout: Duration, user_agent: &str) -> reqwest::ClientBuilder {
-        let request_timeout = nyxd_client::internals::Relay::bound().timeout(request_timeout);
+        let request_timeout = nyxd_client::Relay::bound().timeout(request_timeout);
         let http = nyxd_client::http_builder().timeout(DOWNLOAD_PATIENCE).redirect(Policy::none());
         http.connect_timeout(request_timeout).read_timeout(request_timeout).user_agent(user_agent)
     }

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use nym_network::NymNetworkDetails;
-use nyxd_client::internals::Policy;
 use nyxd_client::leases::common::{LeaseId, LeasesResponse, Subject};
 use nyxd_client::leases::{Leased, NameDetails, Names};
-use nyxd_client::parse_address;
+use nyxd_client::{Policy, parse_address};
 
 use crate::chain::Chain;
 use crate::{Sources, TopologyError};

@@ -10,7 +10,7 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use nym_client_core::internals::Pool;
+use nym_client_core::Pool;
 use nym_node_requests::Signed;
 pub use statement::{PortStatement, Ports};
 

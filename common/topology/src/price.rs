@@ -212,7 +212,7 @@ mod tests {
     use std::time::Duration;
 
     use nym_api_requests::directory::{KeyRotationInfo, NodeRole, SupportedRoles};
-    use nym_client_core::internals::{Floors, NodeStake, Stakes};
+    use nym_client_core::{Floors, NodeStake, Stakes};
     use nym_node_requests::{Exits, Roles, Vpn};
     use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState};
     use serde_json::json;

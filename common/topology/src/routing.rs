@@ -11,8 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use nym_api_requests::directory::{self, NodeRole, RewardedSet};
-use nym_client_core::internals::Stakes;
-use nym_client_core::{ed25519, x25519};
+use nym_client_core::{Stakes, ed25519, x25519};
 use serde::{Deserialize, Serialize};
 pub use skimmed::SkimmedNodeV1;
 use time::OffsetDateTime;
@@ -234,7 +233,9 @@ impl NymTopology {
         Self { stakes: Some(stakes), ..self }
     }
 
-    pub(crate) fn stakes(&self) -> Arc<Stakes> {
+    /// The stakes, if an application has handed these nodes back unchanged. Any others are equally likely.
+    #[doc(hidden)]
+    pub fn stakes(&self) -> Arc<Stakes> {
         self.stakes.clone().unwrap_or_else(|| Arc::new(Stakes::even()))
     }
 }

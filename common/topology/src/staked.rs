@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use nym_api_requests::directory::NodeRole;
-use nym_client_core::internals::{Pool, Stakes};
 use nym_client_core::topology::HopKind;
-use nym_client_core::{DebugConfig, Recipient};
+use nym_client_core::{DebugConfig, Pool, Recipient, Stakes};
 
 use crate::body::percent;
 use crate::ports::ExitPorts;

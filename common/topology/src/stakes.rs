@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use nym_api_requests::{ClientError, NymApiClient};
-use nym_client_core::internals::{Floors, NodeStake, Stakes};
+use nym_client_core::{Floors, NodeStake, Stakes};
 use nyxd_client::mixnet::contract::directory::Hash;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNodeDetails, RewardingParams};
 use serde::{Deserialize, Serialize};

@@ -134,7 +134,6 @@ impl Path {
     ///
     /// # Errors
     /// The socket cannot be used.
-    #[cfg(feature = "internals")]
     pub fn start_for(
         stack: (Stack, Instant),
         transport: Transport,

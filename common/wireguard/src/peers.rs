@@ -12,8 +12,8 @@ use boringtun::noise::{self};
 use door::Door;
 use meter::Meter;
 pub use meter::{Fare, Usage};
-use nym_netstack::internals::parse_routed;
 use nym_netstack::packet::Packet;
+use nym_netstack::parse_routed;
 
 use crate::port::Route;
 use crate::tunnel::{Header, Opened, Scratch, Tunnel};
@@ -107,7 +107,6 @@ impl<L> Peers<L> {
     }
 
     /// The link of an exit's peer outlasts its tunnel by ten minutes, and fragments arrive as opaque packets.
-    #[cfg(feature = "internals")]
     #[must_use]
     pub fn for_router(self) -> Self {
         Self { is_router: true, ..self }

@@ -18,7 +18,6 @@
 pub mod admin_actions;
 pub mod administration;
 mod build_information;
-#[cfg(feature = "internals")]
 mod daily_limit;
 pub mod handover;
 mod identity;
@@ -29,6 +28,7 @@ pub mod quorum;
 mod safe_bytes;
 
 pub use build_information::{BUILD_INFORMATION, ContractBuildInformation, UNKNOWN, store_build_information};
+pub use daily_limit::DailyLimit;
 pub use identity::{
     ED25519_PUBLIC_KEY_LENGTH, ED25519_SIGNATURE_LENGTH, IdentityKey, IdentityKeyRef, MalformedIdentityKey,
     MalformedSignature, MalformedSigningKey, MessageSignature, decode_identity_key, decode_signing_key,
@@ -37,9 +37,3 @@ pub use migration::{MigrationError, check_and_bump_contract_version, compare_con
 pub use paging::page_limit;
 pub use percent::{Percent, PercentError};
 pub use safe_bytes::{ContractSafeBytes, MalformedBase58};
-
-/// For this project's contracts alone. These items may change in any release.
-#[cfg(feature = "internals")]
-pub mod internals {
-    pub use crate::daily_limit::DailyLimit;
-}

@@ -2,8 +2,8 @@
 
 use cosmwasm_std::{Deps, StdError, StdResult, Storage, Timestamp, from_json};
 use cw_storage_plus::Item;
+use nym_contracts_common::DailyLimit;
 use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
-use nym_contracts_common::internals::DailyLimit;
 use serde::Deserialize;
 
 use crate::constants::TICKETBOOK_SIZE;

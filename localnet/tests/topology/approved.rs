@@ -13,9 +13,8 @@ use nym_api_requests::directory::AnnouncedNode;
 use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment, SCORES_KEY};
 use nym_mixnet_contract::types::{NodeId, NymNode, RoleAssignment};
 use nym_node_requests::{Signed, SignedDescription};
-use nym_topology::internals::{DescriptionList, EntryGateway, ThroughGateway as _, serve_lists, staked, with_stakes};
-use nym_topology::{Asker, Cache, Sources, Topology};
-use nyxd_client::internals::{Relay, RelayOptions};
+use nym_topology::{Asker, Cache, DescriptionList, EntryGateway, Sources, Topology};
+use nyxd_client::{Relay, RelayOptions};
 use test_support::eventually;
 use tokio::net::TcpListener;
 use url::Url;
@@ -113,7 +112,7 @@ async fn all_clients_of_an_epoch_get_the_same_keys_and_send_the_same_requests() 
 
     localnet::appoint_rewarders(&network, true).await.unwrap();
     localnet::next_epoch(&network).await.unwrap();
-    serve_lists(&accomplice.cache, [&approved(&network).await]);
+    accomplice.cache.set_lists([&approved(&network).await]);
     for client in [1, 2] {
         accomplice.offer(&network, client).await;
         assert_eq!(keys(&start(through(&network, &[&cache]), client).await.unwrap()), truth);
@@ -277,9 +276,9 @@ pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, s
     let gateway = Url::parse(&format!("http://{address}/")).unwrap();
     let liars = [lying(network, &gateway, true).await, lying(network, &gateway, false).await];
     for server in liars.into_iter().chain([address]) {
-        let mut client = with_stakes(start());
+        let mut client = start().with_stakes();
         client.set_gateway(EntryGateway::plain(node.identity, &[server]));
-        let told = client.read_from_gateway().await.map(|told| staked(&client, told).stakes.of(&node.identity));
+        let told = client.read_from_gateway().await.map(|told| client.staked(told).stakes.of(&node.identity));
         assert_eq!(told.map(|stake| stake.is_some()), (server == address).then_some(true), "the table of stakes");
     }
 

@@ -10,8 +10,7 @@ use base64::prelude::BASE64_STANDARD;
 use futures::TryStreamExt as _;
 use localnet::{Localnet, Setup};
 use nym_mixnet_contract::directory::STAKES_KEY;
-use nym_topology::Cache;
-use nym_topology::internals::{Service, StakeTable, StakedTopology, read_staked, serve_stakes, staked, with_stakes};
+use nym_topology::{Cache, Service, StakeTable, StakedTopology};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use tokio::net::TcpListener;
@@ -23,7 +22,7 @@ use super::{Between, follower, settled, sources};
 pub async fn lying(network: &Localnet, honest: &Url, is_forged: bool) -> SocketAddr {
     let (path, honest) = (hex::encode(Sha256::digest(table(network).await)), honest.clone());
     let (cache, forged) = (Cache::default(), [0, 0, 0, 1, 100]);
-    serve_stakes(&cache, &StakeTable::new(forged.into()).unwrap());
+    cache.add_stakes(&StakeTable::new(forged.into()).unwrap());
     let forged = cache.file(&hex::encode(Sha256::digest(forged))).unwrap().bytes;
     let answer = move |uri: Uri| async move {
         if uri.path().ends_with(&path) {
@@ -82,34 +81,38 @@ async fn a_forged_or_withheld_table_never_leads_silently_to_an_even_choice() {
         liars.push(Url::parse(&format!("http://{}/", lying(&network, &api, is_forged).await)).unwrap());
     }
     for liar in &liars {
-        assert_eq!(entries(&read_staked(follower(through(liar), Some(&file))).await.unwrap()), truth, "from the chain");
+        assert_eq!(
+            entries(&follower(through(liar), Some(&file)).read_staked().await.unwrap()),
+            truth,
+            "from the chain"
+        );
     }
 
     // The only endpoint forges it too. An honest server is enough, and without one a first start fails.
     let stored = table(&network).await;
     replace(&endpoint, stored.clone(), [&stored[..stored.len() - 1], &[1]].concat());
-    assert_eq!(entries(&read_staked(follower(through(&api), None)).await.unwrap()), truth);
+    assert_eq!(entries(&follower(through(&api), None).read_staked().await.unwrap()), truth);
     let gateway = format!("http://{}/", network.nodes[0].http_address());
     let served = reqwest::get(format!("{gateway}api/v1/topology/{}", hex::encode(Sha256::digest(&stored))));
     assert_eq!(served.await.unwrap().status(), StatusCode::OK, "gateways serve it too");
     for liar in &liars {
-        let error = read_staked(follower(through(liar), None)).await.unwrap_err().to_string();
+        let error = follower(through(liar), None).read_staked().await.unwrap_err().to_string();
         assert!(error.contains("table of stakes"), "{error}");
-        assert_eq!(entries(&read_staked(follower(through(liar), Some(&file))).await.unwrap()), truth, "from the disk");
+        assert_eq!(entries(&follower(through(liar), Some(&file)).read_staked().await.unwrap()), truth, "from the disk");
     }
 
     // It denies that there is a table, as the contract before 1.8.0 does.
     replace(&endpoint, br#""stakes":"#.into(), br#""skates":"#.into());
-    let mut client = with_stakes(follower(through(&api), Some(&file)));
+    let mut client = follower(through(&api), Some(&file)).with_stakes();
     let topology = client.read().await.unwrap();
-    let told = staked(&client, topology);
+    let told = client.staked(topology);
     for service in [Service::MixnetEntry, Service::Layer(2), Service::VpnExit] {
         assert!(told.default_pool(service).report().warning().unwrap().contains("stakes are unknown"));
     }
 
     // Without the chain, the nym-api's word weighs gateways, and layers are even.
     let unverified = nym_topology::Sources { nym_apis: vec![api], chain: None };
-    let told = read_staked(follower(unverified, None)).await.unwrap();
+    let told = follower(unverified, None).read_staked().await.unwrap();
     let layer = told.default_pool(Service::Layer(1)).report();
     assert_eq!((entries(&told), layer.stake, layer.warning()), (truth, None, None));
     network.discard().await.unwrap();

@@ -17,9 +17,8 @@ use std::time::Duration;
 
 use datagrams::Datagrams;
 pub use nym_ip_packet_requests::IpPair;
-use nym_netstack::internals::{Mask, is_opaque, outgoing};
 use nym_netstack::packet::{Content, Packet, Unreadable};
-use nym_netstack::{Settings, Stack};
+use nym_netstack::{Mask, Settings, Stack, is_opaque, outgoing};
 use places::Places;
 use tokio::sync::oneshot;
 use tokio::time::Instant;

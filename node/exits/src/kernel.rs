@@ -6,9 +6,8 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
 use nym_ip_packet_requests::IpPair;
-use nym_netstack::Stack;
-use nym_netstack::internals::{End, Mask, alike, clamp_mss, fit, parse_routed};
 use nym_netstack::packet::Packet;
+use nym_netstack::{End, Mask, Stack, alike, clamp_mss, fit, parse_routed};
 use parking_lot::Mutex;
 use system::Interface;
 use tokio::task::yield_now;

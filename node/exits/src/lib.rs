@@ -14,12 +14,7 @@ pub mod requester;
 
 pub use counters::{Counted, Counters};
 pub use exit::{Exit, Service};
+pub use kernel::{Device, ROUTER_DEVICE, ThroughKernel, VPN_DEVICE};
 pub use link::{Answers, Client, Direct, DirectClient, Lane, Link};
+pub use policy::summary::open_ports;
 pub use policy::{Policy, Refusal};
-
-/// For this project's programs alone. These items may change in any release.
-#[cfg(feature = "internals")]
-pub mod internals {
-    pub use crate::kernel::{Device, ROUTER_DEVICE, ThroughKernel, VPN_DEVICE};
-    pub use crate::policy::summary::open_ports;
-}

@@ -3,7 +3,6 @@
 //! What is not of the public internet stays closed under `accept *:*`. Only a rule of the operator's own that names such a
 //! network, or a part of one, opens it: `ExitPolicy accept 127.0.0.0/8:*`.
 
-#[cfg(feature = "internals")]
 pub(crate) mod summary;
 
 use std::net::{IpAddr, UdpSocket};

@@ -6,11 +6,11 @@ use std::{fs, io};
 
 use anyhow::{Context, anyhow, ensure};
 use clap::Args;
-use nym_keyfiles::internals::{NewBackup, Restoration, Rule, Rules, ServerFolder, copy_private};
-use nym_keyfiles::{FileError, FileLock, failed, folder_of};
+use nym_keyfiles::{
+    FileError, FileLock, NewBackup, Restoration, Rule, Rules, ServerFolder, copy_private, failed, folder_of,
+};
 use nym_node::NodeFiles;
-use nym_program::Format;
-use nym_program::internals::{OwnerGuard, SERVER_PARTS, repair_ownership};
+use nym_program::{Format, OwnerGuard, SERVER_PARTS, repair_ownership};
 use serde_json::json;
 
 use super::files::{CONFIG_PATH, table, usual_table};

@@ -21,7 +21,7 @@ use nym_io::health::{Check, Report};
 use nym_network::{Network, TrustAnchor};
 use nym_node::health;
 use nym_node_requests::{Announcement, Signed};
-use nym_program::internals::doctor::{self, Checks, Layout, Server};
+use nym_program::doctor::{self, Checks, Layout, Server};
 use nym_program::{Exit, Format};
 use nyxd_client::mixnet::Mixnet;
 use serde::de::DeserializeOwned;

@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use nym_keyfiles::folder_of;
-use nym_keyfiles::internals::Rule::{Database, Identifying, Kept, Pinned, Recorded, Saved, Volatile, Written};
-use nym_keyfiles::internals::{INVENTORY_FILE, NETWORK_FILE, Rules, SETTINGS_FILE, Table};
+use nym_keyfiles::Rule::{Database, Identifying, Kept, Pinned, Recorded, Saved, Volatile, Written};
+use nym_keyfiles::{INVENTORY_FILE, NETWORK_FILE, Rules, SETTINGS_FILE, Table, folder_of};
 use nym_node::NodeFiles;
 
 use super::identity::IDENTITY_FILE;

@@ -1,7 +1,7 @@
 //! The examples and the groups of flags in the help of the commands that have many.
 
 use clap::Command;
-use nym_program::internals::{FlagGroup, group_flags};
+use nym_program::{FlagGroup, group_flags};
 
 const RUN_EXAMPLE: &str = "Example, which creates a node and prints the command that bonds it:
   nym-node -c network.env run --init-only --accept-operator-terms-and-conditions \\

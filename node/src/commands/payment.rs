@@ -3,8 +3,7 @@
 use anyhow::{Context, bail, ensure};
 use bip39::{Language, Mnemonic};
 use nym_input::Kind;
-use nym_keyfiles::internals::ServerFolder;
-use nym_keyfiles::{KeyFileError, Secret, read_text, write_private};
+use nym_keyfiles::{KeyFileError, Secret, ServerFolder, read_text, write_private};
 use nym_network::Network;
 use nym_node::{Earnings, Tickets};
 use nyxd_client::{AccountId, AccountKey, Config, QueryClient, QuorumContracts, SigningClient, parse_address};

@@ -4,12 +4,11 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
-use nym_keyfiles::internals::{FolderError, Rule, ServerFolder};
 use nym_keyfiles::settings::SettingsError;
-use nym_keyfiles::{KeyFileError, failed, folder_of};
+use nym_keyfiles::{FolderError, KeyFileError, Rule, ServerFolder, failed, folder_of};
 use nym_network::Network;
 use nym_node::{Earnings, NodeError, NodeFiles, NodeKeys};
-use nym_program::internals::{SERVER_PARTS, check_access, repair_ownership};
+use nym_program::{SERVER_PARTS, check_access, repair_ownership};
 use nyxd_client::ClientError;
 use tracing::subscriber::{NoSubscriber, with_default};
 

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use nym_input::shorten;
-use nym_keyfiles::internals::Location;
+use nym_keyfiles::Location;
 use nym_keyfiles::settings::Unknown;
 use nym_node::NodeFiles;
 use toml::{Table, Value};

@@ -210,8 +210,7 @@ impl Settings {
     /// could receive another client's packets.
     pub(super) fn nat_conflict(&self, options: &VpnOptions) -> Option<String> {
         let forwards = self.is_vpn_exit() || self.service_providers.runs(super::exits::Kind::IpPacketRouter, false);
-        super::exits::device_packets(nym_exits::internals::VPN_DEVICE)
-            .filter(|_| forwards && self.wireguard.enabled)?;
+        super::exits::device_packets(nym_exits::VPN_DEVICE).filter(|_| forwards && self.wireguard.enabled)?;
         let port = port_in_nat_range(self.wireguard.bind_address, options)?;
         Some(format!(
             "packets are forwarded in user space, because the kernel's NAT also assigns this node's UDP port {port}: \

@@ -5,8 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{SinkExt, StreamExt};
-use nym_admission::internals::peer_among;
-use nym_admission::{AddressRange, Peer, Places};
+use nym_admission::{AddressRange, Peer, Places, peer_among};
 use nym_io::net::{TcpListener, TcpStream};
 use nym_node_requests::GatewayMessage;
 use nym_topology::Cache;

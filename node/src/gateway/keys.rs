@@ -8,8 +8,7 @@ use nym_api_requests::{KeyGeneration, KeyGenerationError};
 use nym_io::clock;
 use nym_network::NymNetworkDetails;
 use nyxd_client::dkg::Dkg;
-use nyxd_client::internals::Watcher;
-use nyxd_client::{QueryClient, parse_address};
+use nyxd_client::{QueryClient, Watcher, parse_address};
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::time::sleep;
 

@@ -19,9 +19,8 @@ use nym_ecash::{CoinIndexProof, CredentialSpendingData, PreparedKey, SerialNumbe
 use nym_io::supervisor::idle;
 use nym_node_requests::{GatewayMessage, TypedError};
 use nym_packets::Identity;
-use nyxd_client::AccountId;
 use nyxd_client::dkg::Dkg;
-use nyxd_client::internals::Watcher;
+use nyxd_client::{AccountId, Watcher};
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use tokio::sync::{Semaphore, watch};

@@ -16,7 +16,7 @@ use nym_exits::policy::{ExitPolicy, Policy};
 use nym_io::net::TcpStream;
 use nym_network::NymNetworkDetails;
 use nyxd_client::fronting::lookup;
-use nyxd_client::internals::{RELAY_HEADER, RELAY_PATH, is_local_network, listed_servers};
+use nyxd_client::{RELAY_HEADER, RELAY_PATH, is_local_network, listed_servers};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::time::{sleep, timeout};
 use tokio_tungstenite::tungstenite::handshake::machine::TryParse as _;

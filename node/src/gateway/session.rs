@@ -376,7 +376,7 @@ mod tests {
     use nym_api_requests::directory::NoiseKey;
     use nym_node_requests::ClientRegistration;
     use nym_packets::{ForwardForm, KeyRotation, OutgoingPacket};
-    use nym_topology::internals::Agent;
+    use nym_topology::Agent;
     use rand::rngs::OsRng;
 
     use super::*;

@@ -9,7 +9,7 @@ use nym_io::clock;
 use nym_io::net::TcpListener;
 use nym_io::runtime::is_simulated;
 use nym_io::supervisor::{Group, Supervisor, idle, sleep};
-use nyxd_client::internals::Watcher;
+use nyxd_client::Watcher;
 use nyxd_client::mixnet::Mixnet;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use nym_io::supervisor::idle;
-use nyxd_client::internals::{Changes, Watcher};
+use nyxd_client::{Changes, Watcher};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 

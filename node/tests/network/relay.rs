@@ -4,11 +4,11 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
 use mixnet_rig::directory;
-use nym_admission::internals::MAX_TUNNELS_PER_SERVER;
+use nym_admission::MAX_TUNNELS_PER_SERVER;
 use nym_network::{ApiUrl, ListedGateway, Network, NymNetworkDetails};
 use nym_node::{Config, GatewayOptions, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
-use nyxd_client::internals::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions};
+use nyxd_client::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions};
 use rand::rngs::OsRng;
 use test_support::{eventually, in_time};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

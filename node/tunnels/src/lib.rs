@@ -78,7 +78,6 @@ impl Tunnels {
     ///
     /// # Errors
     /// Also if the device cannot be used.
-    #[cfg(feature = "internals")]
     pub fn start_with(
         settings: Settings,
         tun: Option<String>,
@@ -161,7 +160,6 @@ impl Tunnels {
     }
 
     /// Whether the policy applies to the peers of an entry too, so that they reach the internet. At first it does not.
-    #[cfg(feature = "internals")]
     pub fn set_open_to_entry_peers(&self, is_open: bool) {
         self.table.lock().is_open_to_entry_peers = is_open;
     }

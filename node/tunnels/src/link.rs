@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use names::Names;
+use nym_exits::ThroughKernel as _;
 use nym_exits::flows::{Dropped, Flows, IpPair, admit};
-use nym_exits::internals::ThroughKernel as _;
 use nym_netstack::packet::{Content, Echo, Packet};
 use nym_netstack::{Settings, Stack};
 use nym_wireguard::peers::Fare;

@@ -8,10 +8,9 @@ use std::time::Duration;
 use std::{io, mem};
 
 use nym_exits::flows::Outside;
-use nym_exits::internals::ThroughKernel as _;
 use nym_exits::requester::Resolver;
-use nym_exits::{Counters, Policy};
-use nym_netstack::internals::Mask;
+use nym_exits::{Counters, Policy, ThroughKernel as _};
+use nym_netstack::Mask;
 use nym_wireguard::peers::{Arrival, Fare, Line, Peers};
 use nym_wireguard::port::{Inbox, Outbox, Port};
 use nym_wireguard::tunnel::Scratch;

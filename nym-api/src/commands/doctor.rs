@@ -20,7 +20,7 @@ use nym_history::Coverage;
 use nym_io::health::observe::{self, Process};
 use nym_io::health::{Cause, Check, Report, Verdict};
 use nym_network::Network;
-use nym_program::internals::doctor::{self, Checks, Layout, Server};
+use nym_program::doctor::{self, Checks, Layout, Server};
 use nym_program::{Exit, Format};
 use nyxd_client::{AccountKey, QueryClient, redacted};
 use tokio::sync::OnceCell;

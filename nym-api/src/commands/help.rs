@@ -1,7 +1,7 @@
 //! The examples and the groups of flags in the help of `init` and `run`.
 
 use clap::Command;
-use nym_program::internals::{FlagGroup, group_flags};
+use nym_program::{FlagGroup, group_flags};
 
 const INIT_EXAMPLE: &str = "Example, which creates a signer:
   nym-api -c network.env init --enable-zk-nym --mnemonic-file mnemonic.txt \\

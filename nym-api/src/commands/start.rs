@@ -10,8 +10,7 @@ use nym_api::config::{Config, ConfigError, MonitorPurchases, Options, Secret, Sh
 use nym_api::{Service, health, identity, instance, node};
 use nym_input::Kind;
 use nym_network::Network;
-use nym_program::internals::keep_spare_space;
-use nym_program::{Format, end_of_stdin, stop_signal};
+use nym_program::{Format, end_of_stdin, keep_spare_space, stop_signal};
 use serde_json::json;
 
 use super::settings::{self, Settings};

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use nym_input::Kind;
 use nym_io::relative_paths::RelativePaths;
-use nym_keyfiles::internals::Location;
-use nym_keyfiles::{failed, folder_of, settings, write_private, write_public};
+use nym_keyfiles::{Location, failed, folder_of, settings, write_private, write_public};
 use toml::{Table, Value};
 use zeroize::Zeroizing;
 

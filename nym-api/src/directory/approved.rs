@@ -8,8 +8,7 @@ use std::time::Duration;
 use nym_api_requests::NymApiClient;
 use nym_io::supervisor;
 use nym_keyfiles::{FileError, failed, write_private};
-use nym_topology::internals::{DescriptionList, Review, serve_lists};
-use nym_topology::packet_key;
+use nym_topology::{DescriptionList, Review, packet_key};
 use nyxd_client::mixnet::contract::directory::{Commitment, Hash};
 use nyxd_client::mixnet::contract::types::{EpochId, NodeId};
 use parking_lot::Mutex;
@@ -65,7 +64,7 @@ impl Directory {
         let (last, _) = held.entry(list.hash()).or_insert_with(|| (epoch, list.clone()));
         *last = epoch.max(*last);
         held.retain(|_, (last, _)| last.abs_diff(epoch) <= 2);
-        serve_lists(&self.topology, held.values().map(|(_, list)| list));
+        self.topology.set_lists(held.values().map(|(_, list)| list));
         let is_complete = held.values().any(|(last, _)| last.saturating_add(2) == epoch);
         is_complete.then(|| held.keys().map(|hash| self.list_file(hash)).collect())
     }

@@ -10,8 +10,7 @@ use nym_api_requests::directory::{
 use nym_node_requests::{
     Announcement, GatewayFeatures, HostInformation, LewesProtocol, NodeDescription, Roles, Signed, SignedDescription,
 };
-use nym_topology::internals::PortStatement;
-use nym_topology::{Asker as Nodes, AskingError};
+use nym_topology::{Asker as Nodes, AskingError, PortStatement};
 use nyxd_client::mixnet::contract::types::NymNode;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nym_api_requests::ErrorCode;
 use nym_io::supervisor;
-use nym_topology::internals::{HopsReport, report_hops};
+use nym_topology::{HopsReport, report_hops};
 use nyxd_client::mixnet::contract::directory::Hash;
 use parking_lot::RwLock;
 use prometheus::{IntGaugeVec, Opts};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt as _;
 use nym_api_requests::directory::RewardedSet;
-use nym_topology::internals::StakeTable;
+use nym_topology::StakeTable;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, SCORES_KEY, STAKES_KEY};
 use nyxd_client::mixnet::contract::msg::{PagedNymNodeBondsResponse, QueryMsg};

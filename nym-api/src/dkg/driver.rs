@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use nym_io::backoff::doubled;
-use nyxd_client::internals::Changes;
+use nyxd_client::Changes;
 
 use super::CeremonyError;
 use super::controller::{Controller, Pass};

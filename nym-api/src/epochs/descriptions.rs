@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use nym_epochs::EpochError;
-use nym_topology::internals::{DescriptionList, Review};
+use nym_topology::{DescriptionList, Review};
 use nyxd_client::Ledger as _;
 use nyxd_client::mixnet::contract::directory::{
     DESCRIPTION_PROPOSALS_KEY, DescriptionProposal, Hash, NEXT_DESCRIPTIONS_KEY,

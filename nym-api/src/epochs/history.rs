@@ -3,8 +3,7 @@
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use nym_epochs::{EpochError, History, Stakes};
-use nyxd_client::internals::{Policy, Round};
-use nyxd_client::{AccountId, ClientError, QueryClient, Transaction};
+use nyxd_client::{AccountId, ClientError, Policy, QueryClient, Round, Transaction};
 
 /// The chain's past, as the signer's node and its `second_validator` both have it.
 #[derive(Clone, Debug)]

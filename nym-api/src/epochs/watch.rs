@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use nym_epochs::{EpochError, Finding, Transition, Verdict, audit};
 use nym_io::backoff::doubled;
 use nym_io::supervisor;
-use nyxd_client::internals::Changes;
+use nyxd_client::Changes;
 use nyxd_client::mixnet::contract::types::EpochId;
 
 use super::Rewarder;

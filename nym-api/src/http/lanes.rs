@@ -1,8 +1,7 @@
 //! Which requests compete for the same resources (`docs/protocol/nym-api.md` §0.7). Whoever asks for one thing keeps nobody from
 //! another.
 
-use nym_admission::internals::MAX_TUNNELS_PER_SERVER;
-use nym_admission::{Peer, Places};
+use nym_admission::{MAX_TUNNELS_PER_SERVER, Peer, Places};
 
 use super::answer::Answers;
 use crate::workers::{Caller, Workers};
@@ -175,7 +174,7 @@ mod tests {
         let router = router.route(REDEEM, echo).layer(limits);
         let listener = listen(([127, 0, 0, 1], 0).into()).unwrap();
         let address = listener.local_addr().unwrap();
-        let proxies = nym_admission::internals::localhost().into();
+        let proxies = nym_admission::localhost().into();
         let access = Access { proxies, priority: Vec::new(), metrics: Metrics::new(), shutdown: Shutdown::new() };
         tokio::spawn(serve(listener, router, access));
 

@@ -7,7 +7,7 @@ use axum::extract::{Path, State};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::scores::Hundredths;
 use nym_node_requests::NodeDescription;
-use nym_topology::internals::Ports;
+use nym_topology::Ports;
 use serde::Serialize;
 use utoipa::ToSchema;
 

@@ -4,8 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use axum::Router;
-use nym_admission::internals::peer_among;
-use nym_admission::{Peer, Places};
+use nym_admission::{Peer, Places, peer_among};
 use nym_io::http::Limits;
 use nym_io::net::TcpListener;
 use tokio::net::TcpSocket;

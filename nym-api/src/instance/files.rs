@@ -2,10 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::folder_of;
-use nym_keyfiles::internals::Rule::{Database, Kept, Pinned, Recorded, Saved, Written};
-use nym_keyfiles::internals::{INVENTORY_FILE, NETWORK_FILE, Rules, ServerFolder, Table};
-use nym_program::internals::SPARE_FILE;
+use nym_keyfiles::Rule::{Database, Kept, Pinned, Recorded, Saved, Written};
+use nym_keyfiles::{INVENTORY_FILE, NETWORK_FILE, Rules, ServerFolder, Table, folder_of};
+use nym_program::SPARE_FILE;
 
 use super::config_file;
 use crate::config::{Config, ConfigError, Options};

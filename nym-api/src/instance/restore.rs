@@ -3,9 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use nym_keyfiles::internals::{Restoration, copy_missing};
-use nym_keyfiles::{FileError, read, settings};
-use nym_program::internals::{SERVER_PARTS, repair_ownership};
+use nym_keyfiles::{FileError, Restoration, copy_missing, read, settings};
+use nym_program::{SERVER_PARTS, repair_ownership};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 

@@ -7,8 +7,7 @@ use std::time::{Duration, Instant};
 use futures::TryStreamExt as _;
 use nym_api_requests::KeyGenerationError;
 use nym_io::health::{Cause, Fact};
-use nyxd_client::ClientError;
-use nyxd_client::internals::TimeBounds;
+use nyxd_client::{ClientError, TimeBounds};
 use tokio::sync::Mutex;
 
 use super::KeyError;

@@ -9,7 +9,7 @@ use nym_api_requests::memory::{
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_ecash::SerialNumber;
-use nyxd_client::internals::MAX_CLOCK_SKEW;
+use nyxd_client::MAX_CLOCK_SKEW;
 use serde::Serialize;
 
 use super::{Memory, PAGE, incomplete, keys_changing};

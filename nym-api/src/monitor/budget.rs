@@ -6,7 +6,7 @@ use cosmwasm_std::Coin;
 use nym_io::clock::SECONDS_PER_DAY as DAY;
 use nym_keyfiles::{FileError, read, write_private};
 use nym_network::ChainDetails;
-use nyxd_client::internals::display_amount;
+use nyxd_client::display_amount;
 use serde::{Deserialize, Serialize};
 
 use crate::config::{Config, MonitorPurchases};

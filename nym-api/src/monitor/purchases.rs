@@ -70,7 +70,7 @@ pub async fn check_purchases(config: &Config, chain: &QueryClient, network: &Net
         let (price, balance) = quote(&QuorumContracts::of(network, chain.clone())?.ecash, account).await?;
         let spent = Budget::new(config, purchases).allow(&price, balance, now)?.spent;
         let [price, spent, limit] = [price.amount.u128(), spent, purchases.daily_limit.into()]
-            .map(|amount| nyxd_client::internals::display_amount(amount, &price.denom, &chain.config().chain));
+            .map(|amount| nyxd_client::display_amount(amount, &price.denom, &chain.config().chain));
         Ok::<_, PurchaseError>(format!("{left} left; buys ticketbooks at {price}; {spent} of {limit} spent today"))
     };
     let (result, detail) = match examine.await {

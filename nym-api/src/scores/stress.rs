@@ -10,9 +10,8 @@ use ed25519_dalek::VerifyingKey;
 use futures::future::OptionFuture;
 use nym_api_requests::scores::{Hundredths, MonitorId, StressBatch};
 use nym_api_requests::{ErrorCode, SignedMessage};
-use nyxd_client::internals::Changes;
 use nyxd_client::network_monitors::NetworkMonitors;
-use nyxd_client::{Ledger, machine_time};
+use nyxd_client::{Changes, Ledger, machine_time};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 

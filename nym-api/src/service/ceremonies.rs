@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use nym_network::Network;
-use nyxd_client::Ledger;
-use nyxd_client::internals::Changes;
+use nyxd_client::{Changes, Ledger};
 
 use super::ServiceError;
 use super::start::Parts;

@@ -10,9 +10,8 @@ use nym_epochs::mixnet_of;
 use nym_io::net::TcpListener;
 use nym_io::supervisor::{Group, Supervisor, idle};
 use nym_network::Network;
-use nyxd_client::internals::Changes;
 use nyxd_client::network_monitors::NetworkMonitors;
-use nyxd_client::{QuorumContracts, parse_address};
+use nyxd_client::{Changes, QuorumContracts, parse_address};
 use url::Url;
 
 use super::start::Parts;

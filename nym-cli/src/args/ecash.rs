@@ -10,7 +10,7 @@ use nym_ecash::{
     TICKETBOOK_SIZE, TicketType,
 };
 use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Store};
-use nyxd_client::internals::{Relay, RelayOptions};
+use nyxd_client::{Relay, RelayOptions};
 use stores::{Generate, Import, List};
 use zeroize::Zeroizing;
 

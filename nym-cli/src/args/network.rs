@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, Subcommand};
-use nym_founding::internals::{advice, duration, renewed};
-use nym_founding::{Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm};
+use nym_founding::{
+    Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm, advice, duration, renewed,
+};
 use nym_input::Kind;
 use nym_io::health;
 use nym_io::http::{BodyError, read_body, send};

@@ -11,7 +11,7 @@ use clap::{Subcommand, ValueEnum};
 use cw3::{Status, Vote};
 use nym_governance::{Governance, standing};
 use nym_mixnet_contract::types::NodeId;
-use nym_topology::internals::StakeTable;
+use nym_topology::StakeTable;
 use nyxd_client::ecash::contract::msg::Pardon;
 use nyxd_client::multisig::{Multisig, Proposal};
 use nyxd_client::{ClientError, Ledger, QuorumContracts, SigningClient};

@@ -9,8 +9,7 @@ use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_governance::host_name;
 use nyxd_client::dkg::Dkg;
-use nyxd_client::internals::MAX_CLOCK_SKEW;
-use nyxd_client::{AccountId, Ledger, QuorumContracts};
+use nyxd_client::{AccountId, Ledger, MAX_CLOCK_SKEW, QuorumContracts};
 use serde::Serialize;
 
 use super::report::{Check, Commands, top_up};

@@ -1,6 +1,5 @@
 //! A light client: from a trusted block to the latest one, by the validators' signatures.
 
-#[cfg(feature = "internals")]
 pub(crate) mod relayed;
 mod witnesses;
 
@@ -104,6 +103,25 @@ impl LightClient {
             self.keep(known.as_ref(), &trusted).await;
             Ok((trusted.header, latest))
         })
+    }
+
+    /// Compares each new header with one of these single endpoints. They can also renew an expired anchor.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_witnesses(self, witnesses: Vec<QueryClient>) -> Self {
+        Self { witnesses, ..self }
+    }
+
+    /// The latest state that the node can prove, however old it is, and its block as a new anchor.
+    ///
+    /// # Errors
+    /// [`ProofError`].
+    #[doc(hidden)]
+    pub async fn last_state(&self, node: &QueryClient) -> Result<(ProvedState, TrustAnchor), ProofError> {
+        let header = self.offered_header(node).await?;
+        let hash =
+            header.hash().as_bytes().try_into().map_err(|_| ProofError::Invalid("a block has no hash".into()))?;
+        Ok((ProvedState::new(node.clone(), &header), TrustAnchor::new(header.height.value(), hash)))
     }
 
     /// The node's latest header, even if a later one is known. A query at the known height would let the node recognise this client.
@@ -300,6 +318,24 @@ impl Trusted {
             return Err(ProofError::Invalid(format!("the trusted validators have not signed block {}", header.height)));
         }
         Ok(())
+    }
+}
+
+/// The trust anchor of a genesis with these ed25519 consensus keys, which all have the same voting power.
+pub fn genesis_anchor<'a>(chain_id: &str, keys: impl Iterator<Item = &'a [u8]>, power: u64) -> Option<TrustAnchor> {
+    let validator = |key: &[u8]| Some(Info::new(tendermint::PublicKey::from_raw_ed25519(key)?, power.try_into().ok()?));
+    let set = Set::without_proposer(keys.map(validator).collect::<Option<_>>()?);
+    Some(TrustAnchor::new(0, genesis_hash(chain_id, set.hash())))
+}
+
+impl crate::Block {
+    /// Refuses a state that is more than an hour old.
+    ///
+    /// # Errors
+    /// [`ProofError::Stale`].
+    #[doc(hidden)]
+    pub fn ensure_recent(self) -> Result<(), ProofError> {
+        ensure_recent(self.time.cast_signed())
     }
 }
 

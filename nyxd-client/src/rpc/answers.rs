@@ -70,7 +70,6 @@ impl Answers {
     }
 
     /// The same, and says whether blocks are reported from now on.
-    #[cfg(any(test, feature = "internals"))]
     pub(crate) fn reset(&self, is_enabled: bool) {
         *self.state() = State { is_enabled, ..State::default() };
     }

@@ -112,6 +112,15 @@ impl QueryClient {
         Ok(tx::Response { hash: hash_of(&tx), height, index, tx_result, tx, proof: None }.into())
     }
 
+    /// Whether the node is the development chain.
+    ///
+    /// # Errors
+    /// When it does not answer.
+    #[doc(hidden)]
+    pub async fn is_nyxlet(&self) -> Result<bool, ClientError> {
+        Ok(self.application().await?.data == "nyxlet")
+    }
+
     /// Name, release and latest state of the node's application.
     ///
     /// # Errors

@@ -118,13 +118,19 @@ impl QueryClient {
     }
 
     /// The same for a watcher, which tells these two of each block.
-    #[cfg(feature = "internals")]
     pub(crate) fn with_notifications(self, answers: Arc<Answers>, inclusions: Arc<Inclusions>) -> Self {
         Self { answers: Some(answers), inclusions, ..self }
     }
 
+    /// Makes it and its clones refuse answers from earlier blocks on loopback too, where a development chain may have been reverted.
+    #[doc(hidden)]
+    pub fn refuse_reverts(&self) {
+        self.rpc.refuse_reverts();
+    }
+
     /// A client of each endpoint, without failover.
-    pub(crate) fn single_clients(&self) -> Vec<Self> {
+    #[doc(hidden)]
+    pub fn single_clients(&self) -> Vec<Self> {
         let single = |url: &Url| Self::connect(Config { rpc_url: url.clone(), ..self.config().clone() }).ok();
         self.shared.relay.bind(|| self.rpc.urls().filter_map(single).collect())
     }
@@ -207,8 +213,12 @@ impl QueryClient {
         self.answers.iter().for_each(|answers| answers.clear());
     }
 
-    /// One request with its deadline.
-    pub(crate) async fn within<T>(
+    /// One request through [`Self::rpc`], with its deadline. The library's own errors would hide the node's text.
+    ///
+    /// # Errors
+    /// When the node does not answer, or refuses.
+    #[doc(hidden)]
+    pub async fn within<T>(
         &self,
         what: &'static str,
         request: impl Future<Output = Result<T, tendermint_rpc::Error>>,
@@ -240,7 +250,11 @@ impl QueryClient {
     }
 
     /// One query of the application: a protobuf service method through `abci_query`.
-    pub(crate) async fn service<Answer: Message + Default>(
+    ///
+    /// # Errors
+    /// When the node does not answer, or refuses.
+    #[doc(hidden)]
+    pub async fn service<Answer: Message + Default>(
         &self,
         path: &'static str,
         request: &impl Message,

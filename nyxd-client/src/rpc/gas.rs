@@ -79,6 +79,30 @@ impl GasPolicy {
 }
 
 impl QueryClient {
+    /// Reads a gas price that a user has typed. It must not be above the limit on gas prices.
+    ///
+    /// # Errors
+    /// What to write instead.
+    #[doc(hidden)]
+    pub fn parse_gas_price(&self, text: &str) -> Result<Decimal, String> {
+        let denom = self.mix_denom();
+        let limit = self.max_gas_price.unwrap_or(DEFAULT_MAX_PRICE);
+        match parse_price(text, denom)? {
+            price if price > limit => Err(format!(
+                "it is the price of one unit of gas, not the fee, and the limit is {limit}{denom}; NYXD_MAX_GAS_PRICE raises that"
+            )),
+            price => Ok(price),
+        }
+    }
+
+    /// The same client, which never pays more than its configured gas price.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_fixed_gas_price(mut self) -> Self {
+        self.max_gas_price = Some(self.config().gas.price);
+        self
+    }
+
     /// The fee for this much gas: at the configured price, or at the node's minimum if that is higher and within the limit. It is
     /// checked before signing, because after one node's "insufficient fee" another may still have taken the transaction.
     pub(super) async fn fee_for(

@@ -120,7 +120,6 @@ impl HttpClient {
         Self { is_verified: true, ..self.clone() }
     }
 
-    #[cfg(feature = "internals")]
     pub(crate) fn refuse_reverts(&self) {
         self.pool.refuses_reverts.store(true, Ordering::Relaxed);
     }

@@ -366,11 +366,9 @@ async fn the_gas_price_follows_the_node_up_to_the_limit() {
 }
 
 /// Bisecting would tell the endpoint which height the client trusts.
-#[cfg(feature = "internals")]
 #[tokio::test]
 async fn with_witnesses_a_made_up_header_causes_no_bisecting() {
     use nyxd_client::LightClient;
-    use nyxd_client::internals::with_witnesses;
     use tendermint_rpc::client::Client as _;
 
     use super::proxy::{Fault, Proxy};
@@ -392,7 +390,7 @@ async fn with_witnesses_a_made_up_header_causes_no_bisecting() {
         Fault::Pass
     });
     for (witnesses, bisects) in [(vec![], true), (vec![liar.clone(), honest.clone()], false)] {
-        let light = with_witnesses(LightClient::new(anchor, None), witnesses);
+        let light = LightClient::new(anchor, None).with_witnesses(witnesses);
         light.latest_state(&honest).await.unwrap();
         let error = light.latest_state(&liar).await.err().unwrap().to_string();
         assert_eq!(headers.swap(0, SeqCst) > 1, bisects, "{error}");

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use nyxd_client::internals::{Changes, Watcher};
-use nyxd_client::{AccountKey, Config, Gas, QueryClient, SigningClient, bank_send};
+use nyxd_client::{AccountKey, Changes, Config, Gas, QueryClient, SigningClient, Watcher, bank_send};
 use nyxlet::Handle;
 use nyxlet::chain::{Mining, Moment};
 use nyxlet::mnemonic::PUBLIC_MNEMONIC;

@@ -19,7 +19,6 @@ use nym_io::net::TcpListener;
 use nym_mixnet_contract::types::{Interval, KeyRotationState};
 use nym_node_requests::{AuxiliaryDetails, GatewayFeatures, HostInformation, Roles, SignedHostInformation, Websockets};
 use nym_topology::Cache;
-use nym_topology::internals::serve_ports;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -124,7 +123,7 @@ impl Directory {
     /// Serves the ports that the nodes at these HTTP addresses state. Until then it has none, like a nym-api of 0.3.0.
     pub async fn publish_ports(&self, nodes: &[SocketAddr]) {
         let statements = futures::future::join_all(nodes.iter().map(|node| try_ask(*node, "exit-ports"))).await;
-        serve_ports(&self.answers.files, statements.iter().flatten());
+        self.answers.files.set_ports(statements.iter().flatten());
     }
 
     /// Tells everybody.

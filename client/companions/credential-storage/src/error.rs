@@ -1,7 +1,6 @@
 //! What can go wrong with a store.
 
-use nym_ticketbooks::TicketbookError;
-use nym_ticketbooks::internals::PaymentError;
+use nym_ticketbooks::{PaymentError, TicketbookError};
 
 pub(crate) type Result<T, E = StorageError> = std::result::Result<T, E>;
 

@@ -12,10 +12,7 @@ use nym_credentials::{
     IssuedTicketBook,
 };
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
-use nym_ticketbooks::internals::is_listed;
-#[cfg(feature = "internals")]
-use nym_ticketbooks::internals::{Answer, Fate, Payer};
-use nym_ticketbooks::{Apis, Buyer, Progress, Store, TicketbookError, is_bought_by};
+use nym_ticketbooks::{Answer, Apis, Buyer, Fate, Payer, Progress, Store, TicketbookError, is_bought_by, is_listed};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -184,7 +181,6 @@ impl Purse {
     }
 
     /// The payment that `payer` has prepared with [`Self::store`]. A network without a quorum has no `buyer`.
-    #[cfg(feature = "internals")]
     pub async fn prepared_payment(
         &self,
         payer: &mut Payer,
@@ -201,7 +197,6 @@ impl Purse {
     }
 
     /// Takes the gateway's answer to [`Self::prepared_payment`].
-    #[cfg(feature = "internals")]
     pub async fn settle(&self, payer: &mut Payer, answer: Answer, now: i64) -> Result<Fate> {
         let fate = payer.settle(self.store().await?, answer, EcashDay::containing(now)?).await?;
         if fate != Fate::Reserved && self.is_custom() {

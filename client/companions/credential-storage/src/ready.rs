@@ -46,7 +46,6 @@ impl ReadyStorage {
     }
 
     /// With a store that its owner has opened, and closes. For this project's programs alone.
-    #[cfg(feature = "internals")]
     pub fn shared(store: Store) -> Self {
         Self { file: None, store: Arc::new(store.into()) }
     }

@@ -9,8 +9,7 @@ use nym_packets::KeyRotation;
 use nym_program::sentence;
 use nym_sdk::mixnet::NodeIdentity;
 use nym_sdk::mixnet::probe::{Probe, Session, Tickets, Waypoint};
-use nym_topology::internals::StakedTopology;
-use nym_topology::{Node, Topology};
+use nym_topology::{Node, StakedTopology, Topology};
 use rand::seq::IteratorRandom;
 
 use super::Diagnosis;

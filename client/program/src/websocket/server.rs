@@ -7,8 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use futures::stream::{SplitSink, SplitStream};
 use futures::{SinkExt, StreamExt};
-use nym_admission::internals::holding;
-use nym_admission::{Peer, Places};
+use nym_admission::{Peer, Places, holding};
 use nym_sdk::mixnet::{
     AddressBook, InputMessage, MixnetClient, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane,
 };

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
-use nym_netstack::internals::{End, fit, mask_tcp, outgoing, parse_opaque, replace_address};
 use nym_netstack::packet::{Echo, Packet, Unreadable, datagram};
+use nym_netstack::{End, fit, mask_tcp, outgoing, parse_opaque, replace_address};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 

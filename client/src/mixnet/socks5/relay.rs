@@ -56,7 +56,7 @@ pub trait Peer: Sync {
 /// # Errors
 /// Why the connection has not ended in good order. The peer has been told, as far as its protocol allows.
 pub fn relay<'a>(
-    socket: tokio::net::TcpStream,
+    socket: impl Into<TcpStream>,
     inbound: &'a Inbound,
     peer: &'a dyn Peer,
     window: Option<u64>,
@@ -64,7 +64,7 @@ pub fn relay<'a>(
     carry(socket.into(), Sent::default(), inbound, peer, window)
 }
 
-/// [`relay`] for a socket that may be simulated, and of which something may have been `sent` already.
+/// [`relay`] for a socket of which something may have been `sent` already.
 pub(super) fn carry<'a>(
     socket: TcpStream,
     sent: Sent,
@@ -90,22 +90,6 @@ pub(super) fn carry<'a>(
         result
     }
     .boxed()
-}
-
-/// For this project's programs alone. These items may change in any release.
-#[cfg(feature = "internals")]
-pub mod internals {
-    use super::{BoxFuture, Failure, Inbound, Peer, Sent, TcpStream};
-
-    /// [`super::relay`] for a socket that may be simulated.
-    pub fn relay<'a>(
-        socket: TcpStream,
-        inbound: &'a Inbound,
-        peer: &'a dyn Peer,
-        window: Option<u64>,
-    ) -> BoxFuture<'a, Result<(), Failure>> {
-        super::carry(socket, Sent::default(), inbound, peer, window)
-    }
 }
 
 struct Relay<'a> {

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use nym_topology::internals::StakeShare;
+use nym_topology::StakeShare;
 use tokio::time::Instant;
 
 use crate::mixnet::exits::ExitDirectory;

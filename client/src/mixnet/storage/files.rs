@@ -180,7 +180,7 @@ impl OnDiskPersistent {
     }
 
     /// The file of the registrations. For this project's programs alone.
-    #[cfg(feature = "internals")]
+    #[doc(hidden)]
     pub fn registrations_file(&self) -> &std::path::Path {
         &self.registrations
     }
@@ -189,9 +189,9 @@ impl OnDiskPersistent {
     ///
     /// # Errors
     /// The files cannot be read.
-    #[cfg(feature = "internals")]
+    #[doc(hidden)]
     pub fn address_at(&self, gateway: NodeIdentity) -> Result<crate::mixnet::Recipient> {
-        use nym_client_core::internals::{encryption_at, identity_at};
+        use nym_client_core::{encryption_at, identity_at};
 
         use super::scope::{Scope, ScopeStore};
 

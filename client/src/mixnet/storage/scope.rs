@@ -2,7 +2,7 @@
 
 use std::any::Any;
 
-use nym_client_core::internals::{encryption_at, identity_at};
+use nym_client_core::{encryption_at, identity_at};
 use serde::{Deserialize, Serialize};
 
 use super::{InMemEphemeralKeys, OnDiskKeys};

@@ -148,7 +148,6 @@ impl Store {
     }
 }
 
-#[cfg(feature = "internals")]
 impl Store {
     /// The names of those who have a payment for this provider, living or not.
     pub(crate) async fn owners(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<Vec<Vec<u8>>> {

@@ -6,8 +6,7 @@ use ed25519_dalek::SigningKey;
 use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicketsStatus, VERSION, fingerprint};
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
-use nym_ticketbooks::Store;
-use nym_ticketbooks::internals::{Answer, Fate, Payer, check_tickets};
+use nym_ticketbooks::{Answer, Fate, Payer, Store, check_tickets};
 
 use super::own_store::OwnStore;
 use super::purse::issuers_of_today;

@@ -7,8 +7,9 @@ use std::process::{Command, Stdio};
 
 use futures::future::join_all;
 use nym_ecash::{CredentialSpendingData, EcashDay, TicketType};
-use nym_ticketbooks::internals::{Answer, Fate, Payer, PaymentError, Stop, barred_gateways, check_tickets};
-use nym_ticketbooks::{Buyer, HttpApis, Store};
+use nym_ticketbooks::{
+    Answer, Buyer, Fate, HttpApis, Payer, PaymentError, Stop, Store, barred_gateways, check_tickets,
+};
 use nyxd_client::QueryClient;
 use tempfile::TempDir;
 

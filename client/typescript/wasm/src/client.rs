@@ -4,10 +4,9 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use nym_client_core::engine::{Engine, Received, Sphinx};
-use nym_client_core::internals::Stakes;
 use nym_client_core::topology::{self, Topology};
 use nym_client_core::{
-    AnonymousSenderTag, ClientKeys, DebugConfig, InputMessage, NodeIdentity, TransmissionLane, ed25519, x25519,
+    AnonymousSenderTag, ClientKeys, DebugConfig, InputMessage, NodeIdentity, Stakes, TransmissionLane, ed25519, x25519,
 };
 use nym_node_requests::{
     Authentication, ClientMessage, ClientRegistration, HandshakePayload, PROTOCOL, SignedDescription,

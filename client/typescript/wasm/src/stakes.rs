@@ -2,9 +2,8 @@
 
 use std::collections::HashMap;
 
-use nym_client_core::NodeIdentity;
-use nym_client_core::internals::{Floors, NodeStake, Stakes};
 use nym_client_core::topology::{HopKind, HopStake};
+use nym_client_core::{Floors, NodeIdentity, NodeStake, Stakes};
 use rand::Rng;
 use serde::Deserialize;
 use serde_json::{Value, json};

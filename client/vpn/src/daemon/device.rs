@@ -8,8 +8,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use dns::Service;
-use nym_netstack::internals::{End, alike, fit, is_opaque, outgoing, parse_routed};
 use nym_netstack::packet::{Content, Packet};
+use nym_netstack::{End, alike, fit, is_opaque, outgoing, parse_routed};
 use nym_program::Exit;
 use nym_wireguard::INNER_MTU;
 use tokio::io::Interest;

@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use nym_program::Exit;
-use nym_topology::internals::{HopKind, HopStake, Ports};
+use nym_topology::{HopKind, HopStake, Ports};
 use nyxd_client::machine_time;
 use rand::rngs::OsRng;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use nym_ecash::TicketType;
 use nym_io::clock::{SECONDS_PER_DAY, unix_seconds};
 use nym_program::Exit;
-use nym_ticketbooks::internals::{Occasion, Payer, PaymentError, Stop, is_check_due};
+use nym_ticketbooks::{Occasion, Payer, PaymentError, Stop, is_check_due};
 use tokio::time::{sleep, timeout};
 
 use super::Client;

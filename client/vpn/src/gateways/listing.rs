@@ -12,10 +12,7 @@ use nym_api_requests::client::http_client;
 use nym_keyfiles::{read, write_private};
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
-use nym_topology::internals::{
-    EntryGateway, HopStake, Pool, Ports, Service, StakeShare, StakedTopology, Stakes, ThroughGateway as _, staked,
-};
-use nym_topology::{Node, Topology};
+use nym_topology::{EntryGateway, HopStake, Node, Pool, Ports, Service, StakeShare, StakedTopology, Stakes, Topology};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
 
@@ -88,7 +85,7 @@ impl Directory {
     }
 
     fn listed(&self, topology: Arc<Topology>, features: Features) -> Vec<Listed> {
-        let network = staked(&self.follower, topology);
+        let network = self.follower.staked(topology);
         let listed = Listed::all(&network, features);
         self.topology.send_replace(Some(network));
         listed
@@ -105,7 +102,7 @@ impl Directory {
             let epoch = self.topology.borrow().as_ref().map(|network| network.topology.rotation.epoch_duration);
             tokio::time::sleep((epoch.unwrap_or_default() / 4).clamp(LOOKS[0], LOOKS[1])).await;
             match self.follower.look().await {
-                Ok(Some(topology)) => drop(self.topology.send_replace(Some(staked(&self.follower, topology)))),
+                Ok(Some(topology)) => drop(self.topology.send_replace(Some(self.follower.staked(topology)))),
                 Ok(None) => {}
                 Err(error) => tracing::warn!(%error, "cannot update the topology"),
             }

@@ -1,7 +1,7 @@
 //! `gateway`: which there are, and which are taken.
 
 use clap::{Args, Subcommand, ValueEnum};
-use nym_topology::internals::Ports;
+use nym_topology::Ports;
 use nyxd_client::machine_time;
 use serde_json::json;
 

@@ -6,7 +6,6 @@ use cosmrs::proto::cosmos::slashing::v1beta1 as slashing;
 use cosmrs::proto::cosmwasm::wasm::v1::{self as wasm, AccessType};
 use cosmwasm_std::{Decimal, Uint128};
 use futures::future::join_all;
-use nyxd_client::internals::{is_nyxlet, query_module, request};
 use nyxd_client::{ClientError, Config, QueryClient, redacted};
 use tendermint_rpc::client::Client;
 use url::Url;
@@ -49,17 +48,17 @@ impl Checker<'_> {
 
     pub(super) async fn chain_rules(&self) -> Checked {
         let mut report = Report::default();
-        if is_nyxlet(&self.chain).await? {
+        if self.chain.is_nyxlet().await? {
             report.warnings.push("this is nyxlet, a development chain with one owner".to_owned());
             return Ok(report);
         }
         // Without a height, CometBFT reads the parameters of the next block, which are missing while it executes the latest.
         let rpc = self.chain.rpc();
-        let height = request(&self.chain, "status", rpc.status()).await?.sync_info.latest_block_height;
-        let consensus = request(&self.chain, "consensus_params", rpc.consensus_params(height)).await?;
-        let wasm: wasm::QueryParamsResponse = query_module(&self.chain, "/cosmwasm.wasm.v1.Query/Params", &()).await?;
+        let height = self.chain.within("status", rpc.status()).await?.sync_info.latest_block_height;
+        let consensus = self.chain.within("consensus_params", rpc.consensus_params(height)).await?;
+        let wasm: wasm::QueryParamsResponse = self.chain.service("/cosmwasm.wasm.v1.Query/Params", &()).await?;
         let slashing: slashing::QueryParamsResponse =
-            query_module(&self.chain, "/cosmos.slashing.v1beta1.Query/Params", &()).await?;
+            self.chain.service("/cosmos.slashing.v1beta1.Query/Params", &()).await?;
         let upload = wasm.params.and_then(|params| params.code_upload_access).unwrap_or_default().permission();
         judge(consensus.consensus_params.block.max_gas, upload, &slashing.params.unwrap_or_default())
     }

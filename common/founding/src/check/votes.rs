@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use cosmrs::proto::cosmos::gov::v1 as gov;
 use humantime::format_duration;
-use nyxd_client::internals::{ChainProposal, is_nyxlet, query_module};
 use nyxd_client::multisig::Multisig;
-use nyxd_client::{ClientError, QueryClient};
+use nyxd_client::{ChainProposal, ClientError, QueryClient};
 use semver::Version;
 
 use super::{Checked, Checker, Report};
@@ -18,7 +17,7 @@ const TWO_THIRDS_SINCE: Version = Version::new(0, 1, 3);
 impl Checker<'_> {
     /// `None` on `nyxlet`, which has no validators' votes.
     pub(super) async fn votes(&self) -> Option<Checked> {
-        if is_nyxlet(&self.chain).await.unwrap_or(false) { None } else { Some(self.voting_rules().await) }
+        if self.chain.is_nyxlet().await.unwrap_or(false) { None } else { Some(self.voting_rules().await) }
     }
 
     async fn voting_rules(&self) -> Checked {
@@ -36,14 +35,13 @@ impl Checker<'_> {
 }
 
 /// Seconds of the validators' fastest vote; `None` if the chain does not tell, like `nyxlet`.
-#[cfg(feature = "internals")]
 pub async fn shortest_vote(chain: &QueryClient) -> Option<u64> {
     params(chain).await.ok().map(|params| shortest_period(&params)).filter(|seconds| *seconds > 0)
 }
 
 async fn params(chain: &QueryClient) -> Result<gov::Params, ClientError> {
     let request = gov::QueryParamsRequest { params_type: "tallying".to_owned() };
-    let answer: gov::QueryParamsResponse = query_module(chain, "/cosmos.gov.v1.Query/Params", &request).await?;
+    let answer: gov::QueryParamsResponse = chain.service("/cosmos.gov.v1.Query/Params", &request).await?;
     Ok(answer.params.unwrap_or_default())
 }
 

@@ -10,7 +10,6 @@ use cosmwasm_std::{Coin, Decimal, Uint128};
 use nym_mixnet_contract::state::legacy;
 use nym_mixnet_contract::types::{Delegation, NodeRewarding, Payment, PendingEpochEventData, PendingEpochEventKind};
 use nyxd_client::QueryClient;
-use nyxd_client::internals::query_module;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -80,8 +79,7 @@ pub(crate) async fn balances(
     key: Vec<u8>,
 ) -> Result<(Vec<(String, i128)>, Vec<u8>)> {
     let request = QueryDenomOwnersRequest { denom: contracts.denom.clone(), pagination: page(key, BALANCES_PER_PAGE) };
-    let page: QueryDenomOwnersResponse =
-        query_module(chain, "/cosmos.bank.v1beta1.Query/DenomOwners", &request).await?;
+    let page: QueryDenomOwnersResponse = chain.service("/cosmos.bank.v1beta1.Query/DenomOwners", &request).await?;
     let next = page.pagination.filter(|_| !page.denom_owners.is_empty()).map(|page| page.next_key).unwrap_or_default();
     let owners = page.denom_owners.into_iter().filter(|owner| contracts.is_recorded(&owner.address));
     Ok((owners.filter_map(|owner| Some((owner.address, signed(owner.balance?.amount.parse().ok()?)))).collect(), next))
@@ -125,7 +123,7 @@ async fn entries<T: DeserializeOwned>(
         let request =
             QueryAllContractStateRequest { address: contract.to_owned(), pagination: page(key, ENTRIES_PER_PAGE) };
         let page: QueryAllContractStateResponse =
-            query_module(chain, "/cosmwasm.wasm.v1.Query/AllContractState", &request).await?;
+            chain.service("/cosmwasm.wasm.v1.Query/AllContractState", &request).await?;
         let known = entries.len();
         for model in page.models {
             let Some(key) = model.key.strip_prefix(prefix.as_slice()) else { break };

@@ -30,10 +30,20 @@ pub struct Query {
     labels: Vec<String>,
     kind: DnsQueryType,
     longest_datagram: u16,
-    pub(crate) wants_signatures: bool,
+    wants_signatures: bool,
 }
 
 impl Query {
+    /// Whether the asker validates DNSSEC.
+    pub fn wants_signatures(&self) -> bool {
+        self.wants_signatures
+    }
+
+    /// Whether it does, and the name server of this response cannot serve that.
+    pub fn lacks_signatures(&self, response: &[u8]) -> bool {
+        self.wants_signatures && !supports_dnssec(response)
+    }
+
     /// None for what is not one question.
     pub fn parse(bytes: &[u8]) -> Option<Self> {
         let message = DnsPacket::new_checked(bytes).ok()?;

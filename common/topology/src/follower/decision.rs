@@ -1,6 +1,6 @@
 //! What a follower does with a reading of the chain (`docs/protocol/topology.md` §5). There is no I/O here.
 
-use nyxd_client::internals::Evidence;
+use nyxd_client::Evidence;
 use nyxd_client::mixnet::contract::directory::Hash;
 
 use crate::chain::{Agreed, Epoch, Head, Registry};
@@ -140,7 +140,7 @@ mod tests {
 
     use std::time::Duration;
 
-    use nyxd_client::internals::Evidence::{OneEndpoint, Proof, TwoEndpoints};
+    use nyxd_client::Evidence::{OneEndpoint, Proof, TwoEndpoints};
     use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState};
 
     use super::*;

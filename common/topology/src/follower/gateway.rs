@@ -3,8 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use nyxd_client::internals::Evidence;
-use nyxd_client::{ProofError, machine_time};
+use nyxd_client::{Evidence, ProofError, machine_time};
 use tokio::time::{Instant, timeout};
 
 use super::{Follower, Source};
@@ -50,12 +49,32 @@ enum GatewayError {
 }
 
 impl Follower {
+    /// The last verified topology, however old, if a gateway could prove a newer one. Nothing is sent.
+    pub fn stored(&self) -> Option<Arc<Topology>> {
+        self.last_verified().filter(|_| self.takes_proofs()).map(Arc::new)
+    }
+
+    /// The current topology, if the gateway proves it. No other server is contacted, except the chain at a first start.
+    pub fn read_from_gateway(&mut self) -> futures::future::BoxFuture<'_, Option<Arc<Topology>>> {
+        Box::pin(async move {
+            self.start_light_client().await.ok()?;
+            self.refresh_from_gateway().await
+        })
+    }
+
+    /// Whether the list is all that a client may use, because it is approved or comes from the gateway.
+    pub fn is_exclusive(&self) -> bool {
+        self.is_pinned() || self.takes_proofs()
+    }
+
     pub(crate) fn takes_proofs(&self) -> bool {
         self.source.chain().is_some_and(|chain| chain.has_anchor())
             && self.known.as_ref().is_some_and(|known| !known.registry.is_upstream)
     }
 
-    pub(crate) fn use_gateway(&mut self, gateway: Option<EntryGateway>) {
+    /// From now on, other servers are contacted only if this gateway fails and the last list is too old. That takes a trust anchor.
+    /// A follower that was built in an active relay also asks this gateway first for the files that the chain names.
+    pub fn set_gateway(&mut self, gateway: Option<EntryGateway>) {
         self.mirrors.set_own(gateway.as_ref().filter(|_| self.role.is_relayed()));
         let Some(chain) = self.source.chain().cloned() else { return };
         let is_usable = self.takes_proofs() || chain.has_anchor() && self.known.is_none();

@@ -92,7 +92,7 @@ impl Follower {
         }
         // Upstream's gateways serve no topology.
         if registry.is_upstream {
-            self.use_gateway(None);
+            self.set_gateway(None);
         }
         (self.freshness, self.has_digest, self.lacks_list) = (Freshness::Fresh, head.digest.is_some(), false);
         self.known =

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use nym_client_core::internals::Stakes;
+use nym_client_core::Stakes;
 
 use super::Follower;
 use crate::chain::{Agreed, Chain, Head};
@@ -25,7 +25,7 @@ impl HeldStakes {
 
 impl Follower {
     /// Adds the stakes to the topology that it has just returned.
-    pub(crate) fn staked(&self, topology: Arc<Topology>) -> StakedTopology {
+    pub fn staked(&self, topology: Arc<Topology>) -> StakedTopology {
         let stakes = match (self.known.as_ref().and_then(|known| known.stakes.as_ref()), &self.stakes) {
             (Some(table), _) => table.stakes(&topology.nodes, &self.descriptions),
             // The clients in a gateway choose only mixnodes.
@@ -36,8 +36,18 @@ impl Follower {
         StakedTopology { topology, stakes: Arc::new(stakes), ports: self.ports.ports.clone() }
     }
 
-    /// Makes it read the stakes with every topology.
-    pub(crate) fn with_stakes(self) -> Self {
+    /// Reads the network once, with its stakes.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn read_staked(self) -> Result<StakedTopology, crate::TopologyError> {
+        let mut follower = self.with_stakes();
+        let topology = follower.read().await?;
+        Ok(follower.staked(topology))
+    }
+
+    /// Makes it read the stakes with every topology, and the exits' ports in every epoch. It then uses no reading whose table it cannot get.
+    pub fn with_stakes(self) -> Self {
         Self { stakes: Some(HeldStakes::default()), ..self }
     }
 

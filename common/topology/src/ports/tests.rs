@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 use ed25519_dalek::SigningKey;
-use nym_client_core::internals::Stakes;
+use nym_client_core::Stakes;
 use nym_client_core::topology::HopKind;
 use serde_json::json;
 

@@ -4,8 +4,8 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use nym_netstack::internals::parse_routed;
 use nym_netstack::packet::{Echo, Packet};
+use nym_netstack::parse_routed;
 
 use super::{Hop, Traffic};
 use crate::GATEWAY_IPV4;

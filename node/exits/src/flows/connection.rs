@@ -8,7 +8,6 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::FusedFuture;
 use nym_netstack::Stack;
-use nym_netstack::internals::tcp_accept_small;
 use nym_netstack::packet::Packet;
 use socket2::SockRef;
 use tokio::io::{AsyncBufRead, AsyncWrite, AsyncWriteExt, BufReader, copy_buf};
@@ -40,7 +39,7 @@ pub(super) async fn serve(
     let Ok(opening) = Packet::parse_authentic(&opening) else { return };
     let is_wide = outside.is_wide && place.is_large;
     let buffer = if place.is_large { KERNEL_BUFFER } else { KERNEL_BUFFER / 4 };
-    let accept = if place.is_large { Stack::tcp_accept } else { tcp_accept_small };
+    let accept = if place.is_large { Stack::tcp_accept } else { Stack::tcp_accept_small };
     let server = tokio::select! {
         server = timeout(outside.limits.connect_timeout, dial(opening.destination, is_wide, buffer)) => server.ok().and_then(Result::ok),
         () = place.lost() => None,

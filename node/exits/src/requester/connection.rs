@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use nym_sdk::mixnet::socks5::relay::internals::relay;
-use nym_sdk::mixnet::socks5::relay::{DOWNLOAD_WINDOW, PACKET_BYTES, Peer};
+use nym_sdk::mixnet::socks5::relay::{DOWNLOAD_WINDOW, PACKET_BYTES, Peer, relay};
 use nym_service_providers_common::socks5::{Failure, Segment, Socks5ResponseContent, Versions};
 use tokio::sync::MutexGuard;
 use tokio::time::sleep;

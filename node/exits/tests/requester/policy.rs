@@ -1,8 +1,7 @@
 //! What is open and what is closed.
 
-use nym_exits::internals::open_ports;
 use nym_exits::policy::ExitPolicy;
-use nym_exits::{Policy, Refusal};
+use nym_exits::{Policy, Refusal, open_ports};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::rig::{server, until};

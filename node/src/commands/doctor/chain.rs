@@ -11,7 +11,7 @@ use nym_io::health::Verdict;
 use nym_mixnet_contract::constants::CONTRACT_VERSION;
 use nym_node::release_to_announce;
 use nym_node_requests::BuildInformation;
-use nym_program::internals::doctor::{self, RPC_TIMEOUT};
+use nym_program::doctor::{self, RPC_TIMEOUT};
 use nym_topology::{ChainSource, Follower, Sources};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Config, QueryClient, redacted};

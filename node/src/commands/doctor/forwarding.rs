@@ -1,7 +1,7 @@
 //! Whether an exit forwards packets in user space or through the kernel, and whether the kernel passes them on.
 
-use nym_exits::internals::{ROUTER_DEVICE, VPN_DEVICE};
 use nym_exits::policy::source_addresses;
+use nym_exits::{ROUTER_DEVICE, VPN_DEVICE};
 
 use super::Checks;
 use crate::commands::exits::{Kind, device_packets};

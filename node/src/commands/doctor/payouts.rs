@@ -9,7 +9,7 @@ use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::KeyGeneration;
 use nym_io::health::Verdict;
 use nym_node::Earnings;
-use nym_program::internals::doctor;
+use nym_program::doctor;
 use nyxd_client::{QueryClient, QuorumContracts};
 
 use super::{Checks, Node};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 
 use anyhow::{Context, bail, ensure};
-use nym_exits::internals::VPN_DEVICE;
+use nym_exits::VPN_DEVICE;
 use nym_keyfiles::{FileLock, Secret, folder_of};
 use nym_network::Network;
 use nym_node::{Config, GatewayOptions, Node, NodeKeys, Tickets};

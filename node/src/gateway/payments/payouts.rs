@@ -11,8 +11,7 @@ use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, TicketVerdict, VoteAns
 use nym_api_requests::{KeyGeneration, KeyGenerationError};
 use nym_ecash::{EcashDay, SerialNumber};
 use nyxd_client::ecash::contract::types::PastPrice;
-use nyxd_client::internals::{Changes, TimeBounds};
-use nyxd_client::{ClientError, Ledger as Chain, QuorumContracts};
+use nyxd_client::{Changes, ClientError, Ledger as Chain, QuorumContracts, TimeBounds};
 use tokio::time::{Instant, sleep};
 
 use super::Payments;

@@ -3,8 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use nym_admission::internals::{MAX_TUNNELS_PER_SERVER, take_many};
-use nym_admission::{Peer, RateLimit};
+use nym_admission::{MAX_TUNNELS_PER_SERVER, Peer, RateLimit};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
@@ -94,7 +93,7 @@ impl Allowance<'_> {
     }
 
     async fn wait(&self, limit: &RateLimit, length: usize) {
-        while let Err(wait) = take_many(limit, self.peer, self.limits.now(), length as u64 + MESSAGE_OVERHEAD) {
+        while let Err(wait) = limit.take_many(self.peer, self.limits.now(), length as u64 + MESSAGE_OVERHEAD) {
             sleep(Duration::from_nanos(wait)).await;
         }
     }
@@ -105,7 +104,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
     use futures::FutureExt as _;
-    use nyxd_client::internals::MAX_RELAY_MESSAGE;
+    use nyxd_client::MAX_RELAY_MESSAGE;
     use tokio::time::advance;
 
     use super::*;

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_netstack::dns::{Query, read_message, write_message};
-use nym_netstack::internals::wants_signatures;
 use nym_netstack::packet::{Content, Packet, datagram};
 use nym_netstack::{Stack, TcpStream};
 use nym_wireguard::RESOLVER;
@@ -107,7 +106,7 @@ impl Lookups {
     async fn look_up(&self, query: &Query) -> Option<Vec<u8>> {
         let Plane { resolver, policy, .. } = &*self.plane;
         let may_reveal = |address: IpAddr| policy.as_ref().is_some_and(|policy| policy.may_reveal(address));
-        if let Some(host) = query.host().filter(|_| !wants_signatures(query)) {
+        if let Some(host) = query.host().filter(|_| !query.wants_signatures()) {
             let mut addresses = resolver.resolve_in_turn(host, self.places.clone()).await;
             if !addresses.is_empty() {
                 addresses.retain(|address| may_reveal(*address));

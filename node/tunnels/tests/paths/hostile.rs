@@ -113,7 +113,6 @@ async fn an_entry_relays_wireguard_to_listed_ports_and_brings_back_only_what_was
     .await;
 }
 
-#[cfg(feature = "internals")]
 #[tokio::test]
 async fn an_entry_peer_has_the_exit_policy_only_while_the_gateway_is_open_to_it() {
     in_time(async {

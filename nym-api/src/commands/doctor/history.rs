@@ -2,7 +2,7 @@
 
 use nym_history::{Coverage, read_block};
 use nym_io::health::{Check, Verdict};
-use nym_program::internals::doctor::Checks;
+use nym_program::doctor::Checks;
 
 use super::Api;
 

@@ -6,7 +6,7 @@ use nym_api::dkg::Store;
 use nym_api::{QuorumKind, health};
 use nym_api_requests::memory::MemoryStatus;
 use nym_io::health::{Check, Fact, Verdict};
-use nym_program::internals::doctor::Checks;
+use nym_program::doctor::Checks;
 
 use super::Api;
 

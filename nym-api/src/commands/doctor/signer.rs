@@ -11,7 +11,7 @@ use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_io::health::{Check, Fact, Verdict, observe};
-use nym_program::internals::doctor::{self as report, Checks};
+use nym_program::doctor::{self as report, Checks};
 use nyxd_client::QuorumContracts;
 use nyxd_client::dkg::Dkg;
 use url::Url;

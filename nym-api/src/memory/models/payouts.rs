@@ -5,8 +5,7 @@ use std::collections::HashMap;
 
 use nym_api_requests::payouts::{TicketVerdict, is_payable};
 use nym_ecash::EcashDay;
-use nyxd_client::Block;
-use nyxd_client::internals::TimeBounds;
+use nyxd_client::{Block, TimeBounds};
 use stateright::{Checker as _, Model, Property};
 
 use super::{INTACT, poll, restored};

@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Args};
 use nym_ecash::{EcashDay, TICKETBOOK_SIZE, TicketType};
 use nym_network::NetworkError;
-use nym_ticketbooks::internals::check_tickets;
-use nym_ticketbooks::{Store, TicketbookError};
+use nym_ticketbooks::{Store, TicketbookError, check_tickets};
 use nyxd_client::machine_time;
 
 use super::{buyer, encoded, existing_store, ticket_type};

@@ -12,10 +12,10 @@ use nym_history::{LOWEST_STAKE_DAYS, LowestStakes, date_of};
 use nym_input::shell_word;
 use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_network::{ListedGateway, Network, variable};
-use nym_topology::internals::{
-    Floors, GroupStake, HopKind, HopReport, HopsReport, Service, StakeTable, StakedTopology, read_staked, report_hops,
+use nym_topology::{
+    Floors, Follower, GroupStake, HopKind, HopReport, HopsReport, Node, NodeId, Service, Settings, Sources, StakeTable,
+    StakedTopology, report_hops,
 };
-use nym_topology::{Follower, Node, NodeId, Settings, Sources};
 use nyxd_client::Ledger;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -85,7 +85,7 @@ async fn read(network: &Network) -> Result<(Floors, StakedTopology), String> {
         }
         let sources = Sources::of(&network.details)?;
         let settings = Settings { with_vpn: true, ..Settings::for_client(&sources) };
-        let reading = Box::pin(read_staked(Follower::new(sources, settings)?));
+        let reading = Box::pin(Follower::new(sources, settings)?.read_staked());
         Ok(Some(tokio::time::timeout(READ_TIMEOUT, reading).await.map_err(|_| "the servers are too slow")??))
     };
     let unread = |error: Box<dyn std::error::Error>| {

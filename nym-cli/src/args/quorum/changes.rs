@@ -8,8 +8,9 @@ use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
 use cw_utils::Threshold;
 use futures::TryStreamExt;
 use nym_contracts_common::Percent;
-use nym_founding::internals::{advice, duration, longest_epoch, share};
-use nym_founding::{Addresses, addresses_of, migrate_message, objection_to_threshold};
+use nym_founding::{
+    Addresses, addresses_of, advice, duration, longest_epoch, migrate_message, objection_to_threshold, share,
+};
 use nym_governance::{ContractKind, Message, Scheduled};
 use nym_mixnet_contract::msg::{self as mixnet, StakeMsg};
 use nym_mixnet_contract::types::{

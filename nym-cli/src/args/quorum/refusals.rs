@@ -1,6 +1,6 @@
 //! Causes and remedies for refusals that a contract gives in a word or two.
 
-use nym_founding::internals::admin_of;
+use nym_founding::admin_of;
 use nym_governance::ContractKind;
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, ClientError, QueryClient, SigningClient};

@@ -50,7 +50,7 @@ async fn new_epoch(how: &str, network: &Localnet, endpoint: Url, (rpc, api): (&N
     served(api, localnet::next_epoch(network).await?.epoch + 1).await?;
     let start = async |number| {
         sleep(SPACING * number).await;
-        let mut client = nym_topology::internals::with_stakes(Follower::new(sources.clone(), Settings::default())?);
+        let mut client = Follower::new(sources.clone(), Settings::default())?.with_stakes();
         client.read().await?;
         anyhow::Ok(client)
     };

@@ -26,8 +26,9 @@ use nym_node_requests::{
     Announcement, Exits, HostInformation, HostKeys, NoiseKey, Roles, Signed, SignedDescription, SphinxPublicKey, Vpn,
     Websockets,
 };
-use nym_topology::internals::{DescriptionList, Service, StakeTable, serve_lists, serve_stakes, staked, with_stakes};
-use nym_topology::{Cache, ChainSource, Confirmation, Follower, Settings, Sources};
+use nym_topology::{
+    Cache, ChainSource, Confirmation, DescriptionList, Follower, Service, Settings, Sources, StakeTable,
+};
 use nyxd_client::machine_time;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom as _;
@@ -101,7 +102,7 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
     // A refresh is due at each of the SDK's looks, because five minutes have passed.
     let (look, refresh, request_timeout) = (Duration::from_secs(300), Duration::ZERO, Duration::from_secs(120));
     let settings = Settings { look, refresh, request_timeout, ..Settings::default() };
-    let mut client = with_stakes(Follower::new(Sources { nym_apis: vec![url], chain }, settings)?);
+    let mut client = Follower::new(Sources { nym_apis: vec![url], chain }, settings)?.with_stakes();
     let (mut seen, mut moving) = (client.read().await?, BTreeMap::new());
     let mut cost = Cost { start: servers.take(&relay).0, ..Cost::default() };
 
@@ -119,7 +120,7 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
                 seen.nodes.iter().any(|node| node.node_id == *node_id && node.ip_addresses.contains(ip))
             };
             ensure!(usable == network.nodes.len() && moved.iter().all(has_moved), "the client lacks descriptions");
-            let entries = staked(&client, seen.clone()).default_pool(Service::MixnetEntry).report();
+            let entries = client.staked(seen.clone()).default_pool(Service::MixnetEntry).report();
             ensure!(entries.stake.is_some(), "the client lacks the stakes");
             let is_current = seen.status.epoch == epoch && seen.status.confirmation == Confirmation::TwoEndpoints;
             ensure!(is_current, "in epoch {epoch} the client has {}", seen.status);
@@ -213,10 +214,10 @@ impl Network {
         let descriptions = self.approved.last().map(|list| hex::encode(list.hash()));
         let commitment = json!({"interval": interval, "key_rotation": ROTATION, "digest": digest,
             "descriptions": descriptions, "stakes": hex::encode(Sha256::digest(&self.stakes))});
-        serve_stakes(&servers.cache, &StakeTable::new(self.stakes.clone()).expect("it is a table"));
+        servers.cache.add_stakes(&StakeTable::new(self.stakes.clone()).expect("it is a table"));
         *servers.commitment.lock().expect("no holder panics") = commitment.to_string().into_bytes();
         let at = (interval.current_epoch_absolute_id(), 1);
-        serve_lists(&servers.cache, &self.approved);
+        servers.cache.set_lists(&self.approved);
         servers.cache.publish(at, bonds.clone(), roles.clone(), scores.clone(), &self.announced(), &Default::default());
     }
 

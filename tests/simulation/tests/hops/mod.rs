@@ -15,7 +15,7 @@ use std::sync::Arc;
 use network::{Approval, HONEST_NODES, Listed, MIN_PLEDGE, Network, SATURATION};
 use nym_contract_scenarios::MultiTest;
 use nym_mixnet_contract::types::NodeId;
-use nym_topology::internals::{Pool, Service, StakedTopology, Stakes};
+use nym_topology::{Pool, Service, StakedTopology, Stakes};
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom as _;
 use rand::{Rng as _, SeedableRng as _};

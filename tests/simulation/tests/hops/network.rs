@@ -18,8 +18,7 @@ use nym_mixnet_contract::types::{
 use nym_node_requests::{
     Announcement, Exits, HostInformation, HostKeys, Roles, Signed, SignedDescription, SphinxPublicKey, Vpn, Websockets,
 };
-use nym_topology::Asker;
-use nym_topology::internals::{DescriptionList, Service, StakeTable, StakedTopology};
+use nym_topology::{Asker, DescriptionList, Service, StakeTable, StakedTopology};
 use rand::Rng;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};

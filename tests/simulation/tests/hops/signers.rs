@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use nym_mixnet_contract::types::NodeId;
-use nym_topology::internals::Service;
+use nym_topology::Service;
 use rand::Rng;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;

@@ -7,7 +7,7 @@ use cosmwasm_std::Uint128;
 use localnet::{Localnet, Setup};
 use nym_sdk::mixnet::topology::HopKind;
 use nym_sdk::mixnet::{ExitKind, MixnetClientBuilder};
-use nym_topology::internals::is_development;
+use nym_topology::is_development;
 use nym_vpnc::{State, Status};
 use nyxd_client::Contract;
 use nyxd_client::mixnet::contract::directory::COMMITMENT_KEY;

@@ -120,7 +120,7 @@ impl Network {
         let mut network = Self { app, contracts, members, history: Vec::new() };
         let deployer = Addr::unchecked(founding.deployer().unwrap());
         network.fund(&deployer, 250_000_000 * NYM);
-        for message in nym_founding::internals::deployment(&founding).unwrap() {
+        for message in nym_founding::deployment(&founding).unwrap() {
             network.send(&deployer, decode(&message)).unwrap();
             // The deployer votes as a member of the block before.
             network.app.update_block(|block| block.height += 1);

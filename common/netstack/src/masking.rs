@@ -5,8 +5,8 @@ use std::net::IpAddr;
 
 use smoltcp::wire::{IpProtocol, TCP_HEADER_LEN};
 
-use super::translation::{End, correct, replace_address, sum};
 use crate::opaque::{Header, ICMP_HEADER_LEN};
+use crate::translation::{End, correct, replace_address, sum};
 
 const NO_OPERATION: u8 = 1;
 const SACK: u8 = 5;

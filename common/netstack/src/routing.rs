@@ -1,25 +1,9 @@
-//! For this project's programs alone. These items may change in any release.
-//!
-//! Most of them serve a router that passes packets between a tunnel and a kernel.
+//! What a router needs to judge the packets that it passes between a tunnel and a kernel.
 
-mod masking;
-mod sizing;
-mod translation;
-
-use std::io;
-use std::time::Duration;
-
-pub use masking::{Mask, mask_tcp};
-pub use sizing::{clamp_mss, fit};
 use smoltcp::wire::IpProtocol;
-pub use translation::{End, replace_address};
 
-use crate::dns::Query;
-use crate::opaque::Header;
-pub use crate::opaque::parse_opaque;
+use crate::opaque::{Header, parse_opaque};
 use crate::packet::{Content, Echo, Packet, Unreadable};
-pub use crate::stack::alike;
-use crate::{Stack, TcpStream};
 
 /// As [`Packet::parse_authentic`], and also accepts what [`parse_opaque`] does.
 ///
@@ -55,22 +39,4 @@ pub fn outgoing<'p>(packet: &Packet<'p>) -> Option<Packet<'p>> {
         _ => {}
     }
     Some(judged)
-}
-
-/// As [`Stack::tcp_accept`], with buffers of 48 KiB on a wide stack and of 16 KiB on another.
-///
-/// # Errors
-/// The same.
-pub fn tcp_accept_small(stack: &Stack, opening: &Packet<'_>, now: Duration) -> io::Result<TcpStream> {
-    stack.accept(opening, crate::tcp::SMALL_WINDOW, now)
-}
-
-/// Whether the asker validates DNSSEC.
-pub fn wants_signatures(query: &Query) -> bool {
-    query.wants_signatures
-}
-
-/// Whether it does, and the name server of this response cannot serve that.
-pub fn lacks_signatures(query: &Query, response: &[u8]) -> bool {
-    query.wants_signatures && !crate::dns::query::supports_dnssec(response)
 }

@@ -1,15 +1,12 @@
-//! For this project's programs alone. These items may change in any release.
-//!
 //! The driver of `crate::payer`: it collects the facts from the store, does the check, and keeps the reservation.
-
-mod owner;
 
 use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TICKETBOOK_SIZE, TicketType};
 use nyxd_client::Ledger;
-use owner::Owner;
 
-pub use crate::payer::{Answer, FEW_TICKETS, Fate, Occasion, Stock, Stop, is_renewal_due, ticket_limit};
-use crate::payer::{Counts, End, Facts, MAX_REFUSALS, Offer, Reserved, Step, after_answer, before_payment};
+use crate::owner::Owner;
+use crate::payer::{
+    Answer, Counts, End, Facts, Fate, MAX_REFUSALS, Offer, Reserved, Step, Stop, after_answer, before_payment,
+};
 use crate::store::{HeldTicketbook, book_key};
 use crate::{Apis, Buyer, Result, SpentCheck, Store, TicketbookError, is_redated};
 

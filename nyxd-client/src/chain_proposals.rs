@@ -5,7 +5,6 @@ use cosmrs::proto::cosmos::gov::v1 as gov;
 use cosmrs::proto::cosmwasm::wasm::v1::QueryAllContractStateResponse as Pairs;
 use cosmrs::proto::traits::Message as _;
 
-use super::is_nyxlet;
 use crate::{ClientError, QueryClient};
 
 /// Open proposals whose messages are read. Further ones are listed without.
@@ -33,7 +32,7 @@ impl ChainProposal {
         // The module's own list reads every finished proposal too, so a few large ones would exhaust a query's gas.
         let queue = match chain.abci_query(QUEUE_PATH, vec![ACTIVE_QUEUE]).await {
             // Only after a refusal: one endpoint could otherwise hide the proposals by passing for it.
-            Err(ClientError::Chain(_)) if is_nyxlet(chain).await? => return Ok(Vec::new()),
+            Err(ClientError::Chain(_)) if chain.is_nyxlet().await? => return Ok(Vec::new()),
             answer => answer?.0,
         };
         let queue = Pairs::decode(queue.as_slice()).map_err(|reason| ClientError::answer(QUEUE_PATH, reason))?;
