@@ -112,7 +112,7 @@ impl Acquirer {
         let network = Network::from(network);
         let unusable = |error| Error::BadValidatorDetails(Box::new(error));
         let queries = relay.bind(|| QueryClient::from_network(&network)).map_err(unusable)?;
-        let invalid = |_| nym_input::mnemonic(mnemonic).err().map_or(bip39::Error::InvalidChecksum, Into::into);
+        let invalid = |_| nym_files::mnemonic(mnemonic).err().map_or(bip39::Error::InvalidChecksum, Into::into);
         let wallet = Arc::new(AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?);
         let chain = SigningClient::new(queries, wallet.clone());
         let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&network, chain).map_err(unusable)?;

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 
 pub use client_core::ClientCoreError;
 pub use gateway::{BandwidthControllerError, GatewayClientError};
+use nym_files::KeyFileError;
 use nym_ip_packet_requests::session::End;
 use nym_ip_packet_requests::v9::response::{ConnectFailureReason, IpPacketResponseData};
-use nym_keyfiles::KeyFileError;
 use nym_ticketbooks::TicketbookError;
 
 use crate::mixnet::ed25519::Ed25519RecoveryError;
@@ -184,7 +184,7 @@ by_way_of_the_core!(
     crate::mixnet::BadGateway,
     crate::mixnet::engine::Error,
     crate::mixnet::topology::TopologyError,
-    nym_keyfiles::FileError,
+    nym_files::FileError,
     nym_network::NetworkError,
     nym_packets::PacketError,
     nym_topology::TopologyError

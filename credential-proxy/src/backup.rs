@@ -10,7 +10,7 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use nym_keyfiles::{Restoration, copy_private, failed, folder_of, rename_without_replacing, sha256};
+use nym_files::{Restoration, copy_private, failed, folder_of, rename_without_replacing, sha256};
 use nym_program::{Exit, Format, repair_ownership};
 use serde_json::json;
 use sqlx::sqlite::SqliteConnectOptions;

@@ -3,8 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use clap::Args;
-use nym_input::{AmountError, Notation, base_units, split_amount};
-use nym_keyfiles::Secret;
+use nym_files::{AmountError, Notation, Secret, base_units, split_amount};
 use nym_network::ChainDetails;
 use url::Url;
 

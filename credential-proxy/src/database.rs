@@ -5,8 +5,8 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::time::Duration;
 
+use nym_files::{FolderFormat, ServerFolder, failed, owner_only};
 use nym_io::database::{Pool, server_options, warn_of_network_file_system};
-use nym_keyfiles::{FolderFormat, ServerFolder, failed, owner_only};
 use nym_program::Exit;
 use nyxd_client::machine_time;
 use sqlx::sqlite::{SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};

@@ -92,8 +92,8 @@ impl From<nym_ecash::EcashError> for Error {
     }
 }
 
-impl From<nym_keyfiles::FileError> for Error {
-    fn from(error: nym_keyfiles::FileError) -> Self {
+impl From<nym_files::FileError> for Error {
+    fn from(error: nym_files::FileError) -> Self {
         Self::setup(Exit::Input, error)
     }
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand, value_parser};
-use nym_keyfiles::{ServerFolder, undo_interrupted_restore};
+use nym_files::{ServerFolder, undo_interrupted_restore};
 use nym_network::{Network, NetworkChoice, variable};
 use nym_program::{Common, Exit, OwnerGuard, keep_spare_space, make_room_for_start, repair_ownership};
 use serde_json::json;

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use nym_keyfiles::Rule::{Database, Pinned, Recorded, Saved, Written};
-use nym_keyfiles::{INVENTORY_FILE, NETWORK_FILE, Parts, Rules, Table, failed, undo_interrupted_restore};
+use nym_files::Rule::{Database, Pinned, Recorded, Saved, Written};
+use nym_files::{INVENTORY_FILE, NETWORK_FILE, Parts, Rules, Table, failed, undo_interrupted_restore};
 use nym_program::{SPARE_FILE, check_access};
 
 use crate::database;

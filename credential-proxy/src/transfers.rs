@@ -324,7 +324,7 @@ mod tests {
                 start,
                 "{release}"
             );
-            assert_eq!(nym_keyfiles::FolderFormat::new("credential-proxy", 2).check(folder.path()).unwrap(), format);
+            assert_eq!(nym_files::FolderFormat::new("credential-proxy", 2).check(folder.path()).unwrap(), format);
         }
     }
 }

@@ -117,7 +117,7 @@ async fn a_restore_takes_only_a_whole_backup_and_keeps_the_earlier_database() {
     for line in ["copy.db", "--replace missing.db", "--replace empty.db", "--replace half.db"] {
         assert_eq!(restore(line), Some(9), "{line}");
     }
-    let running = nym_keyfiles::FileLock::try_new(&path("proxy/lock")).unwrap().unwrap();
+    let running = nym_files::FileLock::try_new(&path("proxy/lock")).unwrap().unwrap();
     assert_eq!(restore("--replace copy.db"), Some(1));
     drop(running);
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use bip39::{Language, Mnemonic};
-use nym_founding::CONTRACTS;
+use nym_governance::founding::CONTRACTS;
 use nyxd_client::{AccountId, AccountKey, QueryClient, SigningClient};
 use sha2::{Digest, Sha256};
 

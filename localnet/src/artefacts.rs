@@ -8,8 +8,8 @@ use std::{env, fs};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use nym_founding::{CONTRACTS, Wasm};
-use nym_keyfiles::{FileLock, failed};
+use nym_files::{FileLock, failed};
+use nym_governance::founding::{CONTRACTS, Wasm};
 use tokio::process::{Child, Command};
 
 use crate::error::LocalnetError;
@@ -57,7 +57,7 @@ pub fn read(folder: &Path, name: &str) -> Result<Wasm, LocalnetError> {
 }
 
 fn read_file(file: &Path) -> Result<Vec<u8>, LocalnetError> {
-    let bytes = nym_input::Kind::Wasm.read_bytes(file).map(|mut bytes| std::mem::take(&mut *bytes));
+    let bytes = nym_files::Kind::Wasm.read_bytes(file).map(|mut bytes| std::mem::take(&mut *bytes));
     bytes.map_err(|source| match source.kind() {
         ErrorKind::NotFound => LocalnetError::MissingContract { file: file.into() },
         _ => LocalnetError::Read { file: file.into(), source },
@@ -139,7 +139,7 @@ mod tests {
                 "echo $1 $NYM_NO_INSTALL >>\"$0.calls\"\n\
                  mkdir -p \"$NYM_CONTRACTS_OUT\" && touch \"$NYM_CONTRACTS_OUT/a.wasm\"\nexit {code}\n"
             );
-            nym_keyfiles::write_public(&source.join("scripts/contracts"), script.as_bytes()).unwrap();
+            nym_files::write_public(&source.join("scripts/contracts"), script.as_bytes()).unwrap();
         };
         exit_with(1);
         assert!(matches!(build(source, &folder).await, Err(LocalnetError::Build(_))));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use futures::TryStreamExt;
 use nym_contracts_common::compare_contract_versions;
-use nym_founding::{Addresses, CONTRACTS, Contract, Wasm, deployed, version};
+use nym_governance::founding::{Addresses, CONTRACTS, Contract, Wasm, deployed, version};
 use nyxd_client::{AccountId, Code, ContractInfo, QueryClient, contract_address};
 
 use crate::accounts::Accounts;

@@ -1,7 +1,7 @@
-//! Sends the messages of `nym_founding`, each contract's from its own admin account, and reads the result back.
+//! Sends the messages of `nym_governance::founding`, each contract's from its own admin account, and reads the result back.
 
 use nym_contracts_common::ContractBuildInformation;
-use nym_founding::{CONTRACTS, Deployment, deployed, version};
+use nym_governance::founding::{CONTRACTS, Deployment, deployed, version};
 use nyxd_client::{Code, Gas};
 use tokio::sync::mpsc;
 

@@ -52,7 +52,7 @@ pub enum LocalnetError {
     Client(#[from] nyxd_client::ClientError),
     /// A node's key could not be written.
     #[error(transparent)]
-    KeyFile(#[from] nym_keyfiles::FileError),
+    KeyFile(#[from] nym_files::FileError),
     /// A node did not start.
     #[error(transparent)]
     Node(#[from] nym_node::NodeError),
@@ -171,7 +171,7 @@ pub enum LocalnetError {
     },
     /// The home has a newer format, or its version file is unusable.
     #[error(transparent)]
-    Home(nym_keyfiles::FileError),
+    Home(nym_files::FileError),
     /// A deployed contract is newer than this program.
     #[error(
         "this network's {name} contract has version {deployed}, and this release supports up to {supported}: \

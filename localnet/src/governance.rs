@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::{StreamExt, TryStreamExt};
-use nym_founding::{CONTRACTS, Takeover};
+use nym_governance::founding::{CONTRACTS, Takeover};
 use nyxd_client::dkg::contract::types::EpochState;
 use nyxd_client::{execute_contract, update_admin};
 use serde_json::json;

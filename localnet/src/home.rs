@@ -5,8 +5,8 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use nym_founding::CONTRACTS;
-use nym_keyfiles::{FolderFormat, write_public};
+use nym_files::{FolderFormat, write_public};
+use nym_governance::founding::CONTRACTS;
 use nym_mixnet_contract::types::Rewarders;
 use serde::{Deserialize, Serialize};
 

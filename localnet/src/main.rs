@@ -86,7 +86,7 @@ fn leave(log: &[u8]) {
         return;
     }
     let file = std::env::temp_dir().join(format!("nym-localnet-{:016x}.log", rand::random::<u64>()));
-    let _closed = match nym_keyfiles::create_private(&file, log) {
+    let _closed = match nym_files::create_private(&file, log) {
         Ok(()) => writeln!(stderr(), "the log is in {}", file.display()),
         Err(_) => stderr().write_all(log),
     };

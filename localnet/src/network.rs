@@ -109,7 +109,7 @@ impl Localnet {
         home::check(&setup).await?;
         let folder = folder(&setup);
         let words = setup.mnemonic.as_deref().unwrap_or(nyxlet::mnemonic::PUBLIC_MNEMONIC);
-        let master = nym_input::mnemonic(words).map_err(bip39::Error::from)?;
+        let master = nym_files::mnemonic(words).map_err(bip39::Error::from)?;
         let accounts = Accounts::derive(master, setup.node_count(), setup.signer_count())?;
         let codes = contracts::read(&setup, &accounts)?;
         if setup.reset {
@@ -159,7 +159,7 @@ impl Localnet {
     /// All steps up to nodes that are bonded and delegated to.
     pub(crate) async fn fill(&mut self) -> Result<(), LocalnetError> {
         self.steps.run("fund accounts", funds::fund(self)).await?;
-        let resumes = nym_founding::deployed(self.queries(), self.mixnet.address()).await?.is_some();
+        let resumes = nym_governance::founding::deployed(self.queries(), self.mixnet.address()).await?.is_some();
         deploy::contracts(self).await?;
         let anchor = self.chain.trust_anchor().await?;
         if self.lists_gateways || anchor.is_some() {

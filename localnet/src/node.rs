@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use nym_exits::{Exit, Policy};
-use nym_keyfiles::{ED25519, write_private};
+use nym_files::{ED25519, write_private};
 use nym_network::ListedGateway;
 use nym_node::{About, Config, DropReason, ExitAddresses, GatewayOptions, Mode, NodeKeys, Shown, Tickets, Vpn};
 use nym_node_requests::{Announcement, Signed};

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use ed25519_dalek::{Signer, SigningKey};
 use futures::{StreamExt, TryStreamExt, stream};
-use nym_keyfiles::{ED25519, write_private};
+use nym_files::{ED25519, write_private};
 use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{NodeConfigUpdate, NodeId, NymNodeBond, PendingEpochEventKind};
 use nyxd_client::execute_contract;

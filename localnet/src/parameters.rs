@@ -1,6 +1,6 @@
 //! What the mixnet contract is instantiated with, and who has how much.
 
-use nym_founding::LEAST_NODES;
+use nym_governance::founding::LEAST_NODES;
 use nym_mixnet_contract::types::RewardedSetParams;
 
 use crate::error::LocalnetError;
@@ -16,13 +16,13 @@ pub fn rewarded_set(parameters: Parameters, nodes: u32) -> Result<RewardedSetPar
     }
     Ok(match parameters {
         Parameters::Mainnet => RewardedSetParams { entry_gateways: 80, exit_gateways: 100, mixnodes: 60, standby: 0 },
-        Parameters::Local => nym_founding::places(nodes),
+        Parameters::Local => nym_governance::founding::places(nodes),
     })
 }
 
 /// What the contracts are instantiated with.
-pub fn of_contracts(setup: &Setup) -> Result<nym_founding::Parameters, LocalnetError> {
-    let mut parameters = nym_founding::Parameters::default();
+pub fn of_contracts(setup: &Setup) -> Result<nym_governance::founding::Parameters, LocalnetError> {
+    let mut parameters = nym_governance::founding::Parameters::default();
     if setup.node_count() > 0 {
         parameters.places = rewarded_set(setup.params, setup.node_count())?;
     }
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn new_networks_expect_the_release_that_our_nodes_announce() {
-        assert_eq!(nym_founding::Parameters::default().node_version, nym_node::COMPATIBLE_RELEASE);
+        assert_eq!(nym_governance::founding::Parameters::default().node_version, nym_node::COMPATIBLE_RELEASE);
     }
 
     #[test]

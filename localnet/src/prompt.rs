@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use futures::StreamExt;
 use nym_ecash::TicketType;
-use nym_keyfiles::Secret;
+use nym_files::Secret;
 use nym_network::NymNetworkDetails;
 use nym_program::{Exit, Format};
 use nym_sdk::mixnet::{

@@ -1,7 +1,7 @@
 //! A credential proxy, which pays from the account `user-3`.
 
 use nym_credential_proxy::{Config, Service};
-use nym_keyfiles::Secret;
+use nym_files::Secret;
 
 use crate::error::LocalnetError;
 use crate::network::Localnet;

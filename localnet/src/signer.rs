@@ -137,7 +137,7 @@ impl LocalSigner {
         let body = ReportBody { monitor: MonitorId(self.identity().to_bytes()), ..body };
         let report = Report::sign(body, &self.identity).map_err(|error| failed(&self.account, &error))?;
         let file = self.home.join("data/scores/reports").join(report.entry().file_name());
-        nym_keyfiles::write_public(&file, &report.to_bytes())?;
+        nym_files::write_public(&file, &report.to_bytes())?;
         Ok(file)
     }
 

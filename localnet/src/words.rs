@@ -1,6 +1,6 @@
 //! Figures as people read them.
 
-use nym_founding::SCALARS_OF_A_KEY;
+use nym_governance::founding::SCALARS_OF_A_KEY;
 use nyxd_client::dkg::contract::types::{Epoch, EpochState};
 
 use crate::parameters::NYM;

@@ -32,7 +32,7 @@ use clap::{Args, Parser, Subcommand};
 use exits::{Alone, Kind};
 use identity::{Sign, node_details};
 use network::NetworkArguments;
-use nym_keyfiles::{folder_of, undo_interrupted_restore};
+use nym_files::{folder_of, undo_interrupted_restore};
 use nym_network::Network;
 use nym_node::{NodeFiles, NodeKeys};
 use nym_node_requests::BuildInformation;
@@ -274,7 +274,7 @@ fn data_folder(file: &Path) -> anyhow::Result<PathBuf> {
 
 /// The folder of the Sphinx keys that an upstream node's configuration names, which its program writes to as well.
 fn data_named_in(file: &Path) -> Option<PathBuf> {
-    let written = nym_keyfiles::settings::read(file).ok()?;
+    let written = nym_files::settings::read(file).ok()?;
     let key = upstream::lookup(&written, "storage_paths.keys.primary_x25519_sphinx_key_file")?.as_str()?;
     std::path::absolute(folder_of(key.as_ref())).ok()
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use nym_admission::AddressRange;
 use nym_api_requests::KeyGeneration;
-use nym_keyfiles::Secret;
+use nym_files::Secret;
 use nym_network::NymNetworkDetails;
 use nym_node_requests::NodeDescription;
 use nym_topology::ChainSource;

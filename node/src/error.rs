@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use nym_api_requests::ClientError;
-use nym_keyfiles::KeyFileError;
+use nym_files::KeyFileError;
 
 /// Why a node does not start.
 #[derive(Debug, thiserror::Error)]
@@ -67,8 +67,8 @@ pub enum NodeError {
     },
 }
 
-impl From<nym_keyfiles::FileError> for NodeError {
-    fn from(error: nym_keyfiles::FileError) -> Self {
+impl From<nym_files::FileError> for NodeError {
+    fn from(error: nym_files::FileError) -> Self {
         Self::Key(error.into())
     }
 }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 
 use ed25519_dalek::SigningKey;
-use nym_keyfiles::{ED25519, KeyKind, X25519, create_private, write_public};
+use nym_files::{ED25519, KeyKind, X25519, create_private, write_public};
 use nym_packets::SecretKey;
 use rand::rngs::OsRng;
 use rand::{CryptoRng, RngCore};
@@ -74,7 +74,7 @@ impl NodeKeys {
     pub fn open(files: &NodeFiles, rng: &mut (impl RngCore + CryptoRng)) -> Result<Self, NodeError> {
         let folder = files.folder();
         crate::FOLDER_FORMAT.check(folder)?;
-        fs::create_dir_all(folder).map_err(nym_keyfiles::failed("create", folder))?;
+        fs::create_dir_all(folder).map_err(nym_files::failed("create", folder))?;
         for (name, kind) in [(IDENTITY_FILE, ED25519), (LINK_FILE, X25519)] {
             if !files.is_named(name) && !files.path(name).exists() {
                 // Any 32 bytes are a secret of both kinds.

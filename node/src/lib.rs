@@ -71,7 +71,7 @@ pub use release::release_to_announce;
 
 /// The format of a node's files, recorded in its `data` folder: settings, keys, replay journals, topology and client database.
 /// An incompatible change to any of them raises it.
-pub const FOLDER_FORMAT: nym_keyfiles::FolderFormat = nym_keyfiles::FolderFormat::new("node", 2);
+pub const FOLDER_FORMAT: nym_files::FolderFormat = nym_files::FolderFormat::new("node", 2);
 
 /// Seconds since the start of 1970 by the machine's clock.
 pub fn unix_time() -> u64 {

@@ -3,8 +3,8 @@
 mod commands;
 
 use commands::Missing;
-use nym_keyfiles::settings::SettingsError;
-use nym_keyfiles::{FileError, KeyFileError};
+use nym_files::settings::SettingsError;
+use nym_files::{FileError, KeyFileError};
 use nym_network::NetworkError;
 use nym_node::NodeError;
 use nym_program::Exit;

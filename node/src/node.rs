@@ -11,7 +11,6 @@ use futures::future::BoxFuture;
 use nym_io::net::TcpListener;
 use nym_io::runtime::is_simulated;
 use nym_topology::{StakedTopology, Topology};
-use nyxd_client::AccountId;
 use tokio::sync::watch;
 use tokio::time::timeout;
 

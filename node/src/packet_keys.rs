@@ -13,8 +13,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fmt, fs, io};
 
+use nym_files::{FileError, create_private, failed, wipe};
 use nym_io::supervisor::idle;
-use nym_keyfiles::{FileError, create_private, failed, wipe};
 use nym_packets::{KeyRotation, SecretKey};
 use parking_lot::{Mutex, RwLock};
 use rand::{CryptoRng, RngCore};

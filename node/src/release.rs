@@ -71,7 +71,7 @@ impl AnnouncedRelease {
                 }
             };
             if let Some(file) = file.as_ref().filter(|_| release != last)
-                && let Err(error) = nym_keyfiles::write_public(file, release.as_bytes())
+                && let Err(error) = nym_files::write_public(file, release.as_bytes())
             {
                 tracing::warn!(%error, "cannot store the announced version");
             }

@@ -25,10 +25,9 @@ pub use ecash::{EcashDebug, EcashPaths, EcashSigner};
 pub use history::HistorySettings;
 pub use monitor::{MonitorDebug, NetworkMonitor};
 pub use nym_admission::AddressRange;
-use nym_input::Reach;
-pub use nym_keyfiles::Secret;
-use nym_keyfiles::settings::{self, SettingsError, wipe};
-use nym_keyfiles::{FileError, empty_is_none, folder_of, write_private};
+pub use nym_files::Secret;
+use nym_files::settings::{self, SettingsError, wipe};
+use nym_files::{FileError, Reach, empty_is_none, folder_of, write_private};
 pub use options::Options;
 pub use priority::Priority;
 pub use purchases::MonitorPurchases;
@@ -263,7 +262,7 @@ impl Config {
             [] => {}
             [one] => tracing::warn!("{}: {one}", path.display()),
             many => {
-                let names: Vec<_> = many.iter().map(|unknown| nym_input::shorten(&unknown.name, 80)).collect();
+                let names: Vec<_> = many.iter().map(|unknown| nym_files::shorten(&unknown.name, 80)).collect();
                 tracing::warn!("{}: these settings have no effect: {}", path.display(), names.join(", "));
             }
         }

@@ -11,7 +11,7 @@
 use std::path::Path;
 
 use futures::future::BoxFuture;
-use nym_keyfiles::{FileError, FolderFormat, folder_of};
+use nym_files::{FileError, FolderFormat, folder_of};
 
 use crate::config::{Config, ConfigError};
 use crate::storage;

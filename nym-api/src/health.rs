@@ -33,7 +33,7 @@ const DISK_RESERVE: u64 = 2_000_000_000;
 
 /// The disk of a database, which needs its own size again for a backup.
 pub fn disk(database: &Path, takes_writes: Option<bool>) -> Fact {
-    let free = nym_program::free_space(nym_keyfiles::folder_of(database));
+    let free = nym_program::free_space(nym_files::folder_of(database));
     Fact::Disk { free, reserve: DISK_RESERVE.max(database_size(database)), takes_writes }
 }
 

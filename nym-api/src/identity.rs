@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
-use nym_keyfiles::{ED25519, FileError, KeyFileError, failed, write_private, write_public};
+use nym_files::{ED25519, FileError, KeyFileError, failed, write_private, write_public};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountId, QueryClient};
 use rand::rngs::OsRng;

@@ -10,7 +10,7 @@ mod restore;
 use std::path::{Path, PathBuf};
 
 use futures::future::BoxFuture;
-use nym_keyfiles::{FileError, NewBackup, Rule};
+use nym_files::{FileError, NewBackup, Rule};
 
 use self::files::{HISTORY_DATABASE, IMPORT_STAMP, database};
 #[doc(hidden)]

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_input::is_private;
+use nym_files::is_private;
 use nym_network::{Network, TrustAnchor};
 use nyxd_client::{
     AccountId, AccountKey, ClientError, Confirmed, Ledger, LightClient, Proven, QueryClient, SigningClient, Watcher,
@@ -232,7 +232,7 @@ pub async fn settle(mut config: Config, network: &Network, patience: Duration) -
     }
     if base.local_validator.is_some()
         && !patience.is_zero()
-        && let Err(error) = nym_keyfiles::write_public(&marker, b"")
+        && let Err(error) = nym_files::write_public(&marker, b"")
     {
         tracing::warn!(%error, "cannot record that this signer has its own RPC node");
     }

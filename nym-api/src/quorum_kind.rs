@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use nym_api_requests::{KeyGeneration, NymApiClient};
-use nym_keyfiles::{failed, write_public};
+use nym_files::{failed, write_public};
 use nyxd_client::{ClientError, Ledger, QuorumContracts, UpstreamLedger};
 
 use crate::config::{Config, ConfigError};

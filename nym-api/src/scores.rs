@@ -19,7 +19,7 @@ use nym_api_requests::scores::{
     ReportEntry, ReportHash, Scores, WINDOW,
 };
 use nym_api_requests::{ErrorCode, SignedMessage};
-use nym_keyfiles::FileError;
+use nym_files::FileError;
 use nyxd_client::machine_time;
 use parking_lot::Mutex;
 use sha2::{Digest as _, Sha256};

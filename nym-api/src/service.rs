@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use nym_keyfiles::FileLock;
+use nym_files::FileLock;
 use nym_network::Network;
 use nyxd_client::{ClientError, Ledger, QuorumContracts};
 pub(crate) use roles::Roles;
@@ -208,7 +208,7 @@ impl Handle {
 pub(crate) fn lock(database: &Path) -> Result<FileLock, ConfigError> {
     let file = database.with_extension("lock");
     let folder = file.parent().unwrap_or(Path::new(""));
-    std::fs::create_dir_all(folder).map_err(nym_keyfiles::failed("create", folder))?;
+    std::fs::create_dir_all(folder).map_err(nym_files::failed("create", folder))?;
     FileLock::try_new(&file)?.ok_or_else(|| {
         ConfigError::Invalid(format!("another nym-api is running in {}: stop it first", folder.display()))
     })

@@ -11,9 +11,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 pub use journal::{Journal, Payment, PaymentState};
+use nym_files::FileError;
 use nym_io::clock::SECONDS_PER_DAY as DAY;
 use nym_io::supervisor;
-use nym_keyfiles::FileError;
 use nym_network::Network;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountId, AccountKey, ClientError, QueryClient, SigningClient};

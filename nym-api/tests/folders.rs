@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use nym_api::{Config, identity, instance};
-use nym_keyfiles::{FileLock, pem, write_private};
+use nym_files::{FileLock, pem, write_private};
 use nym_network::{Network, NymContracts};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use cosmwasm_std::{Coin, coin};
-use nym_input::{Notation, base_units, split_amount};
+use nym_files::{Notation, base_units, split_amount};
 use nym_network::ChainDetails;
 
 use crate::CliError;

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use clap::Args;
 use cosmwasm_std::Coin;
-use nym_keyfiles::FileLock;
+use nym_files::FileLock;
 use nyxd_client::{Any, ClientError, SigningClient};
 use tokio::time::{Instant, sleep};
 

@@ -7,8 +7,7 @@ use std::path::Path;
 
 use cosmwasm_std::Coin;
 use futures::TryStreamExt;
-use nym_input::Kind;
-use nym_keyfiles::failed;
+use nym_files::{Kind, failed};
 use nyxd_client::{AccountId, Instantiation, Ledger, QueryClient, SigningClient};
 use serde::Serialize;
 use serde_json::Value;

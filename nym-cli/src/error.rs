@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use cosmwasm_std::{Coin, coin};
 use nym_epochs::EpochError;
-use nym_keyfiles::FileError;
+use nym_files::FileError;
 use nym_network::{ChainDetails, NetworkError};
 use nym_ticketbooks::TicketbookError;
 use nyxd_client::{ChainFailure, ClientError, Stage};
@@ -169,8 +169,8 @@ impl CliError {
             let report = self.to_string();
             let object = json!({"error": report, "exit_code": self.exit_code().number(), "chain": null});
             return match format {
-                Format::Text => format!("error: {}", nym_input::escape_lines(&report)),
-                Format::Json => nym_input::escape_json(&object.to_string()).into_owned(),
+                Format::Text => format!("error: {}", nym_files::escape_lines(&report)),
+                Format::Json => nym_files::escape_json(&object.to_string()).into_owned(),
             };
         }
         let chain = self.chain_failure().map(|failure| {
@@ -193,7 +193,7 @@ impl CliError {
     }
 
     pub(crate) fn value(what: &'static str, value: impl ToString, reason: impl ToString) -> Self {
-        let value = nym_input::shorten(&value.to_string(), 200).into_owned();
+        let value = nym_files::shorten(&value.to_string(), 200).into_owned();
         Self::Value { what, value, reason: reason.to_string() }
     }
 }

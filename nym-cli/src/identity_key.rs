@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use ed25519_dalek::{Signer, SigningKey};
 use nym_client_core::ed25519::KeyPair;
 use nym_client_core::identity_at;
-use nym_keyfiles::{ED25519, KeyFileError, create_private, warn_if_others_can_read};
+use nym_files::{ED25519, KeyFileError, create_private, warn_if_others_can_read};
 use rand::RngCore;
 use rand::rngs::OsRng;
 use serde::Serialize;
@@ -118,7 +118,7 @@ pub fn public_text(key: &SigningKey) -> String {
 /// [`CliError::Value`] for anything else, so that nobody can have the node's key sign an arbitrary text.
 pub fn sign_contract_message(key: &SigningKey, message: &str) -> Result<SignedMessage, CliError> {
     let message = message.trim();
-    let refused = |reason: &str| CliError::value("the message", nym_input::shorten(message, 24), reason);
+    let refused = |reason: &str| CliError::value("the message", nym_files::shorten(message, 24), reason);
     let bytes = bs58::decode(message).into_vec().map_err(|_| refused("it is not base58"))?;
     let document: serde_json::Value =
         serde_json::from_slice(&bytes).map_err(|_| refused("it does not contain JSON"))?;

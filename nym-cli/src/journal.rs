@@ -7,7 +7,7 @@ use std::io;
 use std::sync::Arc;
 
 pub(crate) use folder::{Entry, Folder, Record};
-use nym_keyfiles::FileLock;
+use nym_files::FileLock;
 use nyxd_client::{ClientError, Outcome, SignedTransaction, SigningClient, Transaction, machine_time};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -71,7 +71,7 @@ impl Intent {
         let queries = client.queries();
         let key = digest([queries.chain_id().await?.as_str(), client.address().as_ref(), what]);
         let genesis = queries.block_time(Some(1)).await.ok().map(|time| time.to_rfc3339());
-        let what = nym_input::shorten(what, 200).into_owned();
+        let what = nym_files::shorten(what, 200).into_owned();
         Ok(Self { key, what, genesis, memo: String::new(), rows: Vec::new() })
     }
 

@@ -7,8 +7,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use nym_input::Kind;
-use nym_keyfiles::{create_private, failed};
+use nym_files::{Kind, create_private, failed};
 use nyxd_client::{AccountId, AccountKey, PublicKey};
 use zeroize::Zeroizing;
 

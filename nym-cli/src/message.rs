@@ -2,8 +2,7 @@
 
 use std::path::Path;
 
-use nym_input::{Kind, shorten};
-use nym_keyfiles::failed;
+use nym_files::{Kind, failed, shorten};
 use serde_json::value::{RawValue, Value};
 
 use crate::CliError;

@@ -8,7 +8,7 @@ use std::io::{BufRead, IsTerminal, Read, Write};
 use comfy_table::{ContentArrangement, Table, presets};
 use cosmwasm_std::Coin;
 use nix::unistd::{getpid, getsid, tcgetpgrp};
-use nym_input::{escape, escape_json, escape_lines};
+use nym_files::{escape, escape_json, escape_lines};
 use nym_network::ChainDetails;
 use nyxd_client::Transaction;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 //! command is also asked, while a script continues.
 
 use cosmwasm_std::{Coin, Decimal, coin};
-use nym_input::{Reach, check_host};
+use nym_files::{Reach, check_host};
 use nym_mixnet_contract::rewards::work_factors;
 use nym_mixnet_contract::types::RewardingParams;
 use nym_network::ChainDetails;

@@ -5,8 +5,7 @@ use std::fmt;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
-use nym_input::Kind;
-use nym_keyfiles::warn_if_others_can_read;
+use nym_files::{Kind, warn_if_others_can_read};
 use nyxd_client::{AccountId, AccountKey, PublicKey, parse_address};
 use zeroize::Zeroizing;
 

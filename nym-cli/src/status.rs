@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use clap::Args;
 use cosmwasm_std::Coin;
+use nym_files::shell_word;
 use nym_governance::{Governance, Pending};
-use nym_input::shell_word;
 use nym_network::Network;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::vesting::Schedule;

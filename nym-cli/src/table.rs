@@ -12,8 +12,7 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use cosmwasm_std::{Coin, coin};
-use nym_input::{AmountError, Kind, Notation, base_units, quote, split_amount};
-use nym_keyfiles::failed;
+use nym_files::{AmountError, Kind, Notation, base_units, failed, quote, split_amount};
 use nym_network::ChainDetails;
 
 use self::columns::Columns;

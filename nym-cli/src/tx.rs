@@ -91,7 +91,7 @@ pub(crate) fn forget(hashes: &[String]) -> Result<Output, CliError> {
     let names = |hash: &String, record: &Record| hash.eq_ignore_ascii_case(&record.signed.hash.to_string());
     let mut records = records()?;
     if let Some(hash) = hashes.iter().find(|hash| !records.iter().any(|(_, record)| names(hash, record))) {
-        let what = format!("a record of transaction {}", nym_input::quote(hash));
+        let what = format!("a record of transaction {}", nym_files::quote(hash));
         return Err(CliError::NotFound { what, hint: "`nym-cli tx unfinished` lists the records" });
     }
     records.retain(|(_, record)| hashes.is_empty() || hashes.iter().any(|hash| names(hash, record)));

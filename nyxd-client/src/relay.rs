@@ -304,8 +304,8 @@ pub fn is_local_network(listed: &[ListedGateway]) -> bool {
 fn is_private_host(host: &Host<impl AsRef<str>>) -> bool {
     match host {
         Host::Domain(name) => name.as_ref() == "localhost",
-        Host::Ipv4(address) => nym_input::is_private((*address).into()),
-        Host::Ipv6(address) => nym_input::is_private((*address).into()),
+        Host::Ipv4(address) => nym_files::is_private((*address).into()),
+        Host::Ipv6(address) => nym_files::is_private((*address).into()),
     }
 }
 

@@ -21,13 +21,13 @@ pub struct AccountKey {
 
 impl AccountKey {
     /// The account with this index of a mnemonic: derivation path `m/44'/118'/0'/0/index`, no passphrase
-    /// (`docs/protocol/quorum-contracts.md §10.1`). The words may be in any form that [`nym_input::mnemonic`] reads.
+    /// (`docs/protocol/quorum-contracts.md §10.1`). The words may be in any form that [`nym_files::mnemonic`] reads.
     ///
     /// # Errors
     /// [`ClientError::Mnemonic`] for words that are no English BIP-39 mnemonic, without repeating them.
     pub fn from_mnemonic(words: &str, index: u32, prefix: &str) -> Result<Self, ClientError> {
         let mnemonic =
-            nym_input::mnemonic(words).map_err(|error| ClientError::Mnemonic { reason: error.to_string() })?;
+            nym_files::mnemonic(words).map_err(|error| ClientError::Mnemonic { reason: error.to_string() })?;
         let seed = Zeroizing::new(mnemonic.to_seed_normalized(""));
         let wrong = |error: cosmrs::bip32::Error| ClientError::Mnemonic { reason: error.to_string() };
         let path: DerivationPath = format!("m/44'/118'/0'/0/{index}").parse().map_err(wrong)?;

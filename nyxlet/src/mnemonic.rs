@@ -49,10 +49,10 @@ pub struct DerivedAccount {
 /// # Errors
 /// [`MnemonicError`].
 pub fn derive_accounts(words: &str, count: u32) -> Result<Vec<DerivedAccount>, MnemonicError> {
-    let mnemonic = nym_input::mnemonic(words).map_err(|error| match error {
-        nym_input::MnemonicError::WordCount(count) => MnemonicError::WordCount(count),
-        nym_input::MnemonicError::UnknownWord(position) => MnemonicError::UnknownWord(position),
-        nym_input::MnemonicError::Checksum => MnemonicError::Checksum,
+    let mnemonic = nym_files::mnemonic(words).map_err(|error| match error {
+        nym_files::MnemonicError::WordCount(count) => MnemonicError::WordCount(count),
+        nym_files::MnemonicError::UnknownWord(position) => MnemonicError::UnknownWord(position),
+        nym_files::MnemonicError::Checksum => MnemonicError::Checksum,
         other => MnemonicError::Derivation(other.to_string()),
     })?;
     // BIP 39's seed without a passphrase. `Mnemonic::to_seed` has a slower SHA-512, and every start waits for it.
@@ -95,7 +95,7 @@ mod tests {
 
     #[test]
     fn each_account_is_that_of_its_whole_path() {
-        let seed = nym_input::mnemonic(PUBLIC_MNEMONIC).unwrap().to_seed("");
+        let seed = nym_files::mnemonic(PUBLIC_MNEMONIC).unwrap().to_seed("");
         for account in derive_accounts(PUBLIC_MNEMONIC, 5).unwrap() {
             let path = format!("m/44'/118'/0'/0/{}", account.index).parse().unwrap();
             let key = XPrv::derive_from_path(seed, &path).unwrap();

@@ -169,7 +169,7 @@ fn load_state(file: &Path) -> Result<NodeGenesis, NyxletError> {
         file: file.display().to_string(),
         reason: reason.to_string(),
     };
-    let text = nym_input::Kind::ChainState.read_text(file);
+    let text = nym_files::Kind::ChainState.read_text(file);
     let mut text = text.map_err(|error| failed(&format!("{error}; check the path after --load-state")))?;
     // A state is public and large, so it is not zeroized.
     NodeGenesis::from_json(std::mem::take(&mut *text).as_bytes()).map_err(|error| failed(&error))

@@ -127,7 +127,7 @@ fn difference(list: &str, found: &[String]) -> Option<String> {
     let found: BTreeSet<_> = found.iter().map(String::as_str).collect();
     let line = *listed.difference(&found).chain(found.difference(&listed)).next()?;
     let has_name = |lines: &BTreeSet<&str>| lines.iter().any(|other| name(other) == name(line));
-    let shown = nym_input::shorten(name(line), 300);
+    let shown = crate::shorten(name(line), 300);
     Some(match (has_name(&listed), has_name(&found)) {
         _ if shown.is_empty() => format!("{HASHES_FILE} is damaged"),
         (true, true) => format!("{shown} does not match its hash in {HASHES_FILE}"),

@@ -7,10 +7,9 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use nym_input::Kind;
 use zeroize::Zeroizing;
 
-use crate::FileLock;
+use crate::{FileLock, Kind};
 
 /// The system refuses something with a file.
 #[derive(Debug, thiserror::Error)]
@@ -41,7 +40,7 @@ fn remedy(path: &Path, error: &io::Error) -> String {
             let (user, group, folder) = (owner.uid(), owner.gid(), folder.to_string_lossy());
             return format!(
                 ": it is root's, so run `chown -R --from=0 {user}:{group} {}` as root",
-                nym_input::shell_word(&folder)
+                crate::shell_word(&folder)
             );
         }
     }

@@ -1,9 +1,12 @@
-//! Files that only their owner may read: keys, and the settings of services.
+//! What people save, paste and type (`docs/programs.md`), and files that only their owner may read: keys and settings.
+//!
+//! Each reader accepts the usual spellings and refuses those with two meanings. An error gives the cause and the remedy;
+//! the caller adds the file or the value.
 //!
 //! ```
-//! use nym_keyfiles::{ED25519, write_private};
-//! # fn main() -> Result<(), nym_keyfiles::KeyFileError> {
-//! # let folder = std::env::temp_dir().join(format!("nym-keyfiles-{}", std::process::id()));
+//! use nym_files::{ED25519, write_private};
+//! # fn main() -> Result<(), nym_files::KeyFileError> {
+//! # let folder = std::env::temp_dir().join(format!("nym-files-{}", std::process::id()));
 //! let path = folder.join("private_identity.pem");
 //! write_private(&path, ED25519.private_pem(&[7; 32]).as_bytes())?;
 //! assert_eq!(*ED25519.read_private(&path)?, [7; 32]);
@@ -12,11 +15,18 @@
 //! # }
 //! ```
 
+mod amount;
 mod backup;
+mod country;
 mod database;
+mod date;
+mod escape;
 mod files;
 mod format;
+mod host;
+mod kind;
 mod lock;
+mod mnemonic;
 pub mod pem;
 mod restore;
 mod secret;
@@ -24,16 +34,27 @@ mod server;
 pub mod settings;
 mod table;
 
+pub use amount::{AmountError, Notation, base_units, split_amount};
 pub use backup::{NewBackup, copy_missing, copy_private, entries, sha256};
+pub use country::{CountryError, country};
 pub use database::{DatabaseCopy, check_sqlite, database_stamp};
+pub use date::{DateError, moment, unix_seconds};
+pub use escape::{escape, escape_json, escape_lines, quote, shell_word, shorten};
 pub use files::{
     FileError, create_private, failed, folder_of, owner_only, read, read_text, rename_without_replacing,
     warn_if_others_can_read, wipe, write_private, write_public,
 };
 pub use format::FolderFormat;
+pub use host::{HostError, Reach, check_host, is_private};
+pub use kind::{Kind, line_at, lines};
 pub use lock::FileLock;
+pub use mnemonic::{MnemonicError, mnemonic};
 pub use pem::{ED25519, KeyFileError, KeyKind, X25519};
 pub use restore::{Parts, Restoration, undo_interrupted_restore};
 pub use secret::{Secret, empty_is_none};
 pub use server::{FolderError, INVENTORY_FILE, Location, NETWORK_FILE, SETTINGS_FILE, ServerFolder};
 pub use table::{Rule, Rules, Table};
+
+fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}

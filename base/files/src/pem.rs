@@ -4,10 +4,9 @@
 use std::path::{Path, PathBuf};
 
 use base64ct::{Base64, Encoding};
-use nym_input::Kind;
 use zeroize::Zeroizing;
 
-use crate::{FileError, failed};
+use crate::{FileError, Kind, failed};
 
 const BEGIN: &str = "-----BEGIN ";
 const END: &str = "-----END ";

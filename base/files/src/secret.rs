@@ -2,11 +2,10 @@
 
 use std::path::Path;
 
-use nym_input::Kind;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
-use crate::{FileError, read_text};
+use crate::{FileError, Kind, read_text};
 
 /// Text that never shows in debug output and is wiped.
 #[derive(Clone, PartialEq, Eq)]

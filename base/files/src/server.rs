@@ -107,7 +107,7 @@ impl ServerFolder {
 
     /// The recorded settings that are not among these.
     pub fn settings_beyond(&self, names: &[String]) -> Vec<String> {
-        let Ok(text) = nym_input::Kind::Settings.read_text(&self.data.join(SETTINGS_FILE)) else { return Vec::new() };
+        let Ok(text) = crate::Kind::Settings.read_text(&self.data.join(SETTINGS_FILE)) else { return Vec::new() };
         text.split_whitespace().map(str::to_owned).filter(|name| !names.contains(name)).collect()
     }
 
@@ -131,7 +131,7 @@ impl ServerFolder {
     }
 
     fn listed(&self) -> BTreeSet<String> {
-        let texts = self.inventories.iter().filter_map(|file| nym_input::Kind::Settings.read_text(file).ok());
+        let texts = self.inventories.iter().filter_map(|file| crate::Kind::Settings.read_text(file).ok());
         texts.flat_map(|text| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>()).collect()
     }
 

@@ -6,13 +6,12 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use nym_input::{Kind, line_at, shorten};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use toml::{Table, Value};
 use zeroize::Zeroize;
 
-use crate::{FileError, failed};
+use crate::{FileError, Kind, failed, line_at, shorten};
 
 /// Letters that may be wrong, missing or too many.
 const SLIPS: usize = 2;

@@ -61,7 +61,7 @@ pub mod variable {
 /// [`NetworkError::Line`] with the number of the first line that is none of these.
 pub fn parse_variables(text: &str, source_name: &str) -> Result<BTreeMap<String, String>, NetworkError> {
     let mut variables = BTreeMap::new();
-    for (number, raw) in nym_input::lines(text) {
+    for (number, raw) in nym_files::lines(text) {
         let line = raw.trim();
         if line.is_empty() || line.starts_with('#') {
             continue;

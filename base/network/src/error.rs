@@ -44,7 +44,7 @@ pub enum NetworkError {
         variable: &'static str,
     },
     /// A variable has a value that cannot be used.
-    #[error("{variable}={} in {source_name} cannot be used: {reason}", nym_input::quote(&without_passwords(value)))]
+    #[error("{variable}={} in {source_name} cannot be used: {reason}", nym_files::quote(&without_passwords(value)))]
     Invalid {
         /// Where the description came from.
         source_name: String,

@@ -269,7 +269,7 @@ impl From<NymNetworkDetails> for Network {
 
 pub(crate) fn read_variables(path: &Path) -> Result<BTreeMap<String, String>, NetworkError> {
     let failed = |reason| NetworkError::File { action: "read", path: path.into(), reason };
-    parse_variables(&nym_input::Kind::Settings.read_text(path).map_err(failed)?, &path.display().to_string())
+    parse_variables(&nym_files::Kind::Settings.read_text(path).map_err(failed)?, &path.display().to_string())
 }
 
 /// To the library `localhost:26657` is a URL, too, whose scheme is `localhost`.

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::ValueEnum;
-use nym_input::{escape, escape_json, escape_lines, shell_word, shorten};
+use nym_files::{escape, escape_json, escape_lines, shell_word, shorten};
 use serde_json::{Value, json};
 use tracing::Level;
 

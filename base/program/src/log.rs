@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::io::{self, IsTerminal, Write, stderr};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use nym_input::{escape, escape_json, shorten};
+use nym_files::{escape, escape_json, shorten};
 use tracing::{Level, Metadata};
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::LevelFilter;

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
-use nym_keyfiles::empty_is_none;
+use nym_files::empty_is_none;
 use nym_sdk::DebugConfig;
 use nym_sdk::mixnet::NodeIdentity;
 use serde::{Deserialize, Serialize};

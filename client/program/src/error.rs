@@ -4,8 +4,8 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use nym_keyfiles::FileError;
-use nym_keyfiles::settings::SettingsError;
+use nym_files::FileError;
+use nym_files::settings::SettingsError;
 use nym_network::NetworkError;
 use nym_program::Exit;
 use nym_ticketbooks::{ProxyError, TicketbookError};

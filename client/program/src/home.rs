@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::{FolderFormat, failed, settings, write_private};
+use nym_files::{FolderFormat, failed, settings, write_private};
 use nym_sdk::mixnet::{OnDiskPersistent, StoragePaths};
 use serde_json::{Value, json};
 

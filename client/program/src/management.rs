@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use clap::{Args, Subcommand};
-use nym_keyfiles::failed;
+use nym_files::failed;
 use nym_program::Format;
 use nym_sdk::mixnet::{NodeIdentity, OnDiskPersistent};
 use serde_json::{Value, json};

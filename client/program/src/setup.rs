@@ -133,7 +133,7 @@ impl Setup {
             builder = builder.with_ticket_store(store.clone());
         }
         if let Some(file) = &self.file_of_nodes {
-            let nodes = HardcodedTopologyProvider::new_from_file(file).map_err(nym_keyfiles::failed("read", file))?;
+            let nodes = HardcodedTopologyProvider::new_from_file(file).map_err(nym_files::failed("read", file))?;
             builder = builder.custom_topology_provider(Box::new(nodes));
         }
         Ok(builder)

@@ -53,7 +53,7 @@ pub enum Command {
         voucher: Option<String>,
         /// The account's mnemonic. Prefer the variable: other users of this machine can see arguments
         #[arg(long, env = "MNEMONIC", hide_env_values = true, value_name = "WORDS")]
-        mnemonic: nym_keyfiles::Secret,
+        mnemonic: nym_files::Secret,
     },
     /// List the ticketbooks and their remaining tickets
     ShowTicketBooks(Id),

@@ -133,7 +133,7 @@ impl FromStr for ExitPolicy {
 
     fn from_str(text: &str) -> Result<Self, Error> {
         let mut rules = Vec::new();
-        for (line, text) in nym_input::lines(text) {
+        for (line, text) in nym_files::lines(text) {
             let text = text.split('#').next().unwrap_or_default().trim();
             if !text.is_empty() {
                 rules.extend(Rule::read_line(text).map_err(|reason| Error::Policy { line, reason })?);

@@ -4,8 +4,8 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use nym_files::FileError;
 use nym_ip_packet_requests::session::End;
-use nym_keyfiles::FileError;
 use nym_network::NetworkError;
 use nym_packets::PacketError;
 

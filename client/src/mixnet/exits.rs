@@ -68,7 +68,7 @@ impl ExitDirectory {
         let exits = nodes.filter_map(|node| Some((self.exit(node, kind)?, node.identity, node.performance)));
         let reachable = exits.filter(|((address, _), ..)| listing.topology.check_gateway(address.gateway()).is_ok());
         let is_wanted = |(_, location): &(Recipient, Option<&str>)| {
-            let is_in = |country: &String| nym_input::country(country).is_ok_and(|code| Some(code) == *location);
+            let is_in = |country: &String| nym_files::country(country).is_ok_and(|code| Some(code) == *location);
             countries.is_none_or(|countries| countries.iter().any(is_in))
         };
         let pool = listing.nodes.stakes().pool(HopKind::Exit, reachable, percent(self.minimum_performance));
@@ -84,7 +84,7 @@ impl ExitDirectory {
             ExitKind::NetworkRequester => exits.network_requester.as_ref()?.parse().ok()?,
             ExitKind::IpPacketRouter => exits.ip_packet_router.as_ref()?.parse().ok()?,
         };
-        let location = exits.location.as_deref().and_then(|text| nym_input::country(text).ok());
+        let location = exits.location.as_deref().and_then(|text| nym_files::country(text).ok());
         (address.gateway().to_bytes() == node.identity).then_some((address, location))
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use futures::StreamExt;
 use mixnet_rig::{TestMixnet, quiet};
 use nym_client_core::{encryption_at, identity_at};
-use nym_keyfiles::ED25519;
+use nym_files::ED25519;
 use nym_node_requests::ClientMessage;
 use nym_sdk::mixnet::{
     ClientKeys, DerivationMaterial, Ephemeral, KeyStore, MixnetClientBuilder, MixnetClientStorage, MixnetMessageSender,
@@ -112,7 +112,7 @@ async fn supplied_keys_are_used_at_every_gateway() {
     let (in_memory, keys) = (Ephemeral::new(), ClientKeys::generate_new(&mut OsRng));
     in_memory.key_store().store_keys(&keys).await.unwrap();
     let pem = ED25519.private_pem(&keys.identity_keypair().private_key().to_bytes());
-    nym_keyfiles::write_private(&folder.path().join("private_identity.pem"), pem.as_bytes()).unwrap();
+    nym_files::write_private(&folder.path().join("private_identity.pem"), pem.as_bytes()).unwrap();
     let (derived, material) = (Ephemeral::new(), DerivationMaterial::new("secret", 1, b"salt"));
     let of_material = ClientKeys::from_master_key(&mut OsRng, &material).unwrap().identity_keypair();
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use nym_input::Kind;
+use nym_files::Kind;
 use zeroize::Zeroizing;
 
 use crate::{Result, TicketbookError};

@@ -5,7 +5,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use nym_keyfiles::FileLock;
+use nym_files::FileLock;
 use rand::Rng as _;
 use rand::rngs::OsRng;
 

@@ -158,5 +158,5 @@ pub fn request_digest(method: &str, url: &str, body: &[u8]) -> String {
 
 /// A proxy's words, fit for a terminal.
 pub(crate) fn quote(words: &str) -> String {
-    nym_input::escape(&nym_input::shorten(words, LONGEST_MESSAGE)).into_owned()
+    nym_files::escape(&nym_files::shorten(words, LONGEST_MESSAGE)).into_owned()
 }

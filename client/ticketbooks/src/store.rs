@@ -350,7 +350,7 @@ fn protect(path: &Path) -> std::io::Result<()> {
     static MAKING: Mutex<()> = Mutex::new(());
     let _alone = MAKING.lock();
     if !path.try_exists()? {
-        nym_keyfiles::owner_only().write(true).create(true).truncate(false).open(path)?;
+        nym_files::owner_only().write(true).create(true).truncate(false).open(path)?;
     }
     #[cfg(unix)]
     {

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use futures::future::select_ok;
 use nym_api_requests::client::http_client;
-use nym_keyfiles::{read, write_private};
+use nym_files::{read, write_private};
 use nym_netstack::dns::{Family, Question};
 use nym_network::{Network, NymNetworkDetails};
 use nyxd_client::fronting::{self, Policy};

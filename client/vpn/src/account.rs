@@ -7,7 +7,7 @@ use ed25519_dalek::SigningKey;
 use futures::future::{FutureExt, LocalBoxFuture, join_all};
 use nym_api_requests::KeyGeneration;
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
-use nym_keyfiles::{ED25519, read_text, wipe, write_private};
+use nym_files::{ED25519, read_text, wipe, write_private};
 use nym_network::Network;
 use nym_program::Exit;
 use nym_ticketbooks::store::HeldTicketbook;
@@ -83,7 +83,7 @@ impl Account {
     /// They are no mnemonic, or others are stored.
     pub fn set(&self, words: &str) -> Result<AccountId> {
         let address = self.signer(words)?.address().clone();
-        let words = nym_input::mnemonic(words).map_err(|error| Error::value("the mnemonic", error))?;
+        let words = nym_files::mnemonic(words).map_err(|error| Error::value("the mnemonic", error))?;
         let words = Zeroizing::new(words.to_string());
         match self.words() {
             Err(Error::NoAccount) => write_private(&self.home.path(WORDS), words.as_bytes())?,
@@ -336,7 +336,7 @@ impl Account {
     }
 
     fn words(&self) -> Result<Zeroizing<String>> {
-        read_text(&self.home.path(WORDS), nym_input::Kind::Mnemonic)?.ok_or(Error::NoAccount)
+        read_text(&self.home.path(WORDS), nym_files::Kind::Mnemonic)?.ok_or(Error::NoAccount)
     }
 
     fn signer(&self, words: &str) -> Result<AccountKey> {

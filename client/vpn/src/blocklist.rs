@@ -3,8 +3,7 @@
 use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
 
-use nym_input::Kind;
-use nym_keyfiles::{read_text, write_private};
+use nym_files::{Kind, read_text, write_private};
 
 use crate::{Error, Home, Result};
 

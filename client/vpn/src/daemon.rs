@@ -17,7 +17,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand, ValueEnum};
 use nix::unistd::{Gid, setgid};
-use nym_keyfiles::FileLock;
+use nym_files::FileLock;
 use nym_program::{Common, Exit, Format};
 use serde_json::json;
 use supervisor::Supervisor;

@@ -11,7 +11,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_keyfiles::FileLock;
+use nym_files::FileLock;
 use nym_netstack::{Mask, Stack};
 use nym_topology::{HopStake, StakedTopology};
 use nym_wireguard::{StaticSecret, Transport};

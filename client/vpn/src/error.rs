@@ -60,9 +60,9 @@ pub enum Error {
     #[error(transparent)]
     Network(#[from] nym_network::NetworkError),
     #[error(transparent)]
-    Settings(#[from] nym_keyfiles::settings::SettingsError),
+    Settings(#[from] nym_files::settings::SettingsError),
     #[error(transparent)]
-    File(#[from] nym_keyfiles::FileError),
+    File(#[from] nym_files::FileError),
     #[error(transparent)]
     System(#[from] io::Error),
 }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use nym_keyfiles::{failed, write_private};
+use nym_files::{failed, write_private};
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, Hop, INNER_MTU, OUTER_MTU};
 use tokio::sync::watch;
 use zeroize::Zeroizing;

@@ -198,7 +198,7 @@ impl Wish {
     pub(crate) fn is_met_by(&self, gateway: &Gateway) -> bool {
         match self {
             Self::Random => true,
-            Self::Country(country) => gateway.country().is_some_and(|own| nym_input::country(country) == Ok(&own)),
+            Self::Country(country) => gateway.country().is_some_and(|own| nym_files::country(country) == Ok(&own)),
             Self::Id(identity) => gateway.identity() == *identity,
         }
     }
@@ -243,7 +243,7 @@ impl Gateway {
 
     /// It has failed. The reason may quote it, and ends on a terminal.
     pub(crate) fn fault(&self, kind: Kind, reason: impl Display) -> Error {
-        let reason = nym_input::escape(&nym_input::shorten(&reason.to_string(), LONGEST_REASON)).into_owned();
+        let reason = nym_files::escape(&nym_files::shorten(&reason.to_string(), LONGEST_REASON)).into_owned();
         Error::Gateway { kind, identity: self.identity(), reason }
     }
 
@@ -259,7 +259,7 @@ impl Gateway {
 
 /// The two-letter code of a country that is given by any ISO 3166 code or its English name.
 pub fn country(text: &str) -> Option<String> {
-    nym_input::country(text).ok().map(str::to_owned)
+    nym_files::country(text).ok().map(str::to_owned)
 }
 
 /// A /16 or a /32. Loopback is none: all nodes of a local network are there.

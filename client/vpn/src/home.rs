@@ -5,8 +5,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::settings::{self, SettingsError};
-use nym_keyfiles::{FileLock, FolderFormat, failed, write_private};
+use nym_files::settings::{self, SettingsError};
+use nym_files::{FileLock, FolderFormat, failed, write_private};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

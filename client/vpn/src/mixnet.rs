@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use nym_ecash::TicketType::V1MixnetEntry;
-use nym_keyfiles::failed;
+use nym_files::failed;
 use nym_netstack::Stack;
 use nym_program::Exit;
 use nym_sdk::ipr_wrapper::{IpMixStream, Patience};

@@ -62,7 +62,7 @@ pub(crate) fn default_servers(is_mixnet: bool) -> Vec<IpAddr> {
 
 /// Whether a DNS server is asked outside the tunnel.
 pub(crate) fn is_local(server: IpAddr) -> bool {
-    server != GATEWAY_IPV4 && nym_input::is_private(server)
+    server != GATEWAY_IPV4 && nym_files::is_private(server)
 }
 
 impl Names {

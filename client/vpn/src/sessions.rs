@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use nym_ecash::TicketType;
-use nym_keyfiles::{read, write_private};
+use nym_files::{read, write_private};
 use nyxd_client::machine_time;
 use serde::{Deserialize, Serialize};
 use zeroize::{ZeroizeOnDrop, Zeroizing};

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use nym_keyfiles::{FileError, write_private};
+use nym_files::{FileError, write_private};
 use nym_mixnet_contract::types::EpochId;
 
 use crate::{Audit, Sheet};

@@ -45,7 +45,7 @@ pub enum EpochError {
     Chain(#[from] nyxd_client::ClientError),
     /// A sheet or an audit cannot be written.
     #[error(transparent)]
-    File(#[from] nym_keyfiles::FileError),
+    File(#[from] nym_files::FileError),
     /// No nym-api can be asked.
     #[error(transparent)]
     Api(#[from] nym_api_requests::ClientError),

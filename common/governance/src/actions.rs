@@ -3,7 +3,7 @@
 use cosmrs::proto::cosmos::base::query::v1beta1::PageRequest;
 use cosmrs::proto::cosmwasm::wasm::v1::{CodeInfoResponse, QueryCodesRequest, QueryCodesResponse};
 use cosmwasm_std::{BankMsg, Coin, CosmosMsg, WasmMsg};
-use nym_input::escape;
+use nym_files::escape;
 use nym_network::ChainDetails;
 use serde_json::Value;
 

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use cosmwasm_std::{Coin, CosmosMsg, Decimal, Uint128, WasmMsg, coin};
 use cw_utils::{Threshold, ThresholdResponse};
 use futures::TryStreamExt;
-use nym_founding::{EPOCH_SECS, MAX_PLACES, advice, migrate_message, shortest_vote, weakness_of_threshold};
 use nyxd_client::Ledger;
 use nyxd_client::dkg::contract::msg as dkg;
 use nyxd_client::ecash::Ecash;
@@ -22,6 +21,7 @@ use nyxd_client::mixnet::contract::types::{
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
 use serde_json::Value;
 
+use crate::founding::{EPOCH_SECS, MAX_PLACES, advice, migrate_message, shortest_vote, weakness_of_threshold};
 use crate::json::parsed;
 use crate::units::{amount, moment, period};
 use crate::{ContractKind, Governance, Message, Result};
@@ -112,7 +112,7 @@ impl Effects<'_> {
     /// The changes, and then the warnings.
     pub fn lines(&self) -> Vec<String> {
         let warnings = self.harms.iter().chain(&self.doubts).map(|warning| format!("WARNING: {warning}"));
-        self.changes.iter().cloned().chain(warnings).map(|line| nym_input::escape(&line).into_owned()).collect()
+        self.changes.iter().cloned().chain(warnings).map(|line| nym_files::escape(&line).into_owned()).collect()
     }
 
     /// A migration can point a contract at others without any new code.

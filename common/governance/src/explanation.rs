@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cw_utils::Expiration;
 use cw3::Status;
 use nym_contracts_common::quorum::is_alive;
-use nym_input::escape;
+use nym_files::escape;
 use nyxd_client::multisig::Proposal;
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
 use nyxd_client::multisig::contract::state::Schedule;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use cosmwasm_std::Coin;
-use nym_input::quote;
+use nym_files::quote;
 use nym_network::ChainDetails;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;

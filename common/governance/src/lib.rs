@@ -11,6 +11,7 @@ mod actions;
 mod checks;
 mod effects;
 mod explanation;
+pub mod founding;
 mod json;
 mod meanings;
 mod members;
@@ -23,13 +24,14 @@ pub use effects::{Effects, Scheduled, StakeDecoder, TOKEN};
 pub use explanation::{Explanation, standing};
 pub use json::check_unique_keys;
 pub use members::{Member, Members, Tally, host_name};
-use nym_founding::{Addresses, FoundingError, addresses_of};
-pub use nym_founding::{ContractKind, Message};
 use nym_network::{ChainDetails, Network, variable};
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, ClientError, Contract, QueryClient};
 pub use pending::{Pending, PendingProposal, State, Voters, one_line};
 pub use units::{moment, period, relative, span, with_dates};
+
+use crate::founding::{Addresses, FoundingError, addresses_of};
+pub use crate::founding::{ContractKind, Message};
 
 type Result<T, E = ClientError> = std::result::Result<T, E>;
 

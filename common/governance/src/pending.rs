@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use nym_input::escape;
+use nym_files::escape;
 use serde::{Deserialize, Serialize};
 
 use crate::Governance;
@@ -146,7 +146,7 @@ impl fmt::Display for PendingProposal {
         }
         self.actions.iter().try_for_each(|action| write!(f, "\n  {action}"))?;
         if !self.description.is_empty() {
-            write!(f, "\n  the proposer says: {}", escape(&nym_input::shorten(&self.description, 200)))?;
+            write!(f, "\n  the proposer says: {}", escape(&nym_files::shorten(&self.description, 200)))?;
         }
         write!(f, "\n  details: {}", self.command())
     }
@@ -227,7 +227,7 @@ impl Pending {
     /// Notes that something cannot be read.
     pub(crate) fn unreadable(&mut self, what: &str, reason: impl fmt::Display) {
         let reason = reason.to_string();
-        self.gaps.push(format!("{what} cannot be read: {}", escape(&nym_input::shorten(&reason, 300))));
+        self.gaps.push(format!("{what} cannot be read: {}", escape(&nym_files::shorten(&reason, 300))));
     }
 }
 

@@ -56,7 +56,7 @@ pub(crate) fn amount(coin: &Coin, units: &ChainDetails) -> String {
     let shown = known.and_then(|denom| {
         Some(format!("{} {}", Decimal::from_atomics(coin.amount, denom.display_exponent).ok()?, denom.display))
     });
-    shown.unwrap_or_else(|| format!("{} {}", coin.amount, nym_input::escape(&coin.denom)))
+    shown.unwrap_or_else(|| format!("{} {}", coin.amount, nym_files::escape(&coin.denom)))
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use cosmrs::proto::cosmos::upgrade::v1beta1 as upgrade;
 use cosmrs::proto::cosmwasm::wasm::v1 as wasm;
 use cosmrs::proto::traits::Message;
 use cosmwasm_std::WasmMsg;
-use nym_input::{escape, quote, shorten};
+use nym_files::{escape, quote, shorten};
 use nyxd_client::ChainProposal;
 use tokio::time::timeout;
 

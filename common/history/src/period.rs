@@ -1,6 +1,6 @@
 //! Days, and the range of a request.
 
-use nym_input::quote;
+use nym_files::quote;
 use serde::Deserialize;
 use time::OffsetDateTime;
 
@@ -41,7 +41,7 @@ pub fn date_of(time: i64) -> String {
 /// # Errors
 /// What to write instead.
 pub fn parse_date(text: &str) -> Result<i64, &'static str> {
-    let moment = nym_input::moment(text).ok().filter(|_| text.contains(['-', '/']) && !text.contains(':'));
+    let moment = nym_files::moment(text).ok().filter(|_| text.contains(['-', '/']) && !text.contains(':'));
     moment
         .map(OffsetDateTime::unix_timestamp)
         .ok_or("write an existing day from 1970 on, without a time, like 2027-01-31")

@@ -6,7 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use nym_input::is_private;
+use nym_files::is_private;
 use nym_io::http::{BodyError, read_body, send};
 use nym_node_requests::{Announcement, Signed, SignedDescription, SignedHostInformation};
 use nyxd_client::innermost;

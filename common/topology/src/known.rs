@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use nym_api_requests::directory::KeyRotationInfo;
-use nym_keyfiles::{FileError, read, write_private};
+use nym_files::{FileError, read, write_private};
 use nym_node_requests::SignedDescription;
 use nyxd_client::Evidence;
 use nyxd_client::mixnet::contract::directory::Hash;

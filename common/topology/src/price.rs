@@ -201,7 +201,7 @@ fn subnet(node: &Node) -> Option<String> {
 
 fn country(node: &Node) -> Option<String> {
     let declared = node.vpn.as_ref().and_then(|vpn| vpn.location.as_deref()).or(node.exits.location.as_deref());
-    nym_input::country(declared?).ok().map(str::to_owned)
+    nym_files::country(declared?).ok().map(str::to_owned)
 }
 
 #[cfg(test)]

@@ -151,7 +151,7 @@ impl NymTopology {
     /// # Errors
     /// The file cannot be read, or holds something else.
     pub fn new_from_file(path: impl AsRef<Path>) -> std::io::Result<Self> {
-        Ok(serde_json::from_str(&nym_input::Kind::Topology.read_text(path.as_ref())?)?)
+        Ok(serde_json::from_str(&nym_files::Kind::Topology.read_text(path.as_ref())?)?)
     }
 
     /// Adds nodes, in the place of those with the same ids.

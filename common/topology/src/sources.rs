@@ -1,6 +1,6 @@
 //! Whom to ask.
 
-use nym_input::is_private;
+use nym_files::is_private;
 use nym_network::{NymNetworkDetails, TrustAnchor};
 use nyxd_client::{AccountId, parse_address};
 use url::{Host, Url};

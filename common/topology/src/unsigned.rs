@@ -60,7 +60,7 @@ impl Asker {
         );
         let mut details: AuxiliaryDetails = details.unwrap_or_default();
         // Upstream's clients refuse the whole list if it has one country that they do not know.
-        details.location = details.location.and_then(|text| nym_input::country(&text).ok()).map(str::to_owned);
+        details.location = details.location.and_then(|text| nym_files::country(&text).ok()).map(str::to_owned);
         let lewes_protocol = lewes.filter(|lewes| is_signed(lewes, identity)).map(LewesProtocol::from);
         Ok(UnsignedDetails {
             roles,

@@ -80,5 +80,5 @@ impl From<&str> for Refusal {
 
 /// A stranger's text ends up in terminals and logs.
 fn printable(text: &str) -> String {
-    nym_input::escape(&nym_input::shorten(text, 300)).into_owned()
+    nym_files::escape(&nym_files::shorten(text, 300)).into_owned()
 }

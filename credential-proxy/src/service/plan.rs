@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use nym_keyfiles::Secret;
+use nym_files::Secret;
 use nym_network::Network;
 use nym_program::Exit;
 use nyxd_client::{AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient};

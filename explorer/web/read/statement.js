@@ -19,7 +19,7 @@ const INTERNAL = new Set([
 const TRANSFERS = new Set(["sent", "received", "handed_over", "vesting_granted", "vesting_transferred"]);
 /** The most seconds by which a transfer's record is moved. */
 const MAX_SHIFT = 59;
-/** What `nym_input::escape` spells out. */
+/** What `nym_files::escape` spells out. */
 const UNPRINTABLE = /[\p{Cc}\xad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u2064\u2066-\u206f\ufeff\ufff9-\ufffb\u{e0000}-\u{e007f}]/gu;
 
 /** @param {Holdings} holdings */

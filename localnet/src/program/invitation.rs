@@ -7,7 +7,7 @@ use std::{env, fs};
 use nix::errno::Errno;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
-use nym_keyfiles::{failed, write_private};
+use nym_files::{failed, write_private};
 use nym_program::quoted;
 use nym_vpnc::{Home, Settings};
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::write_private;
+use nym_files::write_private;
 use nyxd_client::AccountId;
 use serde::Serialize;
 

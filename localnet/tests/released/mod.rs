@@ -81,7 +81,7 @@ async fn a_home_without_version_files_survives_a_killed_migration() {
         fs::remove_file(network.path(name)).unwrap();
     }
     let cached_nodes = network.signers[0].home.join("data/.cache/directory.json");
-    nym_keyfiles::write_public(&cached_nodes, b"{}").unwrap();
+    nym_files::write_public(&cached_nodes, b"{}").unwrap();
     network.stop().await;
 
     files(&setup.contracts).iter().for_each(|file| change_code(file));

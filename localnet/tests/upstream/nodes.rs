@@ -36,10 +36,10 @@ impl Peer {
     async fn replace(network: &mut Localnet, id: u32, mode: Mode) -> Self {
         let (operator, folder) = (take_over(network, id).await, tempfile::tempdir().unwrap());
         let (identity, mix_port) = (operator.node_identity(), free_port().unwrap());
-        let pem = nym_keyfiles::ED25519.private_pem(identity.as_bytes());
+        let pem = nym_files::ED25519.private_pem(identity.as_bytes());
         std::fs::write(folder.path().join("ed25519_identity"), pem.as_bytes()).unwrap();
         let keys = NodeKeys::load_or_create(folder.path(), &mut rand::rngs::OsRng).unwrap();
-        let noise = *nym_keyfiles::X25519.read_private(&folder.path().join("x25519_noise")).unwrap();
+        let noise = *nym_files::X25519.read_private(&folder.path().join("x25519_noise")).unwrap();
         let Sources { nym_apis, chain } = Sources::of(&network.details().unwrap()).unwrap();
         let about = About { accepted_terms: true, mix_port: Some(mix_port), ..About::default() };
         let look = std::time::Duration::from_secs(1);

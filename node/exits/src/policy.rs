@@ -10,7 +10,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::{Duration, SystemTime};
 
 use ipnet::IpNet;
-use nym_input::Kind;
+use nym_files::Kind;
 pub use nym_service_providers_common::exit_policy::ExitPolicy;
 use parking_lot::RwLock;
 use url::Url;

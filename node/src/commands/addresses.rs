@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use nym_exits::policy::source_addresses;
-use nym_keyfiles::{read, write_public};
+use nym_files::{read, write_public};
 
 use super::bonding::NEEDS_IPV4;
 use super::run::is_public;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use clap::{Args, ValueEnum};
 use nym_admission::AddressRange;
-use nym_keyfiles::Secret;
+use nym_files::Secret;
 use url::Url;
 
 use super::exits::{ExitArguments, Kind};
@@ -160,7 +160,7 @@ impl Arguments {
 
     fn apply_host(&self, host: &mut Host) {
         let unless_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-        let location = self.location.as_deref().map(|text| nym_input::country(text).unwrap_or(text));
+        let location = self.location.as_deref().map(|text| nym_files::country(text).unwrap_or(text));
         set(&mut host.hostname, self.hostname.as_deref().map(unless_empty));
         set(&mut host.location, location.map(unless_empty));
         set(&mut host.announced_version, self.announced_version.as_deref().map(unless_empty));

@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use anyhow::{Context, anyhow, ensure};
 use clap::Args;
-use nym_keyfiles::{
+use nym_files::{
     FileError, FileLock, NewBackup, Restoration, Rule, Rules, ServerFolder, copy_private, failed, folder_of,
 };
 use nym_node::NodeFiles;

@@ -8,7 +8,7 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use clap::error::ErrorKind;
 use ed25519_dalek::Signer;
-use nym_input::{Notation, base_units, quote, shell_word, split_amount};
+use nym_files::{Notation, base_units, quote, shell_word, split_amount};
 use nym_network::{ChainDetails, Network};
 use nym_program::{Format, quoted};
 use nyxd_client::mixnet::{Bonding, Mixnet};
@@ -105,7 +105,7 @@ pub(super) async fn instructions(
             "{introduction}\nthis prints the command with which its owner bonds it from another computer:\n\n  nym-node \
              {}bonding-information --folder {} --owner ADDRESS --amount {PLEDGE}nym\n",
             network.as_options(|file| std::path::absolute(file).ok()),
-            quoted(nym_keyfiles::folder_of(settings.files.folder())),
+            quoted(nym_files::folder_of(settings.files.folder())),
         );
         return Ok((text, json));
     };

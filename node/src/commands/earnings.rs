@@ -76,7 +76,7 @@ fn table(earnings: &Earnings) -> String {
         ("fee balance", earnings.fee_balance.as_ref().map_or_else(|| "unknown".to_owned(), in_nym)),
     ];
     let warnings = [delay(earnings), earnings.problem.clone(), earnings.payee_warning.clone()];
-    rows.extend(warnings.into_iter().flatten().map(|warning| ("warning", nym_input::escape(&warning).into_owned())));
+    rows.extend(warnings.into_iter().flatten().map(|warning| ("warning", nym_files::escape(&warning).into_owned())));
     rows.iter().map(|(name, value)| format!("{name:<12} {value}")).collect::<Vec<_>>().join("\n")
 }
 

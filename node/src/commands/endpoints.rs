@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nym_keyfiles::{read, write_private};
+use nym_files::{read, write_private};
 use nym_network::{ApiUrl, Network, NymNetworkDetails, TrustAnchor, ValidatorDetails};
 use serde::{Deserialize, Serialize};
 use url::Url;

@@ -8,8 +8,8 @@ use clap::{Args, ValueEnum};
 use nym_exits::flows::Limits;
 use nym_exits::policy::ExitPolicy;
 use nym_exits::{Device, Exit, Policy, ROUTER_DEVICE, Service, VPN_DEVICE, packet_router, requester};
-use nym_keyfiles::empty_is_none;
-use nym_keyfiles::settings::SettingsError;
+use nym_files::empty_is_none;
+use nym_files::settings::SettingsError;
 use nym_network::Network;
 use nym_program::{Format, end_of_stdin, stop_signal};
 use nym_sdk::mixnet::{MixnetClientBuilder, StoragePaths};
@@ -243,7 +243,7 @@ impl Providers {
     pub(super) fn policy(&self, name: &str) -> anyhow::Result<Policy> {
         let path = &self.exit_policy_file;
         if !path.as_os_str().is_empty() {
-            let text = nym_input::Kind::ExitPolicy.read_text(path).map_err(nym_keyfiles::failed("read", path))?;
+            let text = nym_files::Kind::ExitPolicy.read_text(path).map_err(nym_files::failed("read", path))?;
             let rules = text.parse::<ExitPolicy>();
             let rules =
                 rules.map_err(|error| SettingsError::Syntax { path: path.clone(), reason: error.to_string() })?;

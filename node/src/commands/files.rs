@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use nym_keyfiles::Rule::{Database, Identifying, Kept, Pinned, Recorded, Saved, Volatile, Written};
-use nym_keyfiles::{INVENTORY_FILE, NETWORK_FILE, Rules, SETTINGS_FILE, Table, folder_of};
+use nym_files::Rule::{Database, Identifying, Kept, Pinned, Recorded, Saved, Volatile, Written};
+use nym_files::{INVENTORY_FILE, NETWORK_FILE, Rules, SETTINGS_FILE, Table, folder_of};
 use nym_node::NodeFiles;
 
 use super::identity::IDENTITY_FILE;

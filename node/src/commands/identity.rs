@@ -3,7 +3,7 @@
 use anyhow::{Context, bail};
 use clap::Args;
 use ed25519_dalek::{Signer, SigningKey};
-use nym_keyfiles::ED25519;
+use nym_files::ED25519;
 use nym_node::{NodeFiles, NodeKeys};
 use nym_program::Format;
 use serde_json::{Value, json};

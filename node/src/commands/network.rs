@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
-use nym_keyfiles::ServerFolder;
+use nym_files::ServerFolder;
 use nym_network::{KnownNetwork, Network, NetworkChoice, NetworkError, variable};
 use nym_node::directory::CONTRACT_VARIABLE;
 use nym_program::quoted;

@@ -2,8 +2,7 @@
 
 use anyhow::{Context, bail, ensure};
 use bip39::{Language, Mnemonic};
-use nym_input::Kind;
-use nym_keyfiles::{KeyFileError, Secret, ServerFolder, read_text, write_private};
+use nym_files::{KeyFileError, Kind, Secret, ServerFolder, read_text, write_private};
 use nym_network::Network;
 use nym_node::{Earnings, Tickets};
 use nyxd_client::{AccountId, AccountKey, Config, QueryClient, QuorumContracts, SigningClient, parse_address};
@@ -214,7 +213,7 @@ fn keep(words: &str, settings: &Settings) -> anyhow::Result<()> {
     AccountKey::from_mnemonic(words, 0, "n").context("--mnemonic is not a valid mnemonic")?;
     set_aside_other(words, settings, "--mnemonic")?;
     if !file.exists() {
-        let plain = nym_input::mnemonic(words).map_or_else(|_| words.to_owned(), |given| given.to_string());
+        let plain = nym_files::mnemonic(words).map_or_else(|_| words.to_owned(), |given| given.to_string());
         write_private(file, Zeroizing::new(plain).as_bytes())?;
     }
     Ok(())
@@ -226,10 +225,10 @@ fn set_aside_other(words: &str, settings: &Settings, source: &str) -> anyhow::Re
     let has_run = settings.review.is_upstream || settings.files.path("clients.redb").exists();
     let earlier = file.with_extension("replaced");
     match read_text(file, Kind::Mnemonic)? {
-        Some(known) if nym_input::mnemonic(&known).ok() == nym_input::mnemonic(words).ok() => {}
+        Some(known) if nym_files::mnemonic(&known).ok() == nym_files::mnemonic(words).ok() => {}
         // `--init-only` generates an account, and the first start may still name another.
         Some(_) if !has_run && !earlier.exists() => {
-            std::fs::rename(file, &earlier).map_err(nym_keyfiles::failed("rename", file))?;
+            std::fs::rename(file, &earlier).map_err(nym_files::failed("rename", file))?;
             tracing::warn!("{source} replaces the node's account; its earlier mnemonic is in {}", earlier.display());
         }
         Some(_) => bail!("{} has another account than {source}: move the file to a safe place first", file.display()),

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use nym_keyfiles::{FileLock, folder_of};
+use nym_files::{FileLock, folder_of};
 use nym_program::Format;
 
 use self::plan::{Action, FolderState, Plan, Request};

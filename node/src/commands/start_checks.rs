@@ -4,8 +4,8 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
-use nym_keyfiles::settings::SettingsError;
-use nym_keyfiles::{FolderError, KeyFileError, Rule, ServerFolder, failed, folder_of};
+use nym_files::settings::SettingsError;
+use nym_files::{FolderError, KeyFileError, Rule, ServerFolder, failed, folder_of};
 use nym_network::Network;
 use nym_node::{Earnings, NodeError, NodeFiles, NodeKeys};
 use nym_program::{SERVER_PARTS, check_access, repair_ownership};

@@ -2,9 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_input::shorten;
-use nym_keyfiles::Location;
-use nym_keyfiles::settings::Unknown;
+use nym_files::settings::Unknown;
+use nym_files::{Location, shorten};
 use nym_node::NodeFiles;
 use toml::{Table, Value};
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use nym_keyfiles::empty_is_none;
+use nym_files::empty_is_none;
 use nym_node::{NodeError, Vpn, VpnOptions};
 use nym_node_requests::BridgeParameters;
 use serde::{Deserialize, Serialize};
@@ -156,7 +156,7 @@ impl Settings {
             "--region must be at most {LONGEST_NAME} bytes long"
         );
         if let Some(host) = &bridge.host {
-            nym_input::check_host(host).context("bridge.host is not a host name")?;
+            nym_files::check_host(host).context("bridge.host is not a host name")?;
         }
         let file = Some(&bridge.client_params_file).filter(|file| !file.as_os_str().is_empty());
         ensure!(file.is_none() || !bridge.enabled, "set either bridge.enabled or bridge.client_params_file, not both");
@@ -228,7 +228,7 @@ fn port_in_nat_range(tunnel: SocketAddr, options: &VpnOptions) -> Option<u16> {
 }
 
 fn read_bridges(file: &Path) -> anyhow::Result<BridgeParameters> {
-    let read = || anyhow::Ok(serde_json::from_str(&nym_input::Kind::Settings.read_text(file)?)?);
+    let read = || anyhow::Ok(serde_json::from_str(&nym_files::Kind::Settings.read_text(file)?)?);
     read().with_context(|| format!("cannot use the bridge parameters in {}", file.display()))
 }
 

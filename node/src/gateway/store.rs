@@ -253,7 +253,7 @@ fn open_current(path: &Path) -> Result<Database, redb::Error> {
 }
 
 fn open(path: &Path) -> Result<Database, DatabaseError> {
-    let file = nym_keyfiles::owner_only().read(true).write(true).create(true).truncate(false).open(path)?;
+    let file = nym_files::owner_only().read(true).write(true).create(true).truncate(false).open(path)?;
     Database::builder().set_cache_size(CACHE).create_with_backend(FileBackend::new(file)?)
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use ed25519_dalek::SigningKey;
 use nym_exits::Service;
-use nym_keyfiles::{ED25519, KeyFileError, X25519, failed, pem};
+use nym_files::{ED25519, KeyFileError, X25519, failed, pem};
 use nym_vpn_requests::lp;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
@@ -78,7 +78,7 @@ impl fmt::Debug for ServiceKeys {
 }
 
 fn read_pem<T>(path: &Path, kind: &str, parse: impl Fn(&[u8]) -> Option<T>) -> Result<T, KeyFileError> {
-    let text = nym_input::Kind::Key.read_bytes(path).map_err(failed("read", path))?;
+    let text = nym_files::Kind::Key.read_bytes(path).map_err(failed("read", path))?;
     let key = pem::decode(&format!("{kind} PRIVATE KEY"), &text)
         .and_then(|bytes| parse(&bytes).ok_or_else(|| "its content is invalid".to_owned()));
     key.map_err(|reason| KeyFileError::Content { path: path.to_owned(), kind: kind.to_lowercase(), reason })

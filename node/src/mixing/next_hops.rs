@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use nym_api_requests::directory::NoiseKey;
-use nym_input::is_private;
+use nym_files::is_private;
 use nym_node_links::LinkKey;
 use nym_packets::PublicKey;
 use nym_topology::Node;

@@ -63,7 +63,7 @@ impl Tasks {
             background.spawn("client database", store.clone().keep_current(CATCH_UP_INTERVAL));
         }
         if let Some(file) = parts.config.topology_file.as_ref().filter(|_| !is_simulated()) {
-            background.spawn("disk check", parts.health.clone().watch_disk(nym_keyfiles::folder_of(file).to_owned()));
+            background.spawn("disk check", parts.health.clone().watch_disk(nym_files::folder_of(file).to_owned()));
         }
         background.spawn("replay journal", packet_keys::write_down(parts.network.packet_keys.clone()));
         Self { supervisor, is_stopping: watch::Sender::new(false), ingress, sources, background }
@@ -221,7 +221,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
     use nym_exits::{Exit, Policy};
-    use nym_keyfiles::Secret;
+    use nym_files::Secret;
     use nym_network::{Network, NymContracts};
     use nym_topology::ChainSource;
     use nyxd_client::{AccountKey, QueryClient, QuorumContracts, SigningClient};

@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use nym_keyfiles::{failed, pem, wipe, write_private};
+use nym_files::{failed, pem, wipe, write_private};
 use nym_packets::SecretKey;
 use zeroize::Zeroizing;
 
@@ -39,7 +39,7 @@ pub(super) fn all(node: &NodeFiles) -> Result<Vec<PathBuf>, NodeError> {
 
 /// The rotation and its key; `None` if there is no such file.
 pub(super) fn read(path: &Path) -> Result<Option<(u32, SecretKey)>, NodeError> {
-    let Some(text) = nym_keyfiles::read(path)? else { return Ok(None) };
+    let Some(text) = nym_files::read(path)? else { return Ok(None) };
     let key = pem::decode(TAG, &text).and_then(|content| {
         let parts = content.split_first_chunk().and_then(|(rotation, key)| {
             Some((u32::from_be_bytes(*rotation), SecretKey::from_bytes(key.try_into().ok()?)))

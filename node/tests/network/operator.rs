@@ -65,11 +65,8 @@ fn a_new_node_says_how_to_bond_it() {
 fn a_prepared_configuration_makes_a_node_but_a_lost_identity_is_not_replaced() {
     let folder = tempfile::tempdir().unwrap();
     let (folder, identity) = (folder.path(), folder.path().join("data/ed25519_identity"));
-    nym_keyfiles::write_private(
-        &folder.join("config/config.toml"),
-        b"[debug]\ntestnet = true\n[host]\npublic_ips = []\n",
-    )
-    .unwrap();
+    nym_files::write_private(&folder.join("config/config.toml"), b"[debug]\ntestnet = true\n[host]\npublic_ips = []\n")
+        .unwrap();
     // A first attempt that fails must not count as an earlier node.
     assert!(
         refused(folder, &["run", "--init-only", "--public-ips", "::1", "--mode", "exit"]).contains("needs a policy")
@@ -223,7 +220,7 @@ async fn every_published_route_answers_in_its_form() {
         words: NodeDescription { moniker: "mine".into(), ..NodeDescription::default() },
         location: Some("PL".into()),
         shown: Shown { system: true, hardware: true, crypto: true },
-        access_token: Some(nym_keyfiles::Secret::new("zebra")),
+        access_token: Some(nym_files::Secret::new("zebra")),
         ..About::default()
     };
     let config = Config { about, ..Config::local(Mode::EntryGateway) };

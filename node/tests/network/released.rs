@@ -35,7 +35,7 @@ pub fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 
 fn install(name: &str, folder: &Path) {
     for (path, content) in files(&fixture(name)) {
-        nym_keyfiles::write_private(&folder.join(path), &content).unwrap();
+        nym_files::write_private(&folder.join(path), &content).unwrap();
     }
 }
 

@@ -164,7 +164,7 @@ async fn upstreams_unit_keeps_every_address_and_the_clients_bandwidth() {
             recorded(route).pointer(member).unwrap()
         );
     }
-    let wireguard = nym_keyfiles::X25519.read_public(&home.folder.join("data/x25519_wg_dh.pub")).unwrap();
+    let wireguard = nym_files::X25519.read_public(&home.folder.join("data/x25519_wg_dh.pub")).unwrap();
     let announced: Value = ask(home.http, "gateway/client-interfaces/wireguard").await;
     assert_eq!(announced["public_key"], bs58::encode(wireguard).into_string());
     assert_eq!(ask::<Value>(home.http, "network-requester/exit-policy").await["upstream_source"], policy);
@@ -205,7 +205,7 @@ async fn after_saved_changes_and_two_rotations_upstreams_program_finds_all_that_
         assert_eq!(home.page("/").await, "my own page");
         node.kill().await.unwrap();
         let primary = fs::read(home.folder.join("data/x25519_sphinx_primary")).unwrap();
-        let primary = nym_keyfiles::pem::decode("X25519 SPHINX PRIVATE KEY", &primary).unwrap();
+        let primary = nym_files::pem::decode("X25519 SPHINX PRIVATE KEY", &primary).unwrap();
         let public = nym_packets::SecretKey::from_bytes(primary[4..].try_into().unwrap()).public_key().to_bytes();
         assert_eq!(primary[..4], rotation.to_be_bytes());
         assert_eq!(host["data"]["keys"]["x25519_sphinx"], bs58::encode(public).into_string());

@@ -58,7 +58,7 @@ async fn the_program_keeps_its_peers_through_a_kill_a_wrong_clock_and_a_full_dis
     in_time(async {
         let folder = tempfile::tempdir().unwrap();
         let settings = "host.location = 'PL'\n[wireguard]\nenabled = true\nfree = true\noperator = 'zebra'";
-        nym_keyfiles::write_private(&folder.path().join("config/config.toml"), settings.as_bytes()).unwrap();
+        nym_files::write_private(&folder.path().join("config/config.toml"), settings.as_bytes()).unwrap();
         nym_node::NodeKeys::load_or_create(&folder.path().join("data"), &mut rand::rngs::OsRng).unwrap();
         let mut node = Process::start_as(folder.path(), "entry-gateway").await;
         let (http, gateway) = (node.http_address, Gateway::at(node.http_address).await);

@@ -10,7 +10,7 @@ use clap::builder::{OsStringValueParser, TypedValueParser as _};
 use cosmwasm_std::Decimal;
 use nym_api::Config;
 use nym_api::config::{ConfigError, Options, Secret, http_url};
-use nym_input::{AmountError, Notation, base_units, split_amount};
+use nym_files::{AmountError, Notation, base_units, split_amount};
 use nym_network::ChainDetails;
 use url::Url;
 

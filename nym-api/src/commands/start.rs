@@ -8,7 +8,7 @@ use anyhow::bail;
 use clap::Args;
 use nym_api::config::{Config, ConfigError, MonitorPurchases, Options, Secret, ShareBackup};
 use nym_api::{Service, health, identity, instance, node};
-use nym_input::Kind;
+use nym_files::Kind;
 use nym_network::Network;
 use nym_program::{Format, end_of_stdin, keep_spare_space, stop_signal};
 use serde_json::json;
@@ -114,7 +114,7 @@ impl Init {
         let mut config = Config::in_folder(&self.instance.id, &std::path::absolute(self.instance.folder())?);
         config.base.metrics_address = Some(METRICS_ADDRESS);
         if let Some(file) = &self.mnemonic_file {
-            let words = Kind::Mnemonic.read_text_or_stdin(file).map_err(nym_keyfiles::failed("read", file));
+            let words = Kind::Mnemonic.read_text_or_stdin(file).map_err(nym_files::failed("read", file));
             config.base.mnemonic = Some(Secret::new(words.map_err(ConfigError::File)?.trim()));
         }
         let options = Options::load(&config)?;

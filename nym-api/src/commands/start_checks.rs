@@ -6,7 +6,7 @@ use anyhow::Context;
 use nym_api::config::{Config, ConfigError, Options, Secret};
 pub(super) use nym_api::instance::own_database;
 use nym_api::{identity, instance};
-use nym_keyfiles::{Rule, ServerFolder, failed, folder_of, undo_interrupted_restore};
+use nym_files::{Rule, ServerFolder, failed, folder_of, undo_interrupted_restore};
 use nym_network::{Network, NetworkChoice, NetworkError, variable};
 use nym_program::{SERVER_PARTS, check_access, make_room_for_start, repair_ownership};
 use tracing::instrument::WithSubscriber as _;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nym_api_requests::encoding::duration;
 use nym_api_requests::payouts::RETENTION_DAYS;
-use nym_keyfiles::empty_is_none;
+use nym_files::empty_is_none;
 use serde::{Deserialize, Serialize};
 use url::Url;
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use nym_keyfiles::empty_is_none;
+use nym_files::empty_is_none;
 use serde::{Deserialize, Serialize};
 use url::Url;
 

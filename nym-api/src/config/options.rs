@@ -5,8 +5,8 @@
 
 use std::path::PathBuf;
 
+use nym_files::{folder_of, settings, write_private};
 use nym_io::relative_paths::RelativePaths;
-use nym_keyfiles::{folder_of, settings, write_private};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use toml::Table;

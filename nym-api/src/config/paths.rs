@@ -3,9 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_input::Kind;
+use nym_files::{Kind, Location, failed, folder_of, settings, write_private, write_public};
 use nym_io::relative_paths::RelativePaths;
-use nym_keyfiles::{Location, failed, folder_of, settings, write_private, write_public};
 use toml::{Table, Value};
 use zeroize::Zeroizing;
 

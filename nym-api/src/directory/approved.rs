@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
+use nym_files::{FileError, failed, write_private};
 use nym_io::supervisor;
-use nym_keyfiles::{FileError, failed, write_private};
 use nym_topology::{DescriptionList, Review, packet_key};
 use nyxd_client::mixnet::contract::directory::{Commitment, Hash};
 use nyxd_client::mixnet::contract::types::{EpochId, NodeId};

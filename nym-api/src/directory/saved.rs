@@ -44,7 +44,7 @@ impl Saved {
     /// Replaces the file. A failure costs nothing but time at the next start.
     pub(super) async fn write(self, file: PathBuf) {
         let write =
-            move || nym_keyfiles::write_public(&file, &serde_json::to_vec(&self).expect("it is a plain structure"));
+            move || nym_files::write_public(&file, &serde_json::to_vec(&self).expect("it is a plain structure"));
         if let Ok(Err(error)) = tasks::blocking(write).await {
             tracing::warn!(%error, "cannot save the node directory: after a restart it is unavailable until all nodes have been queried");
         }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use nym_dkg::DkgError;
 use nym_ecash::EcashError;
-use nym_keyfiles::FileError;
+use nym_files::FileError;
 use nyxd_client::ClientError;
 
 /// Why a step of a key generation did not work. The next pass tries again unless the message says otherwise.

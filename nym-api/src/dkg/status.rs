@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use nym_dkg::{DkgError, Receivers};
-use nym_keyfiles::failed;
+use nym_files::failed;
 use serde::Serialize;
 
 use super::facts::{Facts, Phase, ProposalStatus};
@@ -363,7 +363,7 @@ pub async fn show_to(
                     } else {
                         format!("{}\n", fmt::from_fn(|f| status.write(f, own)))
                     };
-                    let text = if as_json { nym_input::escape_json(&text) } else { nym_input::escape_lines(&text) };
+                    let text = if as_json { nym_files::escape_json(&text) } else { nym_files::escape_lines(&text) };
                     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
                     written.map_err(failed("write to", "the output".as_ref()))?;
                 }

@@ -20,7 +20,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use nym_dkg::{DecryptionKey, KeyPair, PublicKeyWithProof};
-use nym_keyfiles::{failed, read, wipe, write_private};
+use nym_files::{failed, read, wipe, write_private};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 

@@ -1,8 +1,8 @@
 //! The pending proposals as an Atom feed (RFC 4287). All of its text has the type `text`, so readers show markup as it is written.
 
 use atom_syndication::{Content, Entry, Feed, FixedDateTime, Person, Text};
+use nym_files::{escape, shorten};
 use nym_governance::moment;
-use nym_input::{escape, shorten};
 use nym_io::clock::SECONDS_PER_DAY;
 
 use super::listing::{self, Listing};

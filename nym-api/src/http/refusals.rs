@@ -63,7 +63,7 @@ pub(super) async fn shortened(response: Response) -> Response {
     let (mut parts, body) = response.into_parts();
     // It is in memory already.
     let reason = to_bytes(body, usize::MAX).await.unwrap_or_default();
-    let reason = nym_input::shorten(&String::from_utf8_lossy(&reason), LONGEST_REASON).into_owned();
+    let reason = nym_files::shorten(&String::from_utf8_lossy(&reason), LONGEST_REASON).into_owned();
     parts.headers.remove(header::CONTENT_LENGTH);
     Response::from_parts(parts, Body::from(reason))
 }

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::Rule::{Database, Kept, Pinned, Recorded, Saved, Written};
-use nym_keyfiles::{INVENTORY_FILE, NETWORK_FILE, Rules, ServerFolder, Table, folder_of};
+use nym_files::Rule::{Database, Kept, Pinned, Recorded, Saved, Written};
+use nym_files::{INVENTORY_FILE, NETWORK_FILE, Rules, ServerFolder, Table, folder_of};
 use nym_program::SPARE_FILE;
 
 use super::config_file;

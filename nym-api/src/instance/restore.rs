@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use nym_keyfiles::{FileError, Restoration, copy_missing, read, settings};
+use nym_files::{FileError, Restoration, copy_missing, read, settings};
 use nym_program::{SERVER_PARTS, repair_ownership};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};

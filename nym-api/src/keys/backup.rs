@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::{failed, write_private};
+use nym_files::{failed, write_private};
 
 use super::{Generations, KeyError, files};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use nym_ecash::SecretKeyAuth;
-use nym_keyfiles::{failed, pem, wipe, write_private};
+use nym_files::{failed, pem, wipe, write_private};
 use zeroize::Zeroizing;
 
 use super::KeyError;
@@ -79,7 +79,7 @@ fn secret_files(key_file: &Path) -> Result<Vec<PathBuf>, KeyError> {
 }
 
 fn is_obsolete(path: &Path) -> bool {
-    nym_input::Kind::Key.read_bytes(path).is_ok_and(|text| pem::decode(OBSOLETE_LABEL, &text).is_ok())
+    nym_files::Kind::Key.read_bytes(path).is_ok_and(|text| pem::decode(OBSOLETE_LABEL, &text).is_ok())
 }
 
 /// Writes `key_file`; another key in its place is renamed first. A second key of one epoch belongs to another chain, asked by
@@ -108,7 +108,7 @@ fn archive_of(key_file: &Path, epoch_id: u64) -> PathBuf {
 
 fn read(path: &Path) -> Result<(u64, SecretKeyAuth), KeyError> {
     let damaged = |reason: String| KeyError::Damaged { path: path.to_owned(), reason };
-    let text = nym_input::Kind::Key.read_bytes(path).map_err(failed("read", path))?;
+    let text = nym_files::Kind::Key.read_bytes(path).map_err(failed("read", path))?;
     let bytes = pem::decode(LABEL, &text).map_err(damaged)?;
     let (epoch, key) = bytes.split_first_chunk::<8>().ok_or_else(|| damaged("the file is truncated".into()))?;
     let key = SecretKeyAuth::from_bytes(key).map_err(|error| damaged(error.to_string()))?;

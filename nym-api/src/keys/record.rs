@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use nym_api_requests::KeyGeneration;
-use nym_keyfiles::{read, write_public};
+use nym_files::{read, write_public};
 use serde::{Deserialize, Serialize};
 
 use super::KeyError;

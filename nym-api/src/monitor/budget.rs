@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use cosmwasm_std::Coin;
+use nym_files::{FileError, read, write_private};
 use nym_io::clock::SECONDS_PER_DAY as DAY;
-use nym_keyfiles::{FileError, read, write_private};
 use nym_network::ChainDetails;
 use nyxd_client::display_amount;
 use serde::{Deserialize, Serialize};

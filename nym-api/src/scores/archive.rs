@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use nym_api_requests::scores::{MonitorId, Monitors, Report, ReportEntry, ReportHash, WINDOW, window};
-use nym_keyfiles::{FileError, write_public};
+use nym_files::{FileError, write_public};
 use nyxd_client::machine_time;
 use parking_lot::{Mutex, RwLock};
 

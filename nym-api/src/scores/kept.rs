@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use nym_keyfiles::write_public;
+use nym_files::write_public;
 use parking_lot::RwLock;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

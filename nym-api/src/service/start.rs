@@ -7,8 +7,8 @@ use std::sync::Arc;
 use futures::TryFutureExt as _;
 use futures::future::{BoxFuture, OptionFuture};
 use nym_epochs::mixnet_of;
+use nym_files::FileLock;
 use nym_io::net::TcpListener;
-use nym_keyfiles::FileLock;
 use nym_network::Network;
 use nyxd_client::{ClientError, Ledger, QueryClient, QuorumContracts};
 

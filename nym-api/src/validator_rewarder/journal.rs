@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use cosmwasm_std::Uint128;
-use nym_keyfiles::{FileError, read, write_public};
+use nym_files::{FileError, read, write_public};
 use nyxd_client::{AccountId, SignedTransaction};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

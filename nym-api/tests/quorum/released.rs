@@ -69,7 +69,7 @@ impl Release {
                 let text = String::from_utf8(bytes).unwrap();
                 bytes = text.replace("@ROOT@/localnet/signer-1", folder.path().to_str().unwrap()).into();
             }
-            nym_keyfiles::write_private(&to, &bytes).unwrap();
+            nym_files::write_private(&to, &bytes).unwrap();
         }
         folder
     }
@@ -173,7 +173,7 @@ async fn the_service_records_its_format_and_refuses_a_newer_one() {
     let contracts = || chain.told_to(&Dealer::new("signer").account);
     let start = || Service::start_over(config(&folder, 1), contracts(), Clock::manual(NOON));
     let version = folder.path().join("data/nym-api.version");
-    nym_keyfiles::write_public(&version, b"99\n").unwrap();
+    nym_files::write_public(&version, b"99\n").unwrap();
     assert!(start().await.unwrap_err().to_string().contains("format version 99"));
     assert_eq!(files(folder.path()).len(), 1);
     fs::remove_file(&version).unwrap();

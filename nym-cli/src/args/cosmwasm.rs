@@ -2,7 +2,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use cosmwasm_std::Coin;
-use nym_keyfiles::failed;
+use nym_files::failed;
 use nyxd_client::Instantiation;
 
 use super::Ran;

@@ -84,7 +84,7 @@ impl Command {
                         })?;
                 }
                 // Not overwritten first: the file is encrypted, and may be a link to a backup.
-                std::fs::remove_file(&path).map_err(nym_keyfiles::failed("remove", &path))?;
+                std::fs::remove_file(&path).map_err(nym_files::failed("remove", &path))?;
                 Ok(Output::value(&name).with_text(format!("the key {name} is deleted")))
             }
         }
@@ -93,7 +93,7 @@ impl Command {
 
 /// The words alone, without the numbers or comments that a backup may have.
 fn recovered(session: &Session) -> Result<Zeroizing<String>, CliError> {
-    let mnemonic = nym_input::mnemonic(&session.secret.words_or_stdin()?);
+    let mnemonic = nym_files::mnemonic(&session.secret.words_or_stdin()?);
     let mnemonic = mnemonic.map_err(|error| nyxd_client::ClientError::Mnemonic { reason: error.to_string() })?;
     Ok(Zeroizing::new(mnemonic.to_string()))
 }

@@ -9,13 +9,12 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, Subcommand};
-use nym_founding::{
+use nym_files::{Kind, failed, write_public};
+use nym_governance::founding::{
     Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm, advice, duration, renewed,
 };
-use nym_input::Kind;
 use nym_io::health;
 use nym_io::http::{BodyError, read_body, send};
-use nym_keyfiles::{failed, write_public};
 use nym_network::{Network, ValidatorDetails};
 use nyxd_client::{AccountKey, ClientError, http_builder, innermost, machine_time, redacted};
 use serde_json::json;
@@ -271,7 +270,7 @@ impl Contracts {
     }
 
     /// A contract's code in this folder.
-    pub(super) fn read(self, contract: &nym_founding::Contract) -> Result<Wasm, CliError> {
+    pub(super) fn read(self, contract: &nym_governance::founding::Contract) -> Result<Wasm, CliError> {
         Ok(Wasm::read(&self.folder().join(contract.file))?)
     }
 }
@@ -409,7 +408,7 @@ async fn deploy(session: &Session, founding: &Founding) -> Ran {
 async fn check(network: &Network, file: Option<&Path>, founding: Option<&Founding>, timeout: Duration) -> Ran {
     let (start, mut awaited) = (Instant::now(), String::new());
     loop {
-        let findings = nym_founding::check(network, founding).await?;
+        let findings = nym_governance::founding::check(network, founding).await?;
         let failed: Vec<_> =
             findings.iter().filter(|one| one.verdict == Verdict::Failed).map(|one| one.check).collect();
         if failed.is_empty() || start.elapsed() >= timeout {
@@ -436,7 +435,7 @@ fn line(finding: &Row) -> String {
         Verdict::Warning => health::Verdict::Doubtful,
         _ => health::Verdict::Bad,
     };
-    verdict.line(finding.check, 14, &nym_input::escape(&finding.detail))
+    verdict.line(finding.check, 14, &nym_files::escape(&finding.detail))
 }
 
 impl From<FoundingError> for CliError {

@@ -110,7 +110,7 @@ pub(super) struct Create {
     #[arg(long, value_name = "N")]
     number_of_periods: Option<u64>,
     /// Start of the first period, as a date like 2030-01-31, in RFC 3339 or in Unix seconds [default: now]
-    #[arg(long, value_name = "TIME", value_parser = nym_input::unix_seconds)]
+    #[arg(long, value_name = "TIME", value_parser = nym_files::unix_seconds)]
     start_time: Option<u64>,
     /// Account that may delegate on the owner's behalf
     #[arg(long, value_name = "ADDRESS")]

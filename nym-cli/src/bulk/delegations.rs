@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use cosmwasm_std::coin;
-use nym_input::Notation;
+use nym_files::Notation;
 use nym_mixnet_contract::msg::{ExecuteMsg, StakeMsg};
 use nym_mixnet_contract::types::{NodeId, QueuedRequest};
 use nym_network::ChainDetails;
@@ -40,9 +40,9 @@ pub(crate) fn read(path: &Path, chain: &ChainDetails, mark: Option<DecimalMark>)
     let synonyms = &["node", "nodeid", "mix", "mixid", "mixnode", "id"];
     let layout = Layout { key: "node_id", synonyms, default_unit: Some(&denom.display), chain };
     let node_id = |cell: &str| {
-        let number = nym_input::base_units(cell, 0, Notation::Spreadsheet).ok();
+        let number = nym_files::base_units(cell, 0, Notation::Spreadsheet).ok();
         let node_id = number.and_then(|number| NodeId::try_from(number).ok());
-        node_id.ok_or_else(|| format!("{} is not a node ID: write it in plain digits", nym_input::quote(cell)))
+        node_id.ok_or_else(|| format!("{} is not a node ID: write it in plain digits", nym_files::quote(cell)))
     };
     let mut targets = Targets::new();
     for row in table::read(path, &layout, mark, &node_id)? {

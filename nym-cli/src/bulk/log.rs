@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::failed;
+use nym_files::failed;
 use nyxd_client::QueryClient;
 
 use super::Options;

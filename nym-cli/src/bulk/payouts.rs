@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use nym_keyfiles::{folder_of, write_private};
+use nym_files::{folder_of, write_private};
 use nym_network::ChainDetails;
 use nyxd_client::{AccountId, SigningClient, bank_send, machine_time, parse_address};
 use serde::{Deserialize, Serialize};
@@ -47,7 +47,7 @@ pub(crate) fn read(path: &Path, chain: &ChainDetails, mark: Option<DecimalMark>)
         chain,
     };
     let address = |cell: &str| {
-        parse_address(&nym_input::shorten(cell, 100), &chain.bech32_account_prefix).map_err(|error| error.to_string())
+        parse_address(&nym_files::shorten(cell, 100), &chain.bech32_account_prefix).map_err(|error| error.to_string())
     };
     let rows = table::read(path, &layout, mark, &address)?;
     match rows.iter().find(|row| row.amount.amount.is_zero()) {

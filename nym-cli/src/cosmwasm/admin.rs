@@ -1,6 +1,6 @@
 //! Checks that a contract's new admin will be able to act. Nobody can undo a handover to one that cannot.
 
-use nym_founding::{GOVERNING_MULTISIG, can_govern};
+use nym_governance::founding::{GOVERNING_MULTISIG, can_govern};
 use nym_multisig_contract::constants::CONTRACT_NAME;
 use nyxd_client::{AccountId, QueryClient};
 use serde::Deserialize;

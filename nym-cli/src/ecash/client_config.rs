@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use nym_ecash::SecretKeyUser;
-use nym_keyfiles::settings::{self, SettingsError};
+use nym_files::settings::{self, SettingsError};
 use serde::Deserialize;
 use zeroize::Zeroizing;
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nym_keyfiles::create_private;
+use nym_files::create_private;
 use zeroize::Zeroizing;
 
 use crate::CliError;

@@ -4,7 +4,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::{FileError, FolderFormat, failed, folder_of, owner_only, write_private};
+use nym_files::{FileError, FolderFormat, failed, folder_of, owner_only, write_private};
 use nyxd_client::{SignedTransaction, machine_time};
 use serde::{Deserialize, Serialize};
 

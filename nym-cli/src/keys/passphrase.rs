@@ -4,8 +4,7 @@ use std::borrow::Cow;
 use std::env::VarError;
 use std::io::IsTerminal;
 
-use nym_input::Kind;
-use nym_keyfiles::warn_if_others_can_read;
+use nym_files::{Kind, warn_if_others_can_read};
 use zeroize::Zeroizing;
 
 use crate::invocation::Invocation;

@@ -220,7 +220,7 @@ pub(crate) fn nodes_table(rows: &[Listed], exponent: u32, view: View) -> String 
             row.figures.score.map(|score| score.to_string()).unwrap_or_default(),
             row.figures.score_history.iter().copied().map(bar).collect(),
             row.figures.country.clone().unwrap_or_default(),
-            if is_fitted { nym_input::shorten(name, SHORT_NAME).into_owned() } else { name.to_owned() },
+            if is_fitted { nym_files::shorten(name, SHORT_NAME).into_owned() } else { name.to_owned() },
         ]
         .into_iter()
         .chain(row.realised_in(view.days).map(Realised::cells).unwrap_or_default().into_iter().take(from_history.len()))

@@ -56,7 +56,7 @@ pub(crate) fn label(node_id: NodeId, name: Option<&str>) -> String {
 
 fn suffix(name: Option<&str>) -> String {
     let name = name.filter(|name| !name.trim().is_empty());
-    name.map(|name| format!(" {}", nym_input::quote(&nym_input::shorten(name, MAX_CHARS)))).unwrap_or_default()
+    name.map(|name| format!(" {}", nym_files::quote(&nym_files::shorten(name, MAX_CHARS)))).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -32,7 +32,7 @@ impl fmt::Display for Overview {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let NymNodeDetails { bond_information: bond, rewarding_details: rewarding, .. } = &self.node.details;
         let port = bond.node.custom_http_port.map(|port| format!(":{port}")).unwrap_or_default();
-        let host = nym_input::escape(&bond.node.host);
+        let host = nym_files::escape(&bond.node.host);
         writeln!(f, "node {} at {host}{port}, identity {}", bond.node_id, bond.node.identity_key)?;
         writeln!(f, "owner    {}", bond.owner)?;
         match self.node.role {

@@ -51,7 +51,7 @@ impl fmt::Display for NodeReport {
         let Figures { name, saturation, expected_yield, yield_if_active, .. } = &self.figures;
         write!(f, "{}", self.overview)?;
         if let Some(name) = name {
-            write!(f, "\nname     {}, as the node says", nym_input::quote(name))?;
+            write!(f, "\nname     {}, as the node says", nym_files::quote(name))?;
         }
         write!(f, "\nscore    {}", self.score)?;
         if saturation.is_some() {
@@ -118,7 +118,7 @@ impl fmt::Display for Score {
             Self::Given(_) => write!(f, "{share}, as given"),
             Self::Measured(_) => write!(f, "{share}"),
             Self::Unmeasured(_) => write!(f, "none yet, so the node is paid as for {share}"),
-            Self::Unknown(reason) => write!(f, "unknown, so {share} is assumed ({})", nym_input::escape(reason)),
+            Self::Unknown(reason) => write!(f, "unknown, so {share} is assumed ({})", nym_files::escape(reason)),
         }
     }
 }

@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use jiff::tz::TimeZone;
+use nym_files::{failed, write_private};
 use nym_history::{Holdings, Movement, Statement, date_of, parse_date};
-use nym_keyfiles::{failed, write_private};
 use serde::Serialize;
 
 use self::days::{Days, Span, parse_zone};

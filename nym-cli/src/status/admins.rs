@@ -1,6 +1,6 @@
 //! Who besides the quorum has power over the stakes. An executed proposal is no longer pending, but its effect stays.
 
-use nym_founding::admin_of;
+use nym_governance::founding::admin_of;
 use nym_governance::{ContractKind, Governance};
 use nyxd_client::{ClientError, QueryClient};
 

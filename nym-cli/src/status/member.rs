@@ -103,7 +103,7 @@ async fn fault(signer: &Signer, epoch_id: u64, now: u64) -> Option<&'static str>
     let identity = signer.identity.and_then(|identity| VerifyingKey::from_bytes(&identity).ok());
     if identity.is_some_and(|identity| !status.is_signed_by(&identity)) {
         Some("answers with another identity")
-    } else if nym_input::unix_seconds(&status.body.current_time).is_ok_and(|time| time.abs_diff(now) > MAX_CLOCK_SKEW) {
+    } else if nym_files::unix_seconds(&status.body.current_time).is_ok_and(|time| time.abs_diff(now) > MAX_CLOCK_SKEW) {
         Some("has another time than this machine")
     } else if !status.body.has_signing_keys || status.body.dkg_ecash_epoch_id != epoch_id {
         Some("has no share of the keys in service")

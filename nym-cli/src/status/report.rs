@@ -3,8 +3,8 @@
 use std::fmt;
 
 use cosmwasm_std::coin;
+use nym_files::{escape, shell_word};
 use nym_governance::{PendingProposal, relative};
-use nym_input::{escape, shell_word};
 use nym_io::health::Verdict;
 use serde::Serialize;
 

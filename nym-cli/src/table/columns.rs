@@ -1,6 +1,6 @@
 //! Finds out which column holds what: from the header if there is one, otherwise by position.
 
-use nym_input::quote;
+use nym_files::quote;
 
 use super::lines::{Line, Lines};
 use super::{Fault, Layout};

@@ -1,7 +1,7 @@
 //! Dates and times as services export them and spreadsheets save them.
 
 use clap::ValueEnum;
-use nym_input::{AmountError, quote};
+use nym_files::{AmountError, quote};
 use nym_io::clock::SECONDS_PER_DAY;
 use time::{Date, Month};
 

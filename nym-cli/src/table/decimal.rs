@@ -1,6 +1,6 @@
 //! Numbers that are measured and not paid, such as prices. Unlike amounts, they may have an exponent and surplus digits.
 
-use nym_input::{AmountError, Notation, base_units};
+use nym_files::{AmountError, Notation, base_units};
 
 use super::DecimalMark;
 

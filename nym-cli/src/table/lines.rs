@@ -1,7 +1,7 @@
 //! Splits the text of a table into comments and rows of cells, with the line numbers that an editor shows.
 
 use csv::{ReaderBuilder, StringRecord};
-use nym_input::quote;
+use nym_files::quote;
 
 use super::Fault;
 

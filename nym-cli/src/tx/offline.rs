@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use cosmwasm_std::Coin;
-use nym_input::{Kind, quote};
-use nym_keyfiles::failed;
+use nym_files::{Kind, failed, quote};
 use nym_network::fee_for_gas;
 use nym_program::plain_value;
 use nyxd_client::{AccountId, ClientError, MAX_TRANSACTION_GAS, OfflineTransaction, Preview, parse_address};
@@ -50,7 +49,7 @@ pub(crate) fn previewed(result: Result<Output, CliError>) -> Result<Output, CliE
         ([], Mode::GenerateOnly) => result.and(Err(CliError::Usage("this command has no transaction to generate"))),
         ([], _) => result,
         ([Preview { transaction, chain_id, account_number, sequence, .. }], Mode::GenerateOnly) => {
-            let chain_id = nym_input::shell_word(chain_id);
+            let chain_id = nym_files::shell_word(chain_id);
             progress(&format!(
                 "note: to sign offline, pass --offline --chain-id {chain_id} --account-number {account_number} \
                  --sequence {sequence}"

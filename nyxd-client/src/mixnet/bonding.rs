@@ -3,7 +3,7 @@
 
 use cosmwasm_std::{Addr, Coin, coin};
 use nym_contracts_common::{MessageSignature, Percent, decode_identity_key};
-use nym_input::{HostError, quote};
+use nym_files::{HostError, quote};
 use nym_mixnet_contract::events;
 use nym_mixnet_contract::signing::{NymNodeBondingData, SigningPayload};
 use nym_mixnet_contract::types::{NodeCostParams, NodeId, Nonce, NymNode};
@@ -74,7 +74,7 @@ impl Bonding {
 /// # Errors
 /// [`ClientError::Message`] saying what to write instead.
 pub fn check_host(host: &str) -> Result<(), ClientError> {
-    let advice = match nym_input::check_host(host) {
+    let advice = match nym_files::check_host(host) {
         Ok(()) => return Ok(()),
         Err(error @ HostError::NotAlone { port: Some(port), .. }) if OTHER_PORTS.contains(&port) => {
             format!("{error}; the node announces port {port} itself")

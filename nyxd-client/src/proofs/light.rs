@@ -70,7 +70,7 @@ impl LightClient {
     /// Starts from `anchor`. With a `file` it keeps a recent verified block there, so the anchor does not expire while the
     /// program is run at least once in each trusting period.
     pub fn new(anchor: TrustAnchor, file: Option<PathBuf>) -> Self {
-        let text = file.as_ref().and_then(|file| nym_keyfiles::read(file).ok().flatten());
+        let text = file.as_ref().and_then(|file| nym_files::read(file).ok().flatten());
         let stored = text.and_then(|text| serde_json::from_slice::<Stored>(&text).ok());
         let (trusted, earlier) = match stored.filter(|stored| stored.version == VERSION) {
             Some(stored) if stored.anchor == anchor.to_string() => (Some(stored.trusted), None),
@@ -275,7 +275,7 @@ impl LightClient {
         let Some(file) = self.file.clone().filter(|_| before.map(hour) != Some(hour(new))) else { return };
         let stored = Stored { version: VERSION, anchor: self.anchor.to_string(), trusted: new.clone() };
         let text = serde_json::to_vec(&stored).expect("headers have a JSON form");
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || nym_keyfiles::write_private(&file, &text)).await {
+        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || nym_files::write_private(&file, &text)).await {
             tracing::warn!(%error, "cannot save the latest verified block");
         }
     }

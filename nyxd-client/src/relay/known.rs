@@ -161,7 +161,7 @@ impl Known {
     }
 
     fn stored(&self) -> Stored {
-        let read = |file: &PathBuf| serde_json::from_slice(&nym_keyfiles::read(file).ok()??).ok();
+        let read = |file: &PathBuf| serde_json::from_slice(&nym_files::read(file).ok()??).ok();
         self.file.as_ref().and_then(read).unwrap_or_default()
     }
 
@@ -171,7 +171,7 @@ impl Known {
         let stored =
             Stored { entry: self.entry.iter().map(ToString::to_string).collect(), events: self.events.clone() };
         let text = serde_json::to_vec(&stored).expect("it is a plain structure");
-        if let Err(error) = nym_keyfiles::write_private(file, &text) {
+        if let Err(error) = nym_files::write_private(file, &text) {
             tracing::debug!(%error, "cannot save the gateway that relays requests");
         }
     }

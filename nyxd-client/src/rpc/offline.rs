@@ -13,7 +13,7 @@ use cosmrs::tx::SignerInfo;
 use cosmwasm_std::{Coin, Uint128, coin};
 use flate2::read::GzDecoder;
 use futures::future::BoxFuture;
-use nym_input::Kind;
+use nym_files::Kind;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 
@@ -150,7 +150,7 @@ impl OfflineTransaction {
     /// An unsigned transaction whose bytes stay the same when it is printed and read again, here or by the SDK.
     pub(super) fn new(body_bytes: Vec<u8>, auth_info: &AuthInfo) -> Result<Self, ClientError> {
         let raw = TxRaw { body_bytes, auth_info_bytes: auth_info.encode_to_vec(), signatures: Vec::new() };
-        Self::from_json(&nym_input::escape_json(&sdk_json::to_json(&raw.encode_to_vec()).map_err(invalid)?))
+        Self::from_json(&nym_files::escape_json(&sdk_json::to_json(&raw.encode_to_vec()).map_err(invalid)?))
     }
 
     /// What is wrong with the signature, where that can be told. The chain has the same words for every cause.
@@ -180,7 +180,7 @@ impl OfflineTransaction {
                     None => Some(format!(
                         "it is signed for another chain, or with an account number far from the right one, or was edited \
                          since: sign it again with --chain-id {} --account-number {account_number}",
-                        nym_input::shell_word(chain_id)
+                        nym_files::shell_word(chain_id)
                     )),
                 }
             }

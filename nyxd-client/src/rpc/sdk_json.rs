@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use cosmrs::proto::cosmos::tx::signing::v1beta1::SignMode;
-use nym_input::quote;
+use nym_files::quote;
 use prost::Message as _;
 use prost::encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint};
 use serde::Deserialize;
@@ -143,7 +143,7 @@ enum Wire<B> {
 }
 
 fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, String> {
-    serde_json::from_str(json).map_err(|error| nym_input::shorten(&error.to_string(), 200).into_owned())
+    serde_json::from_str(json).map_err(|error| nym_files::shorten(&error.to_string(), 200).into_owned())
 }
 
 fn deeper(depth: u32) -> Result<u32, String> {

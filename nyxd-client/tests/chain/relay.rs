@@ -138,7 +138,7 @@ fn relay(gateways: &[Gateway], folder: &Path, preferred: Option<&Gateway>) -> Re
     let preferred = preferred.map(|gateway| bs58::encode(gateway.listed.identity).into_string());
     let entry = format!(r#"{{"entry":["{}"]}}"#, listed[0]);
     if !Relay::is_remembered_in(folder) {
-        nym_keyfiles::write_private(&folder.join("relay.json"), entry.as_bytes()).unwrap();
+        nym_files::write_private(&folder.join("relay.json"), entry.as_bytes()).unwrap();
     }
     let options = RelayOptions { folder: Some(folder.to_owned()), preferred, ..RelayOptions::default() };
     Relay::new(&network("http://127.0.0.1:1", &listed), options)

@@ -5,7 +5,7 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use ed25519_dalek::{Signer as _, SigningKey};
-use nym_keyfiles::{FileError, read, write_private};
+use nym_files::{FileError, read, write_private};
 use prost::Message as _;
 use rand::RngCore as _;
 use sha2::{Digest as _, Sha256};

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::path::Path;
 
 use bytes::Bytes;
-use nym_keyfiles::{FileError, FolderFormat};
+use nym_files::{FileError, FolderFormat};
 use parking_lot::Mutex;
 use redb::{
     Database, DatabaseError, Durability, ReadOnlyTable, ReadTransaction, ReadableDatabase, Savepoint, TableDefinition,

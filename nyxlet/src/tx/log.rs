@@ -96,5 +96,5 @@ fn reason(log: &str) -> String {
 
 /// Without what would begin another line or steer a terminal.
 fn printable(text: &str) -> String {
-    nym_input::escape(&nym_input::shorten(text, LONGEST)).into_owned()
+    nym_files::escape(&nym_files::shorten(text, LONGEST)).into_owned()
 }

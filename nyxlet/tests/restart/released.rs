@@ -1,4 +1,4 @@
-//! What earlier releases stored and offered.
+//! What earlier releases stored.
 //!
 //! Each folder of `tests/released` was written by that commit's `nyxlet --home H --accounts 2 --faucet 7000 --dump-state state.json`,
 //! after one payment of the faucet to account 0 and a warp of a million seconds. `answers.json` has its answers to GET requests.

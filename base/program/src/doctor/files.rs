@@ -3,8 +3,8 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
+use nym_files::{Rule, Table};
 use nym_io::health::{Check, Verdict, observe};
-use nym_keyfiles::{Rule, Table};
 
 use crate::quoted;
 
@@ -34,7 +34,7 @@ mod tests {
     use std::fs;
     use std::os::unix::fs::{PermissionsExt as _, chown};
 
-    use nym_keyfiles::Rules;
+    use nym_files::Rules;
 
     use super::*;
 

@@ -1,6 +1,6 @@
 //! The lines and the JSON of `doctor`.
 
-use nym_input::escape;
+use nym_files::escape;
 use nym_io::health::{Check, Verdict};
 use serde_json::{Value, json};
 

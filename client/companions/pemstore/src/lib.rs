@@ -5,7 +5,7 @@ pub mod traits;
 use std::io::{Error, ErrorKind, Result};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::pem;
+use nym_files::pem;
 use traits::{PemStorableKey, PemStorableKeyPair};
 use zeroize::Zeroizing;
 
@@ -46,7 +46,7 @@ pub fn store_keypair<T: PemStorableKeyPair>(pair: &T, files: &KeyPairPath) -> Re
 /// # Errors
 /// The system's, or [`ErrorKind::InvalidData`] for a file with something else.
 pub fn load_key<T: PemStorableKey, P: AsRef<Path>>(file: P) -> Result<T> {
-    let (text, tag) = (nym_input::Kind::Key.read_bytes(file.as_ref())?, T::pem_type());
+    let (text, tag) = (nym_files::Kind::Key.read_bytes(file.as_ref())?, T::pem_type());
     let invalid = |reason: String| Error::new(ErrorKind::InvalidData, reason);
     let bytes = pem::decode(tag, &text).map_err(invalid)?;
     T::from_bytes(&bytes).map_err(|error| invalid(error.to_string()))
@@ -59,5 +59,5 @@ pub fn load_key<T: PemStorableKey, P: AsRef<Path>>(file: P) -> Result<T> {
 pub fn store_key<T: PemStorableKey, P: AsRef<Path>>(key: &T, file: P) -> Result<()> {
     file.as_ref().parent().map_or(Ok(()), std::fs::create_dir_all)?;
     let text = pem::encode(T::pem_type(), &Zeroizing::new(key.to_bytes()));
-    nym_keyfiles::write_private(file.as_ref(), text.as_bytes()).map_err(Error::other)
+    nym_files::write_private(file.as_ref(), text.as_bytes()).map_err(Error::other)
 }

@@ -71,7 +71,7 @@ impl Report {
 
     fn note(&mut self, stage: Stage, verdict: &str, detail: &str) {
         // Parts of it are the words of strangers.
-        let (stage, detail) = (stage.to_string(), nym_input::escape(detail).into_owned());
+        let (stage, detail) = (stage.to_string(), nym_files::escape(detail).into_owned());
         if self.output == Format::Text {
             self.output.print(format!("{verdict:8} {stage:8} {detail}"), &Value::Null);
         }

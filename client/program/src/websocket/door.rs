@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use nym_keyfiles::{Secret, create_private, read_text, warn_if_others_can_read};
+use nym_files::{Secret, create_private, read_text, warn_if_others_can_read};
 use subtle::ConstantTimeEq;
 use tokio_tungstenite::tungstenite::handshake::server::Request;
 use tokio_tungstenite::tungstenite::http::{StatusCode, header};
@@ -62,7 +62,7 @@ pub fn parameter<'r>(request: &'r Request, name: &str) -> Option<Cow<'r, str>> {
 }
 
 fn token(file: &Path) -> Result<Secret> {
-    let Some(text) = read_text(file, nym_input::Kind::Key)? else {
+    let Some(text) = read_text(file, nym_files::Kind::Key)? else {
         let token = Secret::new(base58(&rand::random()));
         create_private(file, token.expose().as_bytes())?;
         return Ok(token);

@@ -125,7 +125,7 @@ fn install(name: &str, folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     for (file, content) in files(&fixture) {
         let copy = folder.join(file.strip_prefix(&fixture).unwrap());
         fs::create_dir_all(copy.parent().unwrap()).unwrap();
-        nym_keyfiles::write_private(&copy, &content).unwrap();
+        nym_files::write_private(&copy, &content).unwrap();
     }
     files(folder)
 }

@@ -66,8 +66,8 @@ impl NetworkRequesterSelector {
     /// No country, or one that is neither an ISO 3166 code nor an English name.
     pub fn in_countries(countries: impl IntoIterator<Item = impl AsRef<str>>) -> Result<Self> {
         let code = |text: &str| {
-            let unknown = |error| Error::new_unsupported(format!("{}: {error}", nym_input::quote(text)));
-            nym_input::country(text).map(str::to_owned).map_err(unknown)
+            let unknown = |error| Error::new_unsupported(format!("{}: {error}", nym_files::quote(text)));
+            nym_files::country(text).map(str::to_owned).map_err(unknown)
         };
         let codes = countries.into_iter().map(|text| code(text.as_ref())).collect::<Result<Vec<_>>>()?;
         if codes.is_empty() {

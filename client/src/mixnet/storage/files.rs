@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use nym_credential_storage::ReadyStorage;
-use nym_keyfiles::{FileLock, failed};
+use nym_files::{FileLock, failed};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{CommonClientPaths, GatewaysDetails, MixnetClientStorage, OnDiskKeys, ReplyStorage, format};

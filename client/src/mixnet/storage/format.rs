@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nym_keyfiles::{FolderFormat, folder_of};
+use nym_files::{FolderFormat, folder_of};
 
 use crate::Result;
 

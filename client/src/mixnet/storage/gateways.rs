@@ -11,7 +11,7 @@ use nym_client_core::gateways::{
     ActiveGateway, BadGateway, GatewayDetails, GatewayListeners, GatewayPublishedData, GatewayRegistration,
     gateway_named,
 };
-use nym_keyfiles::{read, write_private};
+use nym_files::{read, write_private};
 use nym_packets::SessionKey;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use nym_keyfiles::{ED25519, KeyFileError, X25519, failed, read, write_private, write_public};
+use nym_files::{ED25519, KeyFileError, X25519, failed, read, write_private, write_public};
 use nym_packets::AckKey;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;

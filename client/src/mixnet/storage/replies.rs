@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::BoxFuture;
-use nym_keyfiles::{failed, read, write_private};
+use nym_files::{failed, read, write_private};
 use time::OffsetDateTime;
 
 use super::files::{Claim, in_its_folder};

@@ -10,8 +10,8 @@ use std::pin::pin;
 
 use clap::Parser;
 use nix::unistd::{Gid, Group, Uid, User, getgrouplist};
+use nym_files::failed;
 use nym_io::accept::Acceptor;
-use nym_keyfiles::failed;
 use nym_program::{Exit, sentence};
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::net::unix::UCred;

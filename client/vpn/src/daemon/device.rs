@@ -216,7 +216,7 @@ fn is_on_link(packet: &Packet<'_>) -> bool {
     // Public servers use some of these ports for other things.
     let is_discovery = || {
         let [from, to] = [packet.source.port(), port].map(|port| DISCOVERY_PORTS.contains(&port));
-        from && to || (from || to || is_opaque(packet)) && nym_input::is_private(address)
+        from && to || (from || to || is_opaque(packet)) && nym_files::is_private(address)
     };
     address.is_multicast()
         || address == std::net::Ipv4Addr::BROADCAST

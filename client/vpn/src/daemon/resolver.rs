@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
 
-use nym_keyfiles::{failed, read, wipe, write_private};
+use nym_files::{failed, read, wipe, write_private};
 use nym_program::Exit;
 
 use super::PEER;

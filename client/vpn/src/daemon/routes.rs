@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 use nix::errno::Errno;
-use nym_keyfiles::{failed, wipe, write_private};
+use nym_files::{failed, wipe, write_private};
 use nym_program::Exit;
 use rtnetlink::packet_route::AddressFamily;
 use rtnetlink::packet_route::route::{RouteMessage, RouteProtocol, RouteScope};

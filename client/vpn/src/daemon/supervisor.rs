@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures::future::OptionFuture;
-use nym_keyfiles::{wipe, write_private};
+use nym_files::{wipe, write_private};
 use nym_program::sentence;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{mpsc, oneshot, watch};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::client::http_client;
-use nym_keyfiles::{read, write_private};
+use nym_files::{read, write_private};
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
 use nym_topology::{EntryGateway, HopStake, Node, Pool, Ports, Service, StakeShare, StakedTopology, Stakes, Topology};

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 
 use clap::{Subcommand, ValueEnum};
 use nym_ecash::TicketType;
-use nym_keyfiles::Secret;
+use nym_files::Secret;
 use nym_network::DenomDetails;
 use nym_program::Exit;
 use serde_json::{Value, json};
@@ -249,7 +249,7 @@ fn read_words(given: Option<String>) -> io::Result<Zeroizing<String>> {
             words
         }
         None if io::stdin().is_terminal() => rpassword::prompt_password("mnemonic (not shown): ")?,
-        None => return nym_input::Kind::Mnemonic.text_from(io::stdin()),
+        None => return nym_files::Kind::Mnemonic.text_from(io::stdin()),
     };
     Ok(Zeroizing::new(words))
 }

@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use clap::Args;
-use nym_keyfiles::{failed, owner_only};
+use nym_files::{failed, owner_only};
 use nym_program::{Common, Exit};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};

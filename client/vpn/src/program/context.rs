@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use nym_keyfiles::Secret;
+use nym_files::Secret;
 use nym_network::{Network, NetworkChoice, NetworkError};
 use nym_program::{Exit, Format};
 use serde::{Deserialize, Serialize};
@@ -117,7 +117,7 @@ impl Output {
         match (self, reply) {
             (Self::Terminal(format), Reply::Result { text, json }) => format.print(text, &json),
             (Self::Terminal(Format::Text), Reply::Note(text)) => {
-                let _closed = writeln!(io::stderr(), "{}", nym_input::escape_lines(&text));
+                let _closed = writeln!(io::stderr(), "{}", nym_files::escape_lines(&text));
             }
             (Self::Terminal(_), _) => {}
             // A caller that does not read is dropped before the queue is full.

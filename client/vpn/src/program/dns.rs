@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::{Subcommand, ValueEnum};
-use nym_keyfiles::failed;
+use nym_files::failed;
 use serde_json::json;
 
 use super::Context;
@@ -86,7 +86,7 @@ impl Command {
 impl AdBlock {
     pub fn list(&self) -> Result<Option<String>> {
         let Self::Set { list: Some(file), .. } = self else { return Ok(None) };
-        Ok(Some(nym_input::Kind::Table.read_text(file).map_err(failed("read", file))?.to_string()))
+        Ok(Some(nym_files::Kind::Table.read_text(file).map_err(failed("read", file))?.to_string()))
     }
 
     pub async fn run(self, context: &Context) -> Result<()> {

@@ -189,7 +189,7 @@ async fn list(context: &Context, listing: Listing) -> Result<()> {
         text += &format!("\n{place} {identity:44} {performance:3} % {roles:11} {}", addresses[0]);
         let features =
             [bridge.as_ref().map(|_| "QUIC"), declared.is_residential().then_some("residential"), declared.region()];
-        text.extend(features.into_iter().flatten().map(|feature| format!(", {}", nym_input::escape(feature))));
+        text.extend(features.into_iter().flatten().map(|feature| format!(", {}", nym_files::escape(feature))));
         text.extend(listed.stake().map(|stake| format!(", {stake} NYM staked")));
         let ports = listed.ports().filter(|_| is_exit);
         let restriction = ports.and_then(Ports::restriction);
@@ -211,8 +211,8 @@ pub async fn read(context: &Context, with_features: bool) -> Result<Vec<Listed>>
     Directory::new(&context.home, &context.network()?.details)?.list(with_features).await
 }
 
-fn country(text: &str) -> Result<Wish, nym_input::CountryError> {
-    nym_input::country(text).map(|code| Wish::Country(code.to_owned()))
+fn country(text: &str) -> Result<Wish, nym_files::CountryError> {
+    nym_files::country(text).map(|code| Wish::Country(code.to_owned()))
 }
 
 fn identity(text: &str) -> Result<Wish, &'static str> {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use nym_keyfiles::write_private;
+use nym_files::write_private;
 use nym_network::{KnownNetwork, Network, NetworkChoice};
 use nym_program::Exit;
 use nyxd_client::redacted;

@@ -4,7 +4,7 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::{failed, write_private};
+use nym_files::{failed, write_private};
 use nym_program::{Exit, Format};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -5,8 +5,8 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::net::SocketAddr;
 use std::time::Duration;
 
+use nym_files::failed;
 use nym_io::accept::Acceptor;
-use nym_keyfiles::failed;
 use nym_program::{hangup, sentence, stop_signal};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, BufReader};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand, ValueEnum, value_parser};
 use nym_ecash::TicketType;
-use nym_keyfiles::{read_text, wipe};
+use nym_files::{read_text, wipe};
 use nym_program::quoted;
 use nyxd_client::fronting::Policy;
 use serde_json::json;
@@ -256,7 +256,7 @@ async fn export(context: &Context, directory: &Path, tickets: u8) -> Result<()> 
     let [(outer, entry), (inner, exit)] = crate::export(account, context.settings.clone(), &folder, tickets).await?;
     let [outer, inner] = [outer, inner].map(|file| (directory.join(file.file_name().unwrap_or_default()), file));
     for (path, written) in [&outer, &inner].into_iter().filter(|_| context.daemon.is_some()) {
-        let text = read_text(written, nym_input::Kind::Settings)?.unwrap_or_default().to_string();
+        let text = read_text(written, nym_files::Kind::Settings)?.unwrap_or_default().to_string();
         context.output.send(Reply::File { path: path.clone(), text });
         wipe(written)?;
     }

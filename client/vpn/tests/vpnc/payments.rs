@@ -199,7 +199,7 @@ async fn a_clock_that_jumps_ends_no_tunnel_and_costs_no_ticket() {
     let ((_gateways, mut person), port) = (world(vec![paid("CH", None), paid("JP", None)], None).await, server().await);
     give(&person, [50, 50]).await;
     let clock = person.home.path("clock");
-    let set = |offset: &str| nym_keyfiles::write_private(&clock, offset.as_bytes()).unwrap();
+    let set = |offset: &str| nym_files::write_private(&clock, offset.as_bytes()).unwrap();
     set("+0");
     person.variables.extend([
         ("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1".into()),

@@ -7,7 +7,7 @@ use std::pin::pin;
 
 use anyhow::{Context, bail, ensure};
 use nym_exits::VPN_DEVICE;
-use nym_keyfiles::{FileLock, Secret, folder_of};
+use nym_files::{FileLock, Secret, folder_of};
 use nym_network::Network;
 use nym_node::{Config, GatewayOptions, Node, NodeKeys, Tickets};
 use nym_program::{Format, end_of_stdin, notify_systemd, stop_signal};

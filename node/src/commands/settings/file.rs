@@ -6,10 +6,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use nym_input::Kind;
+use nym_files::settings::{self, SettingsError};
+use nym_files::{Kind, folder_of, read_text, write_private, write_public};
 use nym_io::relative_paths::RelativePaths;
-use nym_keyfiles::settings::{self, SettingsError};
-use nym_keyfiles::{folder_of, read_text, write_private, write_public};
 use nym_node::NodeFiles;
 use toml::{Table, Value};
 use toml_edit::{DocumentMut, Item, TableLike};

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use nym_exits::Policy;
-use nym_input::Reach;
+use nym_files::Reach;
 use nym_network::{ApiUrl, NymNetworkDetails, ValidatorDetails};
 use nym_topology::is_allowed;
 use url::{Host, Url, form_urlencoded};

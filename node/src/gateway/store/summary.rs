@@ -55,14 +55,14 @@ impl Summary {
     /// Without a flush: nobody reads it after a crash.
     fn write(&self, earnings: &Earnings) -> io::Result<()> {
         let new = self.file.with_extension("new");
-        let mut file = nym_keyfiles::owner_only().write(true).create(true).truncate(true).open(&new)?;
+        let mut file = nym_files::owner_only().write(true).create(true).truncate(true).open(&new)?;
         file.write_all(&serde_json::to_vec(earnings)?)?;
         std::fs::rename(new, &self.file)
     }
 }
 
 fn read(file: &Path) -> io::Result<Option<Earnings>> {
-    let json = nym_keyfiles::read(file).map_err(io::Error::other)?;
+    let json = nym_files::read(file).map_err(io::Error::other)?;
     let damaged = |_| io::Error::other(format!("its summary {} is damaged: restart the node", file.display()));
     json.map(|json| serde_json::from_slice(&json)).transpose().map_err(damaged)
 }

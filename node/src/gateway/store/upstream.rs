@@ -12,7 +12,7 @@ use std::fmt;
 use std::path::Path;
 
 use nym_ecash::{CredentialSpendingData, EcashDay, PayInfo};
-use nym_keyfiles::{DatabaseCopy, database_stamp, folder_of};
+use nym_files::{DatabaseCopy, database_stamp, folder_of};
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition, WriteTransaction};
 use sha2::{Digest, Sha256};
 

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
-use nym_keyfiles::owner_only;
+use nym_files::owner_only;
 
 /// Packets of a file: 1.1 GiB. Then it takes the place of the one before, so that two files remember as many as the filter.
 const MOST: u64 = 145_000_000;

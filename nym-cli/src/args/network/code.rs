@@ -4,7 +4,7 @@ use std::path::Path;
 
 use cosmwasm_std::{CosmosMsg, WasmMsg};
 use futures::TryStreamExt;
-use nym_founding::{CONTRACTS, Wasm, addresses_of};
+use nym_governance::founding::{CONTRACTS, Wasm, addresses_of};
 use nyxd_client::{Code, QuorumContracts};
 use serde::Serialize;
 use serde_json::json;
@@ -82,6 +82,6 @@ impl Comparison {
             (Some(checksum), None) => format!("{checksum}, for a contract that the network file does not name"),
         };
         let verdict = if self.matches { "same" } else { "DIFFERS" };
-        format!("{verdict:8} {:9} code {}: {detail}", nym_input::escape(&self.contract), self.code_id)
+        format!("{verdict:8} {:9} code {}: {detail}", nym_files::escape(&self.contract), self.code_id)
     }
 }

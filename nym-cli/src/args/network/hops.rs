@@ -6,10 +6,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use cosmwasm_std::coin;
-use nym_founding::{Finding, Verdict, addresses_of};
+use nym_files::shell_word;
 use nym_governance::TOKEN;
+use nym_governance::founding::{Finding, Verdict, addresses_of};
 use nym_history::{LOWEST_STAKE_DAYS, LowestStakes, date_of};
-use nym_input::shell_word;
 use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_network::{ListedGateway, Network, variable};
 use nym_topology::{
@@ -249,7 +249,7 @@ fn cells(hop: &HopReport) -> [String; 7] {
     };
     // A name is quoted, so that it cannot pass for a node without one.
     let operator = hop.operators.first().and_then(|group| {
-        let name = group.name.as_deref().map(nym_input::quote);
+        let name = group.name.as_deref().map(nym_files::quote);
         share(&name.or(group.node_id.map(|node_id| format!("node {node_id}")))?, group.stake)
     });
     [

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use nym_founding::Verdict;
+use nym_governance::founding::Verdict;
 use nym_governance::{Governance, Members};
 use nym_io::health;
 use nym_network::Network;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nym_keyfiles::write_public;
+use nym_files::write_public;
 use nym_network::Network;
 use serde_json::{Value, json};
 use url::Url;

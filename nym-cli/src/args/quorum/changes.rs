@@ -8,7 +8,7 @@ use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
 use cw_utils::Threshold;
 use futures::TryStreamExt;
 use nym_contracts_common::Percent;
-use nym_founding::{
+use nym_governance::founding::{
     Addresses, addresses_of, advice, duration, longest_epoch, migrate_message, objection_to_threshold, share,
 };
 use nym_governance::{ContractKind, Message, Scheduled};

@@ -89,6 +89,6 @@ fn proposers_words(description: &str) -> String {
     if description.is_empty() {
         String::new()
     } else {
-        format!("; the proposer says {}", nym_input::quote(description))
+        format!("; the proposer says {}", nym_files::quote(description))
     }
 }

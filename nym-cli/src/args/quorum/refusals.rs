@@ -1,7 +1,7 @@
 //! Causes and remedies for refusals that a contract gives in a word or two.
 
-use nym_founding::admin_of;
 use nym_governance::ContractKind;
+use nym_governance::founding::admin_of;
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, ClientError, QueryClient, SigningClient};
 

@@ -10,9 +10,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use cosmwasm_std::Uint128;
+use nym_files::{AmountError, Kind, failed, quote};
 use nym_history::date_of;
-use nym_input::{AmountError, Kind, quote};
-use nym_keyfiles::failed;
 
 use self::columns::{Columns, Moment};
 use self::currency::{Evidence, code, parse_currency};

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
+use nym_files::escape;
 use nym_history::{Movement, MovementKind, Statement, date_of};
-use nym_input::escape;
 
 use super::Unit;
 use super::days::{Span, day_of};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use nym_files::quote;
 use nym_history::{Movement, MovementKind, date_of};
-use nym_input::quote;
 use serde::Serialize;
 
 use super::Unit;

@@ -6,7 +6,7 @@ mod options;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use nym_keyfiles::{FileError, failed, write_private, write_public};
+use nym_files::{FileError, failed, write_private, write_public};
 use nym_program::Exit;
 use nyxlet::app::AppError;
 use nyxlet::chain::Chain;

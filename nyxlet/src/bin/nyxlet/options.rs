@@ -173,7 +173,7 @@ fn parse_wasm_limit(text: &str) -> Result<WasmLimit, String> {
 }
 
 fn parse_time(text: &str) -> Result<Nanos, String> {
-    let moment = nym_input::moment(text).map_err(|error| error.to_string())?;
+    let moment = nym_files::moment(text).map_err(|error| error.to_string())?;
     moment.unix_timestamp_nanos().try_into().map(Nanos).map_err(|_| "give a time before the year 2262".into())
 }
 

@@ -245,7 +245,7 @@ async fn handover(page: Page) -> Page {
     network.admit_signers().await.unwrap();
     let (shell, voters) = (Shell::open(&network), [0, 1].map(|index| network.accounts.signers[index].clone()));
     let described = nym_network::Network::read_env_file(&network.env_file()).unwrap();
-    let contracts = nym_founding::addresses_of(&described).unwrap();
+    let contracts = nym_governance::founding::addresses_of(&described).unwrap();
     let mut rehearsal = Rehearsal { network, shell, page, voters };
     let each_admin = |Rehearsal { network, page, shell, .. }: &mut Rehearsal, words: &str, except: &str| {
         for (name, address) in contracts.iter().filter(|(name, _)| *name != except) {

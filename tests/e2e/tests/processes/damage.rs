@@ -172,7 +172,7 @@ impl<'a> Table<'a> {
         let done = match fault {
             Fault::Delete => fs::remove_file(&path),
             Fault::Truncate => fs::remove_file(&path)
-                .and_then(|()| nym_keyfiles::owner_only().write(true).create(true).truncate(true).open(&path))
+                .and_then(|()| nym_files::owner_only().write(true).create(true).truncate(true).open(&path))
                 .and_then(|_| chown(&path, user, user)),
             Fault::Chown => chown(&path, Some(0), Some(0)),
         };

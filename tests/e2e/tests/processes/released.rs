@@ -11,7 +11,7 @@ use nym_api::keys::Generations;
 use nym_api::storage::Storage;
 use nym_api::{Config, QuorumKind, instance};
 use nym_ecash::{ImportableTicketBook, Stored as _};
-use nym_founding::{Founding, Join, Plan};
+use nym_governance::founding::{Founding, Join, Plan};
 use nym_network::TrustAnchor;
 use nym_sdk::mixnet::{GatewaysDetailsStore, KeyStore, MixnetClientStorage, StoragePaths};
 use nym_ticketbooks::Store;

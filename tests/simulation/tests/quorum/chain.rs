@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use nym_founding::{Addresses, CONTRACTS, Deployment, Parameters, Wasm};
+use nym_governance::founding::{Addresses, CONTRACTS, Deployment, Parameters, Wasm};
 use nym_network::{Network, NymContracts};
 use nyxd_client::{AccountKey, Gas, QueryClient, QuorumContracts, SigningClient, contract_address};
 use nyxlet::DirectRpc;

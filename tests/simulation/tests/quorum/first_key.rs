@@ -2,7 +2,7 @@
 
 use futures::future::join_all;
 use nym_ecash::DealtKeys;
-use nym_founding::SCALARS_OF_A_KEY;
+use nym_governance::founding::SCALARS_OF_A_KEY;
 use nyxd_client::dkg::contract::msg::ExecuteMsg;
 use nyxd_client::dkg::contract::types::{DealerRegistrationDetails, DealingChunkInfo, PartialContractDealing};
 use nyxd_client::{Execution, Ledger, QuorumContracts, SigningClient, Terms};

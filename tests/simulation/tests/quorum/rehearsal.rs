@@ -92,7 +92,8 @@ impl Rehearsal {
         let chain = Chain::start(&account, BLOCK_TIME, Duration::ZERO);
         let internet = Internet::new(1, chain.clone());
         set_simulator(Some(internet.link()));
-        let (admin, mut parameters) = (chain.contracts(&account, FIRST_RPC_PORT), nym_founding::Parameters::default());
+        let (admin, mut parameters) =
+            (chain.contracts(&account, FIRST_RPC_PORT), nym_governance::founding::Parameters::default());
         let [entry_gateways, exit_gateways, mixnodes] = [80, 100, 60].map(|places| places * nodes / 1000);
         let places = RewardedSetParams { entry_gateways, exit_gateways, mixnodes, standby: 0 };
         parameters.places = places;

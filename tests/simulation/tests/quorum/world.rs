@@ -67,7 +67,7 @@ impl World {
         let internet = Internet::new(schedule.seed, chain.clone());
         set_simulator(Some(internet.link()));
         let admin = chain.contracts(&account, FIRST_RPC_PORT);
-        let mut parameters = nym_founding::Parameters::default();
+        let mut parameters = nym_governance::founding::Parameters::default();
         (parameters.epoch, parameters.ceremony_phase) = (EPOCH, Duration::from_secs(180));
         chain.deploy(admin.ecash.ledger(), parameters).await;
         // Whether the contracts were compiled or found in the cache must not change what follows.

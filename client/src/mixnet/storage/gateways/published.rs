@@ -7,7 +7,7 @@ use nym_client_core::gateways::{
     GatewayDetails, GatewayRegistration, GatewayType, RawCustomGatewayDetails, RawGatewayPublishedData,
     RawRemoteGatewayDetails, gateway_named,
 };
-use nym_keyfiles::{FileError, failed};
+use nym_files::{FileError, failed};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
 use sqlx::{ConnectOptions, Connection, Row};
 use time::OffsetDateTime;

@@ -7,7 +7,7 @@ use std::os::unix::net::UnixStream;
 use std::process::{Command, Stdio};
 
 use nix::net::if_::if_nametoindex;
-use nym_keyfiles::{read, wipe, write_private};
+use nym_files::{read, wipe, write_private};
 use nym_program::Exit;
 
 use crate::daemon::{DEVICE, PEER};

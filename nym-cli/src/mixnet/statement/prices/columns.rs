@@ -1,6 +1,6 @@
 //! Finds the header of a price table, and its columns of dates and prices.
 
-use nym_input::quote;
+use nym_files::quote;
 
 use super::currency::{code, named_in, serves_as};
 use super::{Options, number_in, price_of};

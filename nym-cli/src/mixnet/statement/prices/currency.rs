@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nym_input::quote;
+use nym_files::quote;
 
 use crate::table::{Fault, words};
 

@@ -23,7 +23,7 @@ impl Founders {
     }
 
     fn contract(&self, name: &str) -> String {
-        nym_founding::addresses_of(&self.network()).unwrap()[name].to_string()
+        nym_governance::founding::addresses_of(&self.network()).unwrap()[name].to_string()
     }
 
     fn json(&self, line: &str) -> Value {

@@ -243,7 +243,7 @@ impl Month {
 
     /// Waits until no ticket is listed as unpaid by a threshold of the members. One that has missed a vote keeps listing its tickets.
     pub async fn all_seen_paid(&self) {
-        let seed = nym_keyfiles::ED25519.read_private(&self.identity_file()).unwrap();
+        let seed = nym_files::ED25519.read_private(&self.identity_file()).unwrap();
         let identity = SigningKey::from_bytes(&seed);
         let query = SignedMessage::sign(UnpaidQuery::new(identity.verifying_key().to_bytes(), 0), &identity);
         self.until("the signers see the payout", async || {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use cosmwasm_std::{Addr, BankMsg, Binary, CosmosMsg, WasmMsg};
 use nym_contract_scenarios::mixnet::{NodeIdentity, nym};
-use nym_founding::CONTRACTS;
+use nym_governance::founding::CONTRACTS;
 use rand::Rng;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;

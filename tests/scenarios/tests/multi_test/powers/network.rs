@@ -15,7 +15,7 @@ use cw_multi_test::{
 };
 use nym_contract_scenarios::mixnet::{NodeIdentity, nym, usual_costs};
 use nym_contract_scenarios::{HOUR, MultiTest};
-use nym_founding::{CONTRACTS, Draft, Founding, Home, Join, Plan, Roles, addresses_of};
+use nym_governance::founding::{CONTRACTS, Draft, Founding, Home, Join, Plan, Roles, addresses_of};
 use nyxd_client::AccountKey;
 use serde_json::{Value, json};
 
@@ -120,7 +120,7 @@ impl Network {
         let mut network = Self { app, contracts, members, history: Vec::new() };
         let deployer = Addr::unchecked(founding.deployer().unwrap());
         network.fund(&deployer, 250_000_000 * NYM);
-        for message in nym_founding::deployment(&founding).unwrap() {
+        for message in nym_governance::founding::deployment(&founding).unwrap() {
             network.send(&deployer, decode(&message)).unwrap();
             // The deployer votes as a member of the block before.
             network.app.update_block(|block| block.height += 1);

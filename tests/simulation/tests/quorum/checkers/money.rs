@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use cw3::Status;
-use nym_founding::Parameters;
+use nym_governance::founding::Parameters;
 use nyxd_client::Ledger as _;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::mixnet::Mixnet;

@@ -91,7 +91,7 @@ impl Machine {
     /// Copies a file of the repository into the server's folder.
     pub fn plant(&self, fixture: &str, place: &str) {
         let content = fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(fixture)).unwrap();
-        nym_keyfiles::write_private(&self.path("server").join(place), &content).unwrap();
+        nym_files::write_private(&self.path("server").join(place), &content).unwrap();
     }
 
     /// Makes the backup's disk read-only. Each part of the empty folder becomes a new disk in a read-only one, or else the folder itself
@@ -179,7 +179,7 @@ impl Machine {
         }
         for (name, content) in wanted.iter().filter(|(name, content)| found.get(*name) != Some(content)) {
             match content {
-                Some(content) => nym_keyfiles::write_private(&folder.join(name), content).unwrap(),
+                Some(content) => nym_files::write_private(&folder.join(name), content).unwrap(),
                 None => fs::create_dir_all(folder.join(name)).unwrap(),
             }
         }

@@ -21,10 +21,10 @@ use sha2::{Digest, Sha256};
 use url::Url;
 
 use super::{Checked, Checker, Report};
-use crate::contracts::{CONTRACTS, can_govern, deployed, stored, version};
-use crate::deployment::{Deployment, broken_links};
-use crate::parameters::{DENOM, TOKEN, shares_needed, votes_needed};
-use crate::values::weakness_of_votes;
+use crate::founding::contracts::{CONTRACTS, can_govern, deployed, stored, version};
+use crate::founding::deployment::{Deployment, broken_links};
+use crate::founding::parameters::{DENOM, TOKEN, shares_needed, votes_needed};
+use crate::founding::values::weakness_of_votes;
 
 const OPTIONAL: [&str; 3] = ["monitors", "names", "services"];
 const LEAST_SIGNER_BALANCE: u128 = 10 * TOKEN;
@@ -39,7 +39,7 @@ impl Checker<'_> {
         display_amount(base_units, DENOM, &self.network.details.chain_details)
     }
 
-    fn named(&self) -> impl Iterator<Item = (&'static crate::Contract, &AccountId)> {
+    fn named(&self) -> impl Iterator<Item = (&'static crate::founding::Contract, &AccountId)> {
         CONTRACTS.iter().filter_map(|contract| Some((contract, self.addresses.get(contract.name)?)))
     }
 
@@ -316,7 +316,7 @@ pub async fn longest_epoch(mixnet: &Mixnet) -> Result<Duration, ClientError> {
 }
 
 async fn ping(address: &str) -> Result<(), String> {
-    let base: Url = address.parse().map_err(|_| format!("{} has no valid URL", nym_input::quote(address)))?;
+    let base: Url = address.parse().map_err(|_| format!("{} has no valid URL", nym_files::quote(address)))?;
     let url = format!("{}/v1/api-status/health", base.as_str().trim_end_matches('/'));
     let answer =
         async { http_builder().timeout(Duration::from_secs(10)).build()?.get(url).send().await?.error_for_status() };

@@ -1,6 +1,6 @@
 //! Why founding cannot go on.
 
-use nym_keyfiles::FileError;
+use nym_files::FileError;
 use nyxd_client::ClientError;
 
 /// Why founding cannot go on.
@@ -28,6 +28,6 @@ pub enum FoundingError {
 pub(crate) type Result<T> = std::result::Result<T, FoundingError>;
 
 pub(crate) fn invalid(what: &'static str, name: impl ToString, reason: impl ToString) -> FoundingError {
-    let [name, reason] = [name.to_string(), reason.to_string()].map(|text| nym_input::shorten(&text, 400).into_owned());
+    let [name, reason] = [name.to_string(), reason.to_string()].map(|text| nym_files::shorten(&text, 400).into_owned());
     FoundingError::Invalid { what, name, reason }
 }

@@ -11,9 +11,9 @@ use nyxd_client::multisig::contract::state::RPC_ENDPOINTS;
 use nyxd_client::{ClientError, Config, Ledger, LightClient, ProofError, Proven, QueryClient, QuorumContracts};
 use url::Url;
 
-use crate::error::Result;
-use crate::genesis::Founding;
-use crate::values::Reach;
+use crate::founding::error::Result;
+use crate::founding::genesis::Founding;
+use crate::founding::values::Reach;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -37,12 +37,14 @@ pub use renewal::renewed;
 pub use takeover::Takeover;
 pub use values::{EPOCH_SECS, MAX_PLACES, duration, share, weakness_of_threshold};
 
-/// The transaction that deploys the contracts, whose code IDs follow the order of [`crate::CONTRACTS`] as in the genesis.
+/// The transaction that deploys the contracts, whose code IDs follow the order of [`crate::founding::CONTRACTS`] as in the genesis.
 ///
 /// # Errors
 /// None for a verified founding.
-pub fn deployment(founding: &crate::Founding) -> Result<Vec<nyxd_client::Any>, crate::FoundingError> {
-    let code_ids = crate::CONTRACTS.iter().map(|contract| contract.name).zip(1..).collect();
+pub fn deployment(
+    founding: &crate::founding::Founding,
+) -> Result<Vec<nyxd_client::Any>, crate::founding::FoundingError> {
+    let code_ids = crate::founding::CONTRACTS.iter().map(|contract| contract.name).zip(1..).collect();
     Ok(founding.deployment()?.at_once(&founding.deployer()?, &code_ids)?)
 }
 
@@ -56,7 +58,7 @@ pub async fn admin_of(
     address: &nyxd_client::AccountId,
 ) -> Result<Option<String>, nyxd_client::ClientError> {
     let Some(key) = kind.contract().admin_key else { return Ok(None) };
-    Ok(crate::contracts::stored(chain, address, key).await?.as_str().map(str::to_owned))
+    Ok(crate::founding::contracts::stored(chain, address, key).await?.as_str().map(str::to_owned))
 }
 
 /// What `nym-cli network` tells founders besides its results.
@@ -65,8 +67,8 @@ pub mod advice {
 
     use url::Url;
 
-    use crate::values::Reach;
-    use crate::{Founding, Home, Join, Plan};
+    use crate::founding::values::Reach;
+    use crate::founding::{Founding, Home, Join, Plan};
 
     /// Doubtful values of a plan.
     pub fn on_plan(plan: &Plan) -> Vec<String> {
@@ -81,7 +83,7 @@ pub mod advice {
     /// Why this is no endpoint for the public, and whether that is certain.
     pub fn on_endpoint(url: &Url) -> Option<(&'static str, bool)> {
         match Reach::of_url(url) {
-            _ if !crate::join::is_public(url) => {
+            _ if !crate::founding::join::is_public(url) => {
                 Some(("it must be http or https, without user, query or fragment", true))
             }
             Reach::Nobody => Some(("nobody can reach it", true)),

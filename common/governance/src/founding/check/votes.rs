@@ -58,7 +58,7 @@ fn judge(version: &str, params: &gov::Params, delay_secs: u64, powers: &[u64]) -
         format!(
             "on nyxd {} a No or an abstention helps a proposal, so half of the stake or less can replace the contracts: pass the \
              upgrade v{TWO_THIRDS_SINCE} (docs/upgrade.md), and until then do not vote on what you oppose",
-            nym_input::quote(version)
+            nym_files::quote(version)
         ),
     );
     report.fail_if(

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 
 use cosmwasm_std::Binary;
 use ed25519_dalek::SigningKey;
-use nym_input::Kind;
-use nym_keyfiles::{create_private, failed, read_text, write_public};
+use nym_files::{Kind, create_private, failed, read_text, write_public};
 use rand::RngCore;
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
@@ -15,9 +14,9 @@ use sha2::{Digest, Sha256};
 use toml_edit::{Array, DocumentMut, Item, Table, value};
 use zeroize::Zeroizing;
 
-use crate::error::{Result, invalid};
-use crate::genesis::Founding;
-use crate::validator::Validator;
+use crate::founding::error::{Result, invalid};
+use crate::founding::genesis::Founding;
+use crate::founding::validator::Validator;
 
 const CONSENSUS_KEY: &str = "config/priv_validator_key.json";
 const NODE_KEY: &str = "config/node_key.json";
@@ -75,10 +74,10 @@ impl Home {
         let peers: Vec<_> = peers.filter(|peer| !peer.starts_with(&own_id)).collect();
 
         let mut config =
-            self.settings("config/config.toml", include_str!("../../../deploy/config/nyxd-config.toml"))?;
+            self.settings("config/config.toml", include_str!("../../../../deploy/config/nyxd-config.toml"))?;
         config["p2p"]["persistent_peers"] = value(peers.join(","));
         config["consensus"]["timeout_commit"] = value(String::from(founding.plan.chain.block_time));
-        let mut app = self.settings("config/app.toml", include_str!("../../../deploy/config/nyxd-app.toml"))?;
+        let mut app = self.settings("config/app.toml", include_str!("../../../../deploy/config/nyxd-app.toml"))?;
         if let Some(name) = self.validator(founding)? {
             config["moniker"] = value(name);
         } else {
@@ -150,10 +149,10 @@ impl Home {
         &self,
         name: &str,
         content: &[u8],
-        write: fn(&Path, &[u8]) -> std::result::Result<(), nym_keyfiles::FileError>,
+        write: fn(&Path, &[u8]) -> std::result::Result<(), nym_files::FileError>,
     ) -> Result<()> {
         let path = self.0.join(name);
-        let folder = nym_keyfiles::folder_of(&path);
+        let folder = nym_files::folder_of(&path);
         fs::create_dir_all(folder).map_err(failed("create", folder))?;
         write(&path, content)?;
         let home = fs::metadata(&self.0).map_err(failed("read", &self.0))?;
@@ -190,7 +189,7 @@ mod tests {
     fn the_recommended_settings_leave_the_operators_own() {
         let own = "priv_validator_laddr = 'tcp://10.0.0.1:26659'\n[rpc]\nmax_body_bytes = 1\n[p2p]\nseeds = 'a@b:1'\n";
         let mut present: DocumentMut = own.parse().unwrap();
-        let recommended: DocumentMut = include_str!("../../../deploy/config/nyxd-config.toml").parse().unwrap();
+        let recommended: DocumentMut = include_str!("../../../../deploy/config/nyxd-config.toml").parse().unwrap();
         merge(&mut present, &recommended);
         assert_eq!(present["priv_validator_laddr"].as_str(), Some("tcp://10.0.0.1:26659"));
         assert_eq!(present["p2p"]["seeds"].as_str(), Some("a@b:1"));

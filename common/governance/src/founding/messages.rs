@@ -32,7 +32,7 @@ pub enum ContractKind {
 }
 
 impl ContractKind {
-    /// In the order of [`crate::CONTRACTS`].
+    /// In the order of [`crate::founding::CONTRACTS`].
     pub const ALL: [Self; 9] = [
         Self::Mixnet,
         Self::Vesting,
@@ -45,14 +45,14 @@ impl ContractKind {
         Self::Dkg,
     ];
 
-    /// Its name in commands, plans and [`crate::Addresses`].
+    /// Its name in commands, plans and [`crate::founding::Addresses`].
     pub fn name(self) -> &'static str {
         self.contract().name
     }
 
-    /// Its entry in [`crate::CONTRACTS`].
-    pub fn contract(self) -> &'static crate::Contract {
-        &crate::CONTRACTS[self as usize]
+    /// Its entry in [`crate::founding::CONTRACTS`].
+    pub fn contract(self) -> &'static crate::founding::Contract {
+        &crate::founding::CONTRACTS[self as usize]
     }
 
     /// The contract of this name.
@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn each_kind_has_its_own_name_and_messages() {
-        for (kind, contract) in ContractKind::ALL.into_iter().zip(&crate::CONTRACTS) {
+        for (kind, contract) in ContractKind::ALL.into_iter().zip(&crate::founding::CONTRACTS) {
             assert_eq!(format!("{kind:?}").to_lowercase(), contract.name);
             assert_eq!(Message::accept_admin(kind).is_some(), contract.admin_key.is_some());
             let Some(offer) = Message::offer_admin(kind, None) else { continue };

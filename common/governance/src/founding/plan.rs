@@ -15,10 +15,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 use sha2::{Digest, Sha256};
 use url::Url;
 
-use crate::contracts::{CONTRACTS, Wasm};
-use crate::error::{FoundingError, Result, invalid};
-use crate::parameters::{LEAST_NODES, PREFIX, Parameters, TOKEN, objection_to_threshold, places, whole};
-use crate::values::{self, EPOCH_SECS, MAX_PLACES, Reach, weakness_of_threshold};
+use crate::founding::contracts::{CONTRACTS, Wasm};
+use crate::founding::error::{FoundingError, Result, invalid};
+use crate::founding::parameters::{LEAST_NODES, PREFIX, Parameters, TOKEN, objection_to_threshold, places, whole};
+use crate::founding::values::{self, EPOCH_SECS, MAX_PLACES, Reach, weakness_of_threshold};
 
 /// Of plans, join files and the genesis that follows from them. Whatever changes a byte of that genesis needs a new one.
 pub(crate) const FORMAT: u32 = 2;
@@ -158,7 +158,7 @@ fn genesis_time<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Resu
     if humantime::parse_rfc3339(&text).is_ok() {
         return Ok(text);
     }
-    let seconds = nym_input::unix_seconds(&text).map_err(|error| D::Error::custom(format!("genesis_time: {error}")))?;
+    let seconds = nym_files::unix_seconds(&text).map_err(|error| D::Error::custom(format!("genesis_time: {error}")))?;
     let mut converted = String::new();
     let time = humantime::format_rfc3339_seconds(SystemTime::UNIX_EPOCH + Duration::from_secs(seconds));
     write!(converted, "{time}").map_err(|_| D::Error::custom("genesis_time is after the year 9999"))?;
@@ -235,11 +235,11 @@ impl Plan {
             format: u32,
         }
         let syntax = |error| match error {
-            nym_keyfiles::settings::SettingsError::File(error) => FoundingError::File(error),
-            nym_keyfiles::settings::SettingsError::Syntax { reason, .. } => invalid("the plan", path.display(), reason),
+            nym_files::settings::SettingsError::File(error) => FoundingError::File(error),
+            nym_files::settings::SettingsError::Syntax { reason, .. } => invalid("the plan", path.display(), reason),
         };
-        require_format(nym_keyfiles::settings::read::<Versioned>(path).map_err(syntax)?.format)?;
-        let plan: Self = nym_keyfiles::settings::read(path).map_err(syntax)?;
+        require_format(nym_files::settings::read::<Versioned>(path).map_err(syntax)?.format)?;
+        let plan: Self = nym_files::settings::read(path).map_err(syntax)?;
         plan.validate()?;
         plan.refuse_mistakes()?;
         Ok(plan)

@@ -8,9 +8,9 @@ use nym_network::Network;
 use nyxd_client::{ClientError, QueryClient};
 use serde::Serialize;
 
-use crate::contracts::{Addresses, addresses_of};
-use crate::error::Result;
-use crate::genesis::Founding;
+use crate::founding::contracts::{Addresses, addresses_of};
+use crate::founding::error::Result;
+use crate::founding::genesis::Founding;
 
 /// How a check came out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

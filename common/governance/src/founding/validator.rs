@@ -11,8 +11,8 @@ use nyxd_client::{AccountId, Any, PublicKey};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::parameters::STAKE_DENOM;
-use crate::plan::{Plan, base_units};
+use crate::founding::parameters::STAKE_DENOM;
+use crate::founding::plan::{Plan, base_units};
 
 const CREATE_VALIDATOR: &str = "/cosmos.staking.v1beta1.MsgCreateValidator";
 const CONSENSUS_KEY: &str = "/cosmos.crypto.ed25519.PubKey";

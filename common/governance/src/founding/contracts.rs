@@ -5,8 +5,7 @@ use std::path::Path;
 
 use cw2::ContractVersion;
 use nym_contracts_common::compare_contract_versions;
-use nym_input::Kind;
-use nym_keyfiles::failed;
+use nym_files::{Kind, failed};
 use nym_network::{Network, NymContracts};
 use nyxd_client::leases::{names, services};
 use nyxd_client::{
@@ -16,7 +15,7 @@ use nyxd_client::{
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use crate::error::{Result, invalid};
+use crate::founding::error::{Result, invalid};
 
 /// The first version of the multisig through which members can administer and migrate every contract.
 pub const GOVERNING_MULTISIG: &str = "2.0.0+nym.0.2.0";

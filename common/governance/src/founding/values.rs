@@ -4,9 +4,9 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use cosmwasm_std::Decimal;
-pub(crate) use nym_input::Reach;
+pub(crate) use nym_files::Reach;
 
-use crate::parameters::{shares_needed, votes_needed};
+use crate::founding::parameters::{shares_needed, votes_needed};
 
 /// Seconds of an epoch. It needs twenty blocks, and a block takes a second at least.
 pub const EPOCH_SECS: RangeInclusive<u64> = 20..=86_400;

@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind};
 
-use nym_input::{Kind, escape, escape_json, escape_lines, line_at, quote, shell_word, shorten};
+use nym_files::{Kind, escape, escape_json, escape_lines, line_at, quote, shell_word, shorten};
 use proptest::prelude::*;
 
 #[test]

@@ -16,9 +16,9 @@ use nyxd_client::vesting::contract::msg as vesting;
 use nyxd_client::{AccountId, Any, ClientError, Instantiation, QueryClient, execute_contract, leases};
 use serde_json::{Value, json};
 
-use crate::contracts::{Addresses, deployed, stored};
-use crate::messages::{ContractKind, Message, sparse_json};
-use crate::parameters::{DENOM, Parameters, SCALARS_OF_A_KEY, TOKEN};
+use crate::founding::contracts::{Addresses, deployed, stored};
+use crate::founding::messages::{ContractKind, Message, sparse_json};
+use crate::founding::parameters::{DENOM, Parameters, SCALARS_OF_A_KEY, TOKEN};
 
 type Result<T> = std::result::Result<T, ClientError>;
 

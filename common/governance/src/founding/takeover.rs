@@ -3,10 +3,10 @@
 use nyxd_client::group::contract::msg as group;
 use nyxd_client::{AccountId, Any, ClientError, execute_contract, update_admin};
 
-use crate::contracts::Addresses;
-use crate::deployment::{Deployment, Quorum};
-use crate::messages::{ContractKind, Message};
-use crate::parameters::Parameters;
+use crate::founding::contracts::Addresses;
+use crate::founding::deployment::{Deployment, Quorum};
+use crate::founding::messages::{ContractKind, Message};
+use crate::founding::parameters::Parameters;
 
 /// That of a new plan.
 const VOTING_PERIOD_SECS: u64 = 7 * 86_400;

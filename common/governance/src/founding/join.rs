@@ -3,19 +3,18 @@
 use std::path::Path;
 
 use cosmwasm_std::Binary;
-use nym_input::Kind;
-use nym_keyfiles::failed;
+use nym_files::{Kind, failed};
 use nyxd_client::{AccountId, AccountKey, PublicKey, verify_signature};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use url::Url;
 
-use crate::error::{FoundingError, Result, invalid};
-use crate::home::Home;
-use crate::parameters::PREFIX;
-use crate::plan::{NAME_RULE, Plan, canonical, is_name};
-use crate::validator::{Gentx, Validator};
-use crate::values::Reach;
+use crate::founding::error::{FoundingError, Result, invalid};
+use crate::founding::home::Home;
+use crate::founding::parameters::PREFIX;
+use crate::founding::plan::{NAME_RULE, Plan, canonical, is_name};
+use crate::founding::validator::{Gentx, Validator};
+use crate::founding::values::Reach;
 
 const P2P_PORT: u16 = 26656;
 
@@ -112,7 +111,7 @@ impl Join {
         Ok(join)
     }
 
-    /// Reads a join file. [`Founding::new`](crate::Founding::new) verifies it.
+    /// Reads a join file. [`Founding::new`](crate::founding::Founding::new) verifies it.
     ///
     /// # Errors
     /// When the file is unreadable or holds something else.

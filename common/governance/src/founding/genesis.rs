@@ -10,12 +10,12 @@ use nyxd_client::{AccountId, Any, Code, MAX_TRANSACTION_GAS, QueryClient, contra
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::contracts::{Addresses, CONTRACTS, Wasm, deployed, description_of};
-use crate::deployment::{Deployment, Quorum};
-use crate::error::{Result, invalid};
-use crate::join::{Join, Operator};
-use crate::parameters::{DENOM, STAKE_DENOM};
-use crate::plan::{DEPLOYER_FEES, Plan, base_units, canonical, field};
+use crate::founding::contracts::{Addresses, CONTRACTS, Wasm, deployed, description_of};
+use crate::founding::deployment::{Deployment, Quorum};
+use crate::founding::error::{Result, invalid};
+use crate::founding::join::{Join, Operator};
+use crate::founding::parameters::{DENOM, STAKE_DENOM};
+use crate::founding::plan::{DEPLOYER_FEES, Plan, base_units, canonical, field};
 
 /// Seconds for which a validator can be down before it is jailed.
 const TOLERATED_DOWNTIME: u64 = 12 * 3600;
@@ -382,7 +382,7 @@ mod tests {
     use sha2::{Digest, Sha256};
 
     use super::*;
-    use crate::{Draft, Home, Roles};
+    use crate::founding::{Draft, Home, Roles};
 
     /// The genesis and the deployment of a small network, whose plan is edited.
     fn founded(edit: fn(String) -> String) -> [Vec<u8>; 2] {
@@ -394,7 +394,7 @@ mod tests {
         }
         for (name, byte) in [("config/node_key.json", 1), ("config/priv_validator_key.json", 2)] {
             let file = json!({"priv_key": {"value": Binary::from([byte; 64])}});
-            nym_keyfiles::write_private(&path(name), file.to_string().as_bytes()).unwrap();
+            nym_files::write_private(&path(name), file.to_string().as_bytes()).unwrap();
         }
         let mut draft = Draft::new("test", key(0).address().clone());
         (draft.validators, draft.signers, draft.nodes) = (1, 1, 5);

@@ -1,7 +1,7 @@
 //! Amounts, dates, countries, hosts and mnemonics.
 
-use nym_input::Notation::{DecimalComma, DecimalPoint, Plain, Spreadsheet};
-use nym_input::{
+use nym_files::Notation::{DecimalComma, DecimalPoint, Plain, Spreadsheet};
+use nym_files::{
     AmountError, DateError, MnemonicError, base_units, check_host, country, mnemonic, split_amount, unix_seconds,
 };
 use proptest::prelude::*;
@@ -104,13 +104,13 @@ fn hosts_stand_alone() {
     assert_eq!(["::1", "203.0.113.7", "1.node-a.example"].map(check_host), [Ok(()), Ok(()), Ok(())]);
     assert_eq!(check_host("https://node.example/").unwrap_err().to_string(), "give node.example alone");
     for text in ["127.0.0.256", "1.2.3", "my node; echo hi", "a..b", "--help"] {
-        assert_eq!(check_host(text), Err(nym_input::HostError::Malformed), "{text}");
+        assert_eq!(check_host(text), Err(nym_files::HostError::Malformed), "{text}");
     }
 }
 
 #[test]
 fn urls_are_judged_by_their_host_and_port() {
-    use nym_input::Reach::{self, Everybody, Local, Nobody};
+    use nym_files::Reach::{self, Everybody, Local, Nobody};
     for (url, reach) in [
         ("https://user:1@a.example/rpc/?next=a,http://b", Everybody),
         ("http://[2001:db8::]/", Everybody),
