@@ -1,32 +1,28 @@
-// Runs cargo-semver-checks on the rustdoc JSON that scripts/compat has written: `api.mjs FOLDER RUST_VERSION`.
+// Runs cargo-semver-checks on the rustdoc JSON that scripts/compat has written: `api.mjs RELEASE_FOLDER TREE_FOLDER`.
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { releases, report } from "./releases.mjs";
+import { report } from "./recording.mjs";
 
-const [folder, rust] = process.argv.slice(2);
+const [released, tree] = process.argv.slice(2);
 
 /**
- * A file with the part of a release's crate that was promised, if any was. Our own crates enable the feature `internals`, so its items
- * are in the JSON. Without a parent they cannot be imported, and the checker passes over them.
+ * A file with the documented part of the release's crate. The checker passes over `#[doc(hidden)]` items by itself. The items of the
+ * release's feature `internals` are in the JSON too: without a parent they cannot be imported, so it passes over them as well.
  */
 function promised(file) {
   const crate = JSON.parse(readFileSync(file, "utf8"));
-  if (crate.index[crate.root].docs?.includes("This crate is for this project's crates alone")) return null;
   const isInternal = (id) => crate.index[id]?.attrs.some((attribute) => /^#\[attr = CfgTrace\(\[NameValue \{ name: "feature", value: Some\("internals"\)/.test(attribute.other));
   for (const { inner } of Object.values(crate.index)) {
     const parent = inner.module ?? inner.impl;
     if (parent) parent.items = parent.items.filter((id) => !isInternal(id));
   }
-  const pruned = join(folder, "promised.json");
+  const pruned = join(released, "..", "promised.json");
   writeFileSync(pruned, JSON.stringify(crate));
   return pruned;
 }
 
-function breaks(released, current) {
-  const baseline = promised(released);
-  if (!baseline) return [];
-  if (!existsSync(current)) return ["gone"];
+function breaks(baseline, current) {
   const words = ["semver-checks", "--color=never", "--release-type=minor", "--baseline-rustdoc", baseline, "--current-rustdoc", current];
   const { status, stdout, stderr, error } = spawnSync("cargo-semver-checks", words, { encoding: "utf8", maxBuffer: 1 << 26 });
   if (error) throw error;
@@ -39,9 +35,6 @@ function breaks(released, current) {
   return found.filter((line) => !/^\w+_now_doc_hidden:/.test(line));
 }
 
-for (const release of releases) {
-  const baselines = join(folder, `${release}-${rust}`);
-  const files = readdirSync(baselines);
-  const found = files.flatMap((file) => breaks(join(baselines, file), join(folder, "tree", file)).map((line) => `${basename(file, ".json")} ${line}`));
-  report(release, "api", found, files.length);
-}
+const files = readdirSync(released);
+const found = files.flatMap((file) => breaks(promised(join(released, file)), join(tree, file)).map((line) => `${basename(file, ".json")} ${line}`));
+report("api", found, files.length);

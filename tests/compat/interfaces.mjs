@@ -1,11 +1,11 @@
-// Compares the programs and schemas below the working directory with the releases (`check`), or records them (`record NAME`).
+// Compares the programs and schemas below the working directory with the last release (`check`), or records them (`record COMMIT`).
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { defaultFacts, flagBreaks, help, pageFacts, pages } from "./flags.mjs";
 import { withLocalnet } from "./localnet.mjs";
 import { outputBreaks, outputFacts } from "./output.mjs";
-import { record, recorded, releases, report } from "./releases.mjs";
+import { record, recorded, report } from "./recording.mjs";
 import { changedFacts, resultFacts } from "./results.mjs";
 import { contractFacts, routeFacts, schemaBreaks } from "./schemas.mjs";
 import { versionBreaks, versionFacts } from "./versions.mjs";
@@ -36,17 +36,12 @@ const parts = {
   results: [() => results, changedFacts],
 };
 
-const [action, newRelease] = process.argv.slice(2);
-for (const [name, [facts, breaks]] of Object.entries(parts)) {
-  const current = facts();
-  if (action === "record") {
-    record(newRelease, name, current);
-    continue;
-  }
-  for (const release of releases) {
-    // The first release lacks the programs that results.sh runs.
-    if (release === "ccd6d9b" && name === "results") continue;
-    const released = recorded(release, name);
-    report(release, name, breaks(released, current), released.length);
+const [action, commit] = process.argv.slice(2);
+if (action === "record") {
+  record(commit, Object.entries(parts).map(([name, [facts]]) => [name, facts()]));
+} else {
+  for (const [name, [facts, breaks]] of Object.entries(parts)) {
+    const released = recorded(name);
+    report(name, breaks(released, facts()), released.length);
   }
 }

@@ -1,4 +1,4 @@
-// A localnet for the commands whose output is compared with the releases'.
+// A localnet for the commands whose output is compared with the last release's.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";

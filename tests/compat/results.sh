@@ -1,5 +1,5 @@
-# Command lines of the releases whose results are compared with theirs, on a localnet. Each `case_` function prints only what is
-# the same in every run. Recordings quote their names: add functions, and change none.
+# Command lines whose results are compared with the last release's, on a localnet. Each `case_` function prints only what is
+# the same in every run. The recording quotes their names: add functions, and change none.
 # shellcheck shell=bash
 
 cli() { nym-cli -c ../env "$@"; }
