@@ -20,7 +20,7 @@ const STAGES = [
   ["clippy", /\.rs$|(Cargo|clippy)\.toml$/],
   ["interfaces", /^(tests\/compat|schema)\/|^scripts\/compat$/],
   ["book", /\.md$|^(docs|schema|deploy\/(book|config|prometheus))\/|^scripts\/book$/],
-  ["witnesses", /^(client\/typescript|explorer|schema)\/|^scripts\/(mixnet-client|wg-quick|typescript|explorer)$/],
+  ["witnesses", /^(client\/typescript|explorer|schema)\/|^scripts\/(mixnet-client|wg-quick|typescript|explorer|browser)$/],
   ["vpn-daemon", /^client\/vpn\/|^scripts\/vpn-daemon$/],
   ["deployment", /^(deploy|tests\/nginx)\/|^scripts\/package$/],
 ];

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 
+import { putReleased, releasedClients } from "./released.mjs";
 import { network, newPage, site, watchSockets } from "./support.mjs";
 import { pageFromWebpack } from "./webpack.mjs";
 
@@ -113,6 +114,16 @@ export function messages() {
     await changeStored(page, { secret: "rubbish" });
     assert.notEqual(await roundTrip(), address);
   });
+
+  for (const client of releasedClients) {
+    test(`the released client ${client.clientId} keeps its address`, async (t) => {
+      const [page, roundTrip] = await pageWithClient(t);
+      await page.evaluate(putReleased, client);
+      const address = await roundTrip({ clientId: client.clientId, storagePassphrase: client.storagePassphrase });
+      // Its gateway is of another network.
+      assert.equal(address.split("@")[0], client.address.split("@")[0]);
+    });
+  }
 
   test("a database newer than the released format is refused unchanged", async (t) => {
     const [page, roundTrip] = await pageWithClient(t);

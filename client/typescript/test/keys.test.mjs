@@ -1,0 +1,32 @@
+// The worker's store opens what the releases stored, in Node. messages.mjs checks these clients' addresses in a browser.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { build } from "esbuild";
+import "fake-indexeddb/auto";
+import { IDBFactory } from "fake-indexeddb";
+
+import { putReleased, releasedClients } from "./released.mjs";
+
+const { outputFiles } = await build({
+  entryPoints: [`${import.meta.dirname}/../src/worker/storage.ts`],
+  bundle: true,
+  format: "esm",
+  write: false,
+});
+const { openStore } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
+
+// No other tab holds a client's name.
+Object.defineProperty(globalThis, "navigator", { value: { locks: { request: async (_name, _options, hold) => hold() } } });
+
+for (const client of releasedClients) {
+  test(`the released client ${client.clientId} keeps its keys and its registration`, async () => {
+    globalThis.indexedDB = new IDBFactory();
+    await putReleased(client);
+    const open = () => openStore(client.clientId, client.storagePassphrase, new AbortController().signal);
+    const store = await open();
+    assert.deepEqual(store.account, client.account);
+    await store.save();
+    assert.deepEqual((await open()).account, client.account);
+  });
+}
