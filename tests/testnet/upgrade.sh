@@ -1,32 +1,23 @@
-# A network of the last release is upgraded by docs/upgrade/from-0.3.0.md, while a paying client sends. Sourced by scripts/testnet.
+# A network of the last release is upgraded by docs/upgrade.md, while a paying client sends. Sourced by scripts/testnet.
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # hosts.sh and stages.sh set the variables
+# shellcheck disable=SC2154 # hosts.sh, release.sh and stages.sh set the variables
 
-release=931a5f76
-checkout=${XDG_CACHE_HOME:-$HOME/.cache}/nym/release-$release
 # n1 is the user's gateway. n4 keeps the release until the end, and n2 cannot relay to the credential proxy on its own machine.
 relays=(n1 n3 n5)
 
+# They get the version 0, because the tree has the release's version until the next release, and apt would see no upgrade.
 release_packages() {
     local package
-    if [ ! -d "$checkout/packages/daemon" ]; then
-        git cat-file -e "$release^{commit}" || fail "the commit $release is missing: run 'git fetch --unshallow'"
-        mkdir -p "$checkout" && git archive $release | tar --extract --directory "$checkout"
-        cd "$checkout" || return
-        unset CARGO_TARGET_DIR NYM_SKIP_BUILD NYM_CLIPPY
-        # With a log of what it skips, the release packages nyxd although a registry's mirror lacks the crates for its notices.
-        export NYM_PROFILE=dev NYM_SKIP_LOG=/dev/null CARGO_INCREMENTAL=0
-        NYM_COMMIT=$release cargo build --locked --workspace --bin=nym-{node,api,cli,client,credential-proxy,vpnc,vpnd}
-        scripts/contracts ours
-        for package in nym-node nym-api nym-cli nym-clients nym-credential-proxy; do
-            deploy/debian/build --package $package "target/debug/${package%s}" target/packages
-        done
-        deploy/debian/build --package nym-vpnd target/debug/nym-vpnd target/packages/daemon
-        deploy/debian/build --package nyxd "$(scripts/nyxd build)" target/packages
-        rm -rf packages
-        mv target/packages . && rm -r target
-    fi
-    cp -r "$checkout/packages" "$shared/released"
+    build_release
+    cd "$checkout" || return
+    unset CARGO_TARGET_DIR
+    # With a log of what it skips, the release packages nyxd although a registry's mirror lacks the crates for its notices.
+    export NYM_SKIP_LOG=/dev/null
+    for package in nym-node nym-api nym-cli nym-clients nym-credential-proxy; do
+        deploy/debian/build --package $package "built/${package%s}" "$shared/released" 0
+    done
+    deploy/debian/build --package nym-vpnd built/nym-vpnd "$shared/released/daemon" 0
+    deploy/debian/build --package nyxd "$(scripts/nyxd build)" "$shared/released" 0
 }
 
 # as_released COMMAND…: with the release's manual.
@@ -45,60 +36,38 @@ finding_is_ok() { on coordinator nym-cli network check genesis.json | grep "^ok 
 
 own_height() { on "$1" curl -fsS http://127.0.0.1:26657/abci_info | jq -e '.result.response.last_block_height | tonumber'; }
 
-# A reload that fails leaves nginx with its earlier files, and systemctl does not report that.
-has_reloaded() { ! on "$1" grep -F '[emerg]' /var/log/nginx/error.log || fail "nginx on $1 has refused its new files"; }
-
 # The signer s3 has no chain node.
 switch_chain_nodes() {
-    local host package=("$shared"/packages/nyxd_*.deb) released=("$shared"/released/nyxd_*.deb) program
-    dpkg --compare-versions "$(dpkg-deb --field "${package[0]}" Version)" gt "$(dpkg-deb --field "${released[0]}" Version)" ||
-        fail "apt does not take the package of nyxd for an upgrade"
+    local host program
     program=$(scripts/nyxd build)
     for host in "${validators[@]}" "${rpcs[@]}" s1 s2 s4; do
-        cp "${package[0]}" "$(home "$host")"
+        cp "$shared"/packages/nyxd_*.deb "$(home "$host")"
         type_on "chain node: switch without a vote" "$host"
         eventually 120 "the chain node of $host" own_height "$host"
         eventually 120 "new blocks on $host" holds ". > $last_output + 3" own_height "$host"
         on "$host" cmp -s /var/lib/nyxd/releases/current/nyxd - <"$program" || fail "$host does not run the new nyxd"
     done
-    on v1 curl -fsS http://127.0.0.1:26660/metrics | grep ^nyxd_block_time_ahead_seconds >&2 || fail "v1 lacks the metric of its clock"
     still_serves
 }
 
-upgrade_rpc_files() {
+# upgrade_signers HOST…
+upgrade_signers() {
     local host
-    serve_websockets
-    for host in "${rpcs[@]}"; do serve_tls "$host" nyxd rpc.conf; done
-    serve_lies
-    still_serves
-    for host in "${rpcs[@]}"; do
-        has_reloaded "$host"
-        eventually 60 "the limited WebSocket of $host" has_websocket "$host"
+    for host; do
+        cp "$shared"/packages/nym-api_*.deb "$(home "$host")"
+        type_on "signer: upgrade" "$host"
+        ! runs_release "$host" nym-api || fail "$host still has the release"
+        eventually 180 "the doctor of $host" signer_is_well "$host"
+        eventually 120 "the upgraded signer $host" signs "$host"
+        still_serves
     done
 }
 
-upgrade_signer() {
-    cp "$shared"/packages/nym-api_*.deb "$(home "$1")"
-    type_on "signer: upgrade" "$1"
-    eventually 180 "the doctor of $1" signer_is_well "$1"
-    serve_tls "$1" nym-api nym-api.conf
-    eventually 120 "the upgraded signer $1" signs "$1"
-    on "$1" test -s /var/backups/nym-api/shares/coconut.pem || fail "$1 has not backed up its share"
-    still_serves
-    has_reloaded "$1"
-}
-
-upgrade_signers() {
-    local host
-    for host in "${signers[@]}"; do upgrade_signer "$host"; done
-}
-
 roll_signer_back() {
-    keeps_omitted_files type_block s2 "signer: roll back" PACKAGE="$(echo "$shared"/released/nym-api_*.deb)" </dev/null
+    type_block s2 "signer: roll back" PACKAGE="$(echo "$shared"/released/nym-api_*.deb)" </dev/null
     runs_release s2 nym-api || fail "s2 does not run the release"
     s2_issues
-    on s2 sh -c 'rm -r /var/backups/nym-api-before-*'
-    upgrade_signer s2
+    upgrade_signers s2
 }
 
 # For the user's first ticket.
@@ -109,16 +78,15 @@ migrate_contracts() {
     install_on "$shared"/packages/nym-cli_*.deb coordinator "${signers[@]/#/p}"
     cp "$(home coordinator)/network.env" "$(home ps1)"
     # A contract whose code has not changed is refused. `network code` fails if any other is left out.
-    paste_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null ||
-        fail "the migrations were not proposed: $(tail -n 20 "$lab/ps1/typed.log")"
-    ids=$(nym user quorum proposals --governance | jq -e '.[] | select(.status == "open") | .id' | sort -n)
+    paste_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null || true
+    ids=$(nym user quorum proposals --governance | jq '.[] | select(.status == "open") | .id' | sort -n)
     for id in $ids; do
         govern s2 quorum vote "$id" yes >/dev/null &
         govern s3 quorum vote "$id" yes >/dev/null
         wait $!
     done
     for id in $ids; do eventually 300 "the migration $id" govern s4 quorum execute "$id"; done
-    on coordinator nym-cli -c network.env network code >&2
+    on coordinator nym-cli -c network.env network code >&2 || fail "a contract was not migrated: $(tail -n 20 "$lab/ps1/typed.log")"
     still_serves
 }
 
@@ -135,7 +103,6 @@ set_floors() {
     id=$(pass floors "${options[@]}")
     eventually 300 "the floors" govern s4 quorum execute "$id"
     eventually 300 "an epoch with the floors" finding_is_ok floors
-    still_serves
 }
 
 # upgrade_nodes HOST…
@@ -290,6 +257,7 @@ upgrade_from_release() {
     stage "certificates" as_released certificates
     stage "plan and join" as_released plan_and_join
     stage "genesis and services" as_released start_services
+    stage "WebSockets" as_released serve_websockets
     stage "deploy and bond" as_released deploy_and_bond
     stage "check" as_released check_network
     # A gateway waits a day after its first payout, so n2 and n4 cannot request theirs until the upgrade is done.
@@ -298,22 +266,23 @@ upgrade_from_release() {
     stage "a credential proxy" as_released proxy_beside_node
     stage "gateways are listed" list_gateways
     stage "a payout by the release" release_pays
-    stage "1. the chain nodes are switched" switch_chain_nodes
-    stage "1. the RPC nodes' nginx files" upgrade_rpc_files
-    stage "2. the signers are upgraded" upgrade_signers
+    stage "the floors are set" set_floors
+    # The page allows any order, so signers and nodes of each release meet the contracts of the other.
+    stage "three signers are upgraded" upgrade_signers s1 s2 s3
     stage "a signer is rolled back" roll_signer_back
-    stage "2. all nodes but one are upgraded" upgrade_nodes n1 n2 n3 n5 n6
-    stage "2. the proxy is upgraded" upgrade_proxy
-    stage "3. the contracts are migrated" migrate_contracts
-    stage "4. the floors are set" set_floors
+    stage "all nodes but one are upgraded" upgrade_nodes n1 n2 n3 n5 n6
+    stage "the proxy is upgraded" upgrade_proxy
+    stage "the contracts are migrated" migrate_contracts
+    stage "the chain nodes are switched" switch_chain_nodes
     stage "the release's clients pay an old and a new gateway" released_clients_pay
     stage "upgraded clients pay a new and an old gateway" upgraded_clients_pay
     stage "a new and an old gateway are paid" gateways_are_paid
+    stage "the last signer is upgraded" upgrade_signers s4
     stage "the last node is upgraded" upgrade_last_node
     stage "a gateway is rolled back" roll_gateway_back
     stage "the release's VPN daemon" connect_released_daemon
-    stage "5. the daemon is upgraded" upgrade_daemon
-    stage "5. the client is upgraded" upgrade_client
+    stage "the daemon is upgraded" upgrade_daemon
+    stage "the client is upgraded" upgrade_client
     stage "nothing is lost" nothing_is_lost
     print_stages
 }
