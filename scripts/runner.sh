@@ -10,6 +10,21 @@ define() {
     groups[$1]=$2 needs[$1]=$3 titles[$1]=$4 commands[$1]=$(printf '%q ' "${@:5}")
 }
 
+# parts COMMAND…: a stage's command that runs each of these command lines, also after a failure, and fails if any has failed.
+parts() {
+    local part status failed=''
+    for part; do
+        say "part: $part"
+        # Not as a condition: bash would then go on after a failing command inside a function.
+        set +e
+        (set -e; eval "$part")
+        status=$?
+        set -e
+        [ "$status" = 0 ] || failed+=$'\n'"  $part"
+    done
+    [ -z "$failed" ] || fail "these parts failed:$failed"
+}
+
 list_stages() {
     local name
     for name in "${names[@]}"; do printf '%-18s %-8s %s\n' "$name" "${groups[$name]}" "${titles[$name]}"; done

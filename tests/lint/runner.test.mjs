@@ -1,4 +1,4 @@
-// scripts/runner.sh, with four small stages in a repository of its own.
+// scripts/runner.sh, with small stages in a repository of its own.
 import { deepEqual, equal, match } from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -20,6 +20,7 @@ define build default - "" step build
 define first default build "" step first
 define second long build "" step second
 define third long - "" step third
+[ -z "\${MERGED:-}" ] || define merged long - "" parts "step one" "step two" "step three"
 run_stages ../results "$@"`;
 
 function repository(context) {
@@ -69,6 +70,18 @@ test("stages are chosen by name, and wait for their build", (context) => {
   match(broken.summary, /second +not run/);
   const unknown = run(["fourth"]);
   deepEqual([unknown.status, unknown.ran], [1, []]);
+});
+
+test("a stage runs all its parts, and fails if one has failed", (context) => {
+  const { run } = repository(context);
+  const merged = (variables) => run(["merged"], { MERGED: "yes", ...variables });
+  for (const part of ["one", "three"]) {
+    const { status, ran, summary } = merged({ FAIL: part });
+    deepEqual([status, ran], [1, ["one", "two", "three"]]);
+    match(summary, /merged +FAILED/);
+  }
+  match(merged({ SKIP: "two" }).summary, /merged +skipped.*no database/);
+  match(merged({}).summary, /merged +passed/);
 });
 
 test("results of changed files are not kept", (context) => {

@@ -6,7 +6,6 @@ mod ante;
 mod blocks;
 mod garbage;
 mod ledger;
-mod measure;
 mod signer;
 
 pub(crate) use signer::{TestAccount, TestChain, Tweak};
