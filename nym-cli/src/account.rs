@@ -1,20 +1,17 @@
 //! Accounts: making them, what they hold, sending from them.
 
 use std::fmt;
-use std::path::Path;
 
 use bip39::{Language, Mnemonic};
 use cosmwasm_std::Coin;
 use futures::TryStreamExt;
-use nym_network::ChainDetails;
 use nyxd_client::{AccountId, AccountKey, PublicKey, QueryClient, SigningClient, bank_send};
 use serde::Serialize;
 use zeroize::Zeroizing;
 
-use crate::bulk::{log, payouts};
 use crate::journal::once;
-use crate::output::display_amount;
-use crate::{CliError, Receipt};
+use crate::output::for_people;
+use crate::{CliError, Receipt, Session};
 
 /// What a transfer says for itself unless told otherwise.
 pub const DEFAULT_MEMO: &str = "Sending tokens with nym-cli";
@@ -65,8 +62,6 @@ pub struct BalanceDisplay {
     pub raw: bool,
     /// The number alone.
     pub hide_denom: bool,
-    /// Digits between base and display unit.
-    pub exponent: u32,
 }
 
 impl fmt::Display for Balance {
@@ -75,11 +70,7 @@ impl fmt::Display for Balance {
             return f.write_str("No balance");
         }
         let lines = self.balances.iter().map(|coin| {
-            let shown = if self.display.raw {
-                format!("{} {}", coin.amount, coin.denom)
-            } else {
-                display_amount(coin, self.display.exponent)
-            };
+            let shown = if self.display.raw { format!("{} {}", coin.amount, coin.denom) } else { for_people(coin) };
             let number = shown.split(' ').next().unwrap_or_default().to_owned();
             if self.display.hide_denom { number } else { shown }
         });
@@ -121,9 +112,6 @@ pub struct Sent {
     pub sender: String,
     /// Who was paid, and what.
     pub transfers: Vec<Transfer>,
-    /// Digits between base and display unit.
-    #[serde(skip)]
-    pub exponent: u32,
     /// The transaction.
     #[serde(flatten)]
     pub receipt: Receipt,
@@ -141,76 +129,36 @@ pub struct Transfer {
 impl fmt::Display for Sent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for transfer in &self.transfers {
-            writeln!(f, "sent {} to {}", display_amount(&transfer.amount, self.exponent), transfer.recipient)?;
+            writeln!(f, "sent {} to {}", for_people(&transfer.amount), transfer.recipient)?;
         }
         self.receipt.fmt(f)
     }
 }
 
 /// Sends one coin.
-///
-/// # Errors
-/// As [`SigningClient::send`].
-pub async fn send(client: &SigningClient, recipient: &AccountId, amount: Coin, memo: &str) -> Result<Sent, CliError> {
-    send_many(client, &[(recipient.clone(), amount)], memo).await
-}
-
-/// Sends to many accounts in one transaction of as many `MsgSend`: all are paid or none.
-///
-/// # Errors
-/// As [`SigningClient::send`].
-pub async fn send_many(client: &SigningClient, transfers: &[(AccountId, Coin)], memo: &str) -> Result<Sent, CliError> {
-    let messages = transfers
-        .iter()
-        .map(|(recipient, amount)| bank_send(client.address(), recipient, std::slice::from_ref(amount)))
-        .collect();
-    let what: Vec<_> = transfers.iter().map(|(recipient, amount)| format!("{amount} to {recipient}")).collect();
-    let what = format!("send {} with memo {memo}", what.join(", "));
-    let sent = once(client, what, client.execute_messages(messages, memo)).await?;
+pub async fn send(
+    session: &Session,
+    client: &SigningClient,
+    recipient: &AccountId,
+    amount: Coin,
+    memo: &str,
+) -> Result<Sent, CliError> {
+    let message = bank_send(client.address(), recipient, std::slice::from_ref(&amount));
+    let what = format!("send {amount} to {recipient} with memo {memo}");
+    let sent = once(session, client, what, client.execute_messages(vec![message], memo)).await?;
     Ok(Sent {
         sender: client.address().to_string(),
-        transfers: transfers
-            .iter()
-            .map(|(recipient, amount)| Transfer { recipient: recipient.to_string(), amount: amount.clone() })
-            .collect(),
-        exponent: client.queries().config().chain.mix_denom.display_exponent,
+        transfers: vec![Transfer { recipient: recipient.to_string(), amount }],
         receipt: Receipt::from(&sent),
     })
-}
-
-/// Reads transfers from a table of address, amount and unit.
-///
-/// # Errors
-/// [`CliError::Row`] with the line that cannot be used.
-pub fn read_transfers(path: &Path, chain: &ChainDetails) -> Result<Vec<(AccountId, Coin)>, CliError> {
-    Ok(payouts::read(path, chain, None)?.into_iter().map(|row| (row.key, row.amount)).collect())
-}
-
-/// Adds what was sent to the end of a table: address, amount, denom, time of the block, transaction hash.
-///
-/// # Errors
-/// [`CliError::File`] when it cannot be written; the transfers have happened all the same.
-pub async fn append_receipts(queries: &QueryClient, sent: &Sent, path: &Path) -> Result<(), CliError> {
-    let time = log::block_time(queries, &sent.receipt).await;
-    let rows: Vec<_> = sent
-        .transfers
-        .iter()
-        .map(|transfer| {
-            let Coin { amount, denom } = &transfer.amount;
-            let hash = sent.receipt.transaction_hash.clone();
-            vec![transfer.recipient.clone(), amount.to_string(), denom.clone(), time.clone(), hash]
-        })
-        .collect();
-    log::append(path, &rows)
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
     use cosmwasm_std::coin;
-    use nym_network::ChainDetails;
 
-    use super::{Balance, BalanceDisplay, create, read_transfers};
+    use super::{Balance, BalanceDisplay, create};
 
     const ACCOUNT: &str = "n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6";
 
@@ -227,7 +175,7 @@ mod tests {
     #[test]
     fn balances_are_shown_as_asked_for() {
         let show = |raw, hide_denom, balances| {
-            let display = BalanceDisplay { raw, hide_denom, exponent: 6 };
+            let display = BalanceDisplay { raw, hide_denom };
             Balance { address: ACCOUNT.into(), balances, display }.to_string()
         };
         let coins = || vec![coin(1_500_000, "unym"), coin(2, "unyx")];
@@ -237,24 +185,5 @@ mod tests {
         let unknown = vec![coin(7, "ibc/27A0"), coin(5_000_000, "usdc")];
         assert_eq!(show(false, false, unknown), "7 ibc/27A0\n5000000 usdc");
         assert_eq!(show(false, false, vec![]), "No balance");
-    }
-
-    #[test]
-    fn transfers_in_display_and_base_units_are_read() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("transfers.csv");
-        std::fs::write(&path, format!("address,amount,denom\n{ACCOUNT},1.5,nym\n{ACCOUNT},7,unym\n")).unwrap();
-        let read = read_transfers(&path, &ChainDetails::nyx()).unwrap();
-        let amounts: Vec<_> = read.into_iter().map(|(_, amount)| amount).collect();
-        assert_eq!(amounts, [coin(1_500_000, "unym"), coin(7, "unym")]);
-        for bad in [
-            format!("{ACCOUNT},1.5,unym"),
-            format!("{ACCOUNT},1.0000001,nym"),
-            "n1bad,1,nym".into(),
-            format!("{ACCOUNT},1,"),
-        ] {
-            std::fs::write(&path, bad).unwrap();
-            assert!(read_transfers(&path, &ChainDetails::nyx()).unwrap_err().to_string().starts_with("line 1"));
-        }
     }
 }

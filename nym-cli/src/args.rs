@@ -1,4 +1,4 @@
-//! The arguments of the program. This module only reads them and calls the library's functions.
+//! The arguments of the program. This module only reads them and calls the commands.
 
 mod account;
 mod admin;
@@ -20,8 +20,10 @@ mod vested_nodes;
 mod vesting;
 
 use std::ffi::OsString;
-use std::io::IsTerminal;
+use std::io::Write;
 use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::OnceLock;
 
 use clap::{Args, Parser, Subcommand};
 use futures::FutureExt as _;
@@ -30,11 +32,10 @@ use nym_network::{NetworkChoice, Overrides};
 use nym_program::Common;
 use zeroize::Zeroizing;
 
-use crate::invocation::{Invocation, Mode};
 use crate::mixnet::NodeName;
-use crate::output::Output;
-use crate::unused::{self, GlobalOption};
-use crate::{CliError, Format, SecretSource, Session};
+use crate::output::{self, Output};
+use crate::unused::{GlobalOption, Unused};
+use crate::{CliError, Format, Mode, SecretSource, Session};
 
 const AFTER_HELP: &str = "\
 Exit codes: 0 success, 1 other error, 2 invalid arguments, 3 network unknown or incomplete,
@@ -201,20 +202,6 @@ impl Command {
     }
 }
 
-impl Cli {
-    /// The arguments of this process. It ends here after help or completions, and if they are wrong.
-    pub fn of_this_process() -> Self {
-        let words = with_output_files(std::env::args_os().collect());
-        crate::help::exit_with_short_help(nym_program::command::<Self>, &words);
-        nym_program::parse_from(words)
-    }
-
-    /// How results and errors are printed, and what is logged.
-    pub fn common(&self) -> &Common {
-        &self.global.common
-    }
-}
-
 /// Three published commands name a file with `--output`. After them it is `--output-file`, unless its value looks like a
 /// format, be it one that is then refused.
 fn with_output_files(mut words: Vec<OsString>) -> Vec<OsString> {
@@ -238,80 +225,67 @@ fn with_output_files(mut words: Vec<OsString>) -> Vec<OsString> {
     words
 }
 
-/// Runs a command and returns what belongs on standard output.
-///
-/// # Errors
-/// Every failure of the command; [`CliError::exit_code`] says what the process should end with.
-pub fn run(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
-    run_with(cli, |text| text).boxed_local()
-}
-
-/// Runs a command and passes what belongs on standard output to `print`. Its payments count as unfinished until that
-/// has returned, so a process that is killed while it prints does not make them again.
-///
-/// # Errors
-/// As [`run`].
-pub async fn run_with<T>(cli: Cli, print: impl FnOnce(String) -> T) -> Result<T, CliError> {
-    let invocation = cli.global.invocation()?;
-    let command = async {
-        let is_json = cli.common().output == Format::Json;
-        let printed = match execute(cli).await {
-            Ok(text) => print(text),
-            Err(error) => {
-                let result = Invocation::current().and_then(|invocation| invocation.failed_check.get().cloned());
-                if let Some(json) = result.filter(|_| is_json) {
-                    print(json);
-                }
-                return Err(error);
-            }
-        };
-        if let Some(journal) = Invocation::current().as_ref().and_then(|invocation| invocation.journal.get()) {
-            journal.reported();
-        }
-        Ok(printed)
-    };
-    invocation.scope(command).await
-}
-
-fn execute(cli: Cli) -> LocalBoxFuture<'static, Result<String, CliError>> {
-    // Boxed: so it is compiled here, and not once more in every program and test that calls it.
+/// Runs the command that the arguments of this process name, and prints its result. A process calls it once.
+pub fn run() -> LocalBoxFuture<'static, ExitCode> {
+    let words = with_output_files(std::env::args_os().collect());
+    crate::help::exit_with_short_help(nym_program::command::<Cli>, &words);
+    let cli: Cli = nym_program::parse_from(words);
+    cli.global.common.start_log("warn");
+    let format = cli.global.common.output;
+    output::set_up(format);
+    // Boxed: so it is compiled here, and not once more in the program.
     async move {
-        let format = cli.common().output;
-        let session = cli.global.session();
-        session.log_single_variables();
-        if cli.command.is_a_stakers() {
-            crate::status::notice::warn_staker(&session).await;
+        let Err(error) = execute(cli, format).await else { return ExitCode::SUCCESS };
+        if let (CliError::Difference { json, .. }, Format::Json) = (&error, format) {
+            print(json);
         }
-        let output = match cli.command {
-            Command::Status(arguments) => arguments.run(&session).await,
-            Command::Account(command) => command.run(&session).await,
-            Command::Keys(command) => command.run(&session),
-            Command::Signature(command) => command.run(&session).await,
-            Command::Ecash(command) => command.run(&session).await,
-            Command::Quorum(command) => command.run(&session).await,
-            Command::Network(command) => command.run(&session).await,
-            Command::Block(command) => command.run(&session).await,
-            Command::Tx(command) => command.run(&session).await,
-            Command::Cosmwasm(command) => command.run(&session).await,
-            Command::VestingSchedule(command) => command.run(&session).await,
-            Command::Name(command) => command.run(&session).await,
-            Command::Service(command) => command.run(&session).await,
-            Command::Mixnet(Mixnet::Query(command)) => command.run(&session).await,
-            Command::Mixnet(Mixnet::Statement(arguments)) => arguments.run(&session).await,
-            Command::Mixnet(Mixnet::AdvanceEpoch) => admin::advance_epoch(&session).await,
-            Command::Mixnet(Mixnet::CompleteExits { address, all }) => {
-                admin::complete_exits(&session, address, all).await
-            }
-            Command::Mixnet(Mixnet::Admin(command)) => command.run(&session).await,
-            Command::Mixnet(Mixnet::Delegators(command)) => command.run(&session).await,
-            Command::Mixnet(Mixnet::Operators(command)) => command.run(&session).await,
-            Command::GenerateFig => Ok(fig_completions()),
-        };
-        let output = crate::tx::offline::previewed(output)?;
-        unused::warn();
-        Ok(output.print(format))
+        tracing::debug!("{error}");
+        let _closed = writeln!(std::io::stderr().lock(), "{}", error.report(format));
+        error.exit_code().into()
     }
     .boxed_local()
+}
+
+/// A reader that has gone away, as in `nym-cli … | head -1`, is not a failure of the command.
+fn print(text: &str) {
+    let _closed = writeln!(std::io::stdout().lock(), "{text}");
+}
+
+async fn execute(cli: Cli, format: Format) -> Result<(), CliError> {
+    let session = cli.global.session()?;
+    session.log_single_variables();
+    if cli.command.is_a_stakers() {
+        crate::status::notice::warn_staker(&session).await;
+    }
+    let output = match cli.command {
+        Command::Status(arguments) => arguments.run(&session).await,
+        Command::Account(command) => command.run(&session).await,
+        Command::Keys(command) => command.run(&session),
+        Command::Signature(command) => command.run(&session).await,
+        Command::Ecash(command) => command.run(&session).await,
+        Command::Quorum(command) => command.run(&session).await,
+        Command::Network(command) => command.run(&session).await,
+        Command::Block(command) => command.run(&session).await,
+        Command::Tx(command) => command.run(&session).await,
+        Command::Cosmwasm(command) => command.run(&session).await,
+        Command::VestingSchedule(command) => command.run(&session).await,
+        Command::Name(command) => command.run(&session).await,
+        Command::Service(command) => command.run(&session).await,
+        Command::Mixnet(Mixnet::Query(command)) => command.run(&session).await,
+        Command::Mixnet(Mixnet::Statement(arguments)) => arguments.run(&session).await,
+        Command::Mixnet(Mixnet::AdvanceEpoch) => admin::advance_epoch(&session).await,
+        Command::Mixnet(Mixnet::CompleteExits { address, all }) => admin::complete_exits(&session, address, all).await,
+        Command::Mixnet(Mixnet::Admin(command)) => command.run(&session).await,
+        Command::Mixnet(Mixnet::Delegators(command)) => command.run(&session).await,
+        Command::Mixnet(Mixnet::Operators(command)) => command.run(&session).await,
+        Command::GenerateFig => Ok(fig_completions()),
+    };
+    let output = crate::tx::offline::previewed(&session, output)?;
+    session.unused.warn();
+    print(&output.print(format));
+    // Payments count as unfinished until here, so a process that is killed while it prints does not make them again.
+    session.reported();
+    Ok(())
 }
 
 fn fig_completions() -> Output {
@@ -322,7 +296,7 @@ fn fig_completions() -> Output {
 
 impl Global {
     /// Conflicts are checked here, because clap misses those between options before and after a subcommand.
-    fn invocation(&self) -> Result<Invocation, CliError> {
+    fn session(self) -> Result<Session, CliError> {
         let mode = match (self.dry_run, self.generate_only) {
             (false, false) => Mode::Send,
             (true, false) => Mode::DryRun,
@@ -336,15 +310,27 @@ impl Global {
                 "--from names the account: leave out --mnemonic, --mnemonic-file and --account-index",
             ));
         }
-        Ok(Invocation {
-            shows_progress: self.common.output == Format::Text || std::io::stderr().is_terminal(),
-            from: self.from_key.clone(),
-            passphrase_file: self.passphrase_file.clone(),
-            mode,
-            gas_price: self.gas_prices.clone(),
-            unused: self.given().into(),
-            ..Invocation::default()
-        })
+        let unused = Unused::new(self.given());
+        let network = NetworkChoice {
+            env_file: self.config_env_file,
+            network: self.network,
+            overrides: Overrides {
+                nyxd_url: self.nyxd_url,
+                nym_api_url: self.nym_api_url,
+                mixnet_contract_address: self.mixnet_contract_address,
+                vesting_contract_address: self.vesting_contract_address,
+            },
+        };
+        let secret = SecretSource {
+            from: self.from_key.map(|name| name.trim().to_owned()),
+            passphrase_file: self.passphrase_file,
+            words: self.mnemonic.map(Zeroizing::new),
+            file: self.mnemonic_file,
+            index: self.account_index,
+            unlocked: OnceLock::new(),
+            unused: unused.clone(),
+        };
+        Ok(Session::new(network, secret, mode, self.gas_prices, unused))
     }
 
     /// The pattern names every field, so that a new option cannot be left out.
@@ -382,26 +368,6 @@ impl Global {
             (GlobalOption::VestingContract, vesting_contract_address.is_some()),
         ];
         options.into_iter().filter_map(|(option, is_given)| is_given.then_some(option)).collect()
-    }
-
-    fn session(self) -> Session {
-        Session {
-            network: NetworkChoice {
-                env_file: self.config_env_file,
-                network: self.network,
-                overrides: Overrides {
-                    nyxd_url: self.nyxd_url,
-                    nym_api_url: self.nym_api_url,
-                    mixnet_contract_address: self.mixnet_contract_address,
-                    vesting_contract_address: self.vesting_contract_address,
-                },
-            },
-            secret: SecretSource {
-                words: self.mnemonic.map(Zeroizing::new),
-                file: self.mnemonic_file,
-                index: self.account_index,
-            },
-        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The engine of the commands that take a table: checks all rows, splits them into transactions and sends those in order.
 
 pub(crate) mod delegations;
-pub(crate) mod log;
+mod log;
 pub(crate) mod payouts;
 mod plan;
 
@@ -17,12 +17,11 @@ use tokio::time::{Instant, sleep};
 
 use self::log::Log;
 use self::plan::Plan;
-use crate::invocation::Mode;
 use crate::journal::{Intent, Journal};
 use crate::mixnet::moments;
 use crate::output::{confirm, progress, say};
 use crate::table::DecimalMark;
-use crate::{CliError, Receipt};
+use crate::{CliError, Mode, Receipt, Session};
 
 /// How long a run waits for another run of the same command and account.
 const LOCK_WAIT: Duration = Duration::from_secs(1800);
@@ -30,7 +29,7 @@ const LOCK_WAIT: Duration = Duration::from_secs(1800);
 const PREVIEW: usize = 20;
 
 // Not a doc comment: clap would show it as the description of the commands.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Args)]
 pub(crate) struct Options {
     /// Skip the confirmation prompt
     #[arg(short = 'y', long)]
@@ -61,6 +60,7 @@ struct Step {
 /// One run of a bulk command.
 struct Run<'a> {
     client: &'a SigningClient,
+    mode: Mode,
     options: &'a Options,
     journal: Arc<Journal>,
     intent: Intent,
@@ -71,6 +71,7 @@ struct Run<'a> {
 
 impl<'a> Run<'a> {
     async fn new(
+        session: &Session,
         client: &'a SigningClient,
         command: &str,
         memo: &str,
@@ -78,12 +79,12 @@ impl<'a> Run<'a> {
         log: Log,
     ) -> Result<Self, CliError> {
         let intent = Intent { memo: memo.to_owned(), ..Intent::new(client, command).await? };
-        Ok(Self { client, options, journal: Journal::current()?, intent, log, receipts: Vec::new() })
+        Ok(Self { client, mode: session.mode, options, journal: session.journal()?, intent, log, receipts: Vec::new() })
     }
 
     /// Waits until no other process runs this command for this account. All records are then of interrupted runs.
     async fn lock(&self) -> Result<(), CliError> {
-        let Some(folder) = self.journal.folder().filter(|_| Mode::sends()) else { return Ok(()) };
+        let Some(folder) = self.journal.folder().filter(|_| self.mode.sends()) else { return Ok(()) };
         let path = folder.path().join(format!("{}.lock", self.intent.key));
         let busy = format!("another {} is running for this account", self.intent.what);
         let (begun, mut is_said) = (Instant::now(), false);

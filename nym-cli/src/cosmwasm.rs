@@ -5,14 +5,13 @@ pub(crate) mod admin;
 use std::fmt;
 use std::path::Path;
 
-use cosmwasm_std::Coin;
 use futures::TryStreamExt;
 use nym_files::{Kind, failed};
-use nyxd_client::{AccountId, Instantiation, Ledger, QueryClient, SigningClient};
+use nyxd_client::{AccountId, Ledger, QueryClient, SigningClient};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::{CliError, Receipt, message};
+use crate::{CliError, Receipt};
 
 /// An uploaded code.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -70,48 +69,6 @@ pub async fn upload(client: &SigningClient, path: &Path, memo: &str) -> Result<U
     Ok(Uploaded { code_id, receipt: Receipt::from(&sent) })
 }
 
-/// Makes a contract.
-///
-/// # Errors
-/// As [`SigningClient::instantiate`].
-pub async fn instantiate(
-    client: &SigningClient,
-    new: &Instantiation,
-    message: &Value,
-    memo: &str,
-) -> Result<Instantiated, CliError> {
-    let (address, sent) = client.instantiate(new, message, memo).await?;
-    Ok(Instantiated { contract_address: address.to_string(), receipt: Receipt::from(&sent) })
-}
-
-/// Moves a contract to another code.
-///
-/// # Errors
-/// As [`SigningClient::migrate`].
-pub async fn migrate(
-    client: &SigningClient,
-    contract: &AccountId,
-    code_id: u64,
-    message: &Value,
-    memo: &str,
-) -> Result<Receipt, CliError> {
-    Ok(Receipt::from(&client.migrate(contract, code_id, message, memo).await?))
-}
-
-/// Executes a contract.
-///
-/// # Errors
-/// As [`SigningClient::execute`].
-pub async fn execute(
-    client: &SigningClient,
-    contract: &AccountId,
-    message: &Value,
-    funds: Vec<Coin>,
-    memo: &str,
-) -> Result<Receipt, CliError> {
-    Ok(Receipt::from(&client.execute(contract, message, funds, memo).await?))
-}
-
 /// All of a contract's storage (`docs/protocol/mixnet-contract.md §6.2`).
 ///
 /// # Errors
@@ -130,25 +87,8 @@ pub async fn raw_state(queries: &QueryClient, contract: &AccountId) -> Result<Ve
 }
 
 /// Asks a contract.
-///
-/// # Errors
-/// What the contract refuses.
-pub async fn query(queries: &QueryClient, contract: &AccountId, question: &Value) -> Result<Value, CliError> {
-    query_text(queries, contract, &question.to_string()).await
-}
-
-pub(crate) async fn query_text(queries: &QueryClient, contract: &AccountId, json: &str) -> Result<Value, CliError> {
+pub async fn query(queries: &QueryClient, contract: &AccountId, json: &str) -> Result<Value, CliError> {
     let answer = Ledger::query(queries, contract, json.into()).await?;
     nym_program::plain_value(&answer)
         .ok_or_else(|| CliError::value("the response", "", "it cannot be represented as plain JSON"))
-}
-
-/// Reads a message that was given as text.
-///
-/// # Errors
-/// [`CliError::Value`] for invalid JSON, and for an object that repeats a key.
-pub fn read_message(text: &str) -> Result<Value, CliError> {
-    let json = message::parse(text).map_err(|reason| CliError::value("the message", text, reason))?;
-    nym_program::plain_value(json.get().as_bytes())
-        .ok_or_else(|| CliError::value("the message", text, "it cannot be represented as plain JSON"))
 }

@@ -20,7 +20,7 @@ use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Recovered, Store, TicketPayment, TicketbookError};
 use nyxd_client::Ledger;
 use nyxd_client::ecash::Ecash;
-pub use payee::{SignerAnswer, StatedPayee, sign_payee_statement, state_payee};
+pub use payee::{sign_payee_statement, state_payee};
 use serde::Serialize;
 
 use crate::output::once_sent;

@@ -13,10 +13,6 @@ use serde_json::json;
 use crate::output::for_people;
 use crate::{Exit, Format};
 
-/// The hint of a [`CliError::NotFound`] for a node that has left, whose `what` says so. A new variant would break callers' matches.
-pub(crate) const UNBONDED: &str =
-    "its pledge was returned, and its delegators get their stake with `nym-cli mixnet delegators undelegate`";
-
 /// Why a command failed. Messages say what to do; none holds a secret.
 #[derive(Debug, thiserror::Error)]
 pub enum CliError {
@@ -33,8 +29,13 @@ pub enum CliError {
     #[error(transparent)]
     Epoch(#[from] EpochError),
     /// They were checked, and do not hold.
-    #[error("verification found a difference:\n{0}")]
-    Difference(String),
+    #[error("verification found a difference:\n{text}")]
+    Difference {
+        /// The result for people.
+        text: String,
+        /// The result for programs, which is printed although the command fails.
+        json: String,
+    },
     /// A contract's address is not known.
     #[error("the network {network:?} has no {contract} contract: set {variable} in its env file{}", flag.map(|flag| format!(" or pass {flag}")).unwrap_or_default())]
     NoContract {
@@ -104,13 +105,19 @@ pub enum CliError {
     #[error("{0}")]
     Usage(&'static str),
     /// Something is not on the chain.
-    #[error("{what}{}: {hint}", if *hint == UNBONDED { "" } else { " was not found" })]
+    #[error("{what} was not found: {hint}")]
     NotFound {
         /// What was asked for.
         what: String,
         /// What to do.
         hint: &'static str,
     },
+    /// A node has left.
+    #[error(
+        "node {node_id} of {owner} unbonded in block {height}: its pledge was returned, and its delegators get their stake \
+         with `nym-cli mixnet delegators undelegate`"
+    )]
+    Unbonded { node_id: u32, owner: String, height: u64 },
     /// The quorum has no proposal of this number.
     #[error("there is no proposal {0}: `nym-cli quorum proposals` shows the latest")]
     NoProposal(u64),
@@ -151,20 +158,20 @@ impl CliError {
                 Exit::NotFound
             }
             Self::Epoch(_) => Exit::Node,
-            Self::Difference(_) => Exit::Difference,
+            Self::Difference { .. } => Exit::Difference,
             Self::Ticketbook(error) => ticketbook_exit_code_of(error),
             Self::NoMnemonic | Self::Mnemonic { .. } | Self::ClientSecret { .. } | Self::KeyFile { .. } => Exit::Secret,
             Self::Unfinished { .. } => Exit::Unknown,
             Self::Refused(_) => Exit::Refused,
             Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => Exit::Input,
             Self::Usage(_) | Self::NotConfirmed => Exit::Usage,
-            Self::NotFound { .. } | Self::NoProposal(_) => Exit::NotFound,
+            Self::NotFound { .. } | Self::Unbonded { .. } | Self::NoProposal(_) => Exit::NotFound,
         }
     }
 
     /// What is printed on standard error: a line for people, or an object for programs.
     pub fn report(&self, format: Format) -> String {
-        if let Self::Difference(_) = self {
+        if let Self::Difference { .. } = self {
             // The only error that is a report of many lines.
             let report = self.to_string();
             let object = json!({"error": report, "exit_code": self.exit_code().number(), "chain": null});

@@ -191,6 +191,16 @@ mod tests {
     }
 
     #[test]
+    fn released_key_files_keep_their_identity() {
+        for (file, identity) in [
+            ("tests/released/ccd6d9b/node.pem", "B8aN7MJq7GSSHQ3HbfWmDyvYiGs5wiBeTKAKE8ubAJoC"),
+            ("tests/released/96829f30/client.pem", "62wNWps3FE3s4AMKcRN3hyBHYbB5Vm1Ao28ntbhsua99"),
+        ] {
+            assert_eq!(public_text(&read_private_key(file.as_ref()).unwrap()), identity);
+        }
+    }
+
+    #[test]
     fn a_key_is_never_overwritten_by_another() {
         let folder = tempfile::tempdir().unwrap();
         let (private, public) = (folder.path().join("a.pem"), folder.path().join("b.pem"));

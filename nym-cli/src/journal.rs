@@ -4,7 +4,6 @@
 mod folder;
 
 use std::io;
-use std::sync::Arc;
 
 pub(crate) use folder::{Entry, Folder, Record};
 use nym_files::FileLock;
@@ -13,9 +12,8 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::invocation::{Invocation, Mode};
 use crate::output::{moment, once_sent, progress, say};
-use crate::{CliError, Receipt};
+use crate::{CliError, Mode, Receipt, Session};
 
 /// For this many seconds, the same payment after an interruption counts as a retry. Later it may as well be the next
 /// regular payment, and the user has to decide.
@@ -23,16 +21,17 @@ const RETRY_WINDOW: i64 = 12 * 3600;
 
 /// Makes a payment, unless an interrupted run has made it. `what` describes it and tells it from other payments.
 pub(crate) async fn once(
+    session: &Session,
     client: &SigningClient,
     what: String,
     payment: impl Future<Output = Result<Transaction, ClientError>>,
 ) -> Result<Transaction, CliError> {
-    let journal = Journal::current()?;
+    let journal = session.journal()?;
     if journal.folder().is_none() {
         return Ok(payment.await?);
     }
     let intent = Intent::new(client, &what).await?;
-    if !Mode::sends() {
+    if !session.mode.sends() {
         if let Some((_, record)) = journal.earlier(&intent)?.first() {
             return Err(CliError::Refused(format!(
                 "an interrupted run may have made this payment, in transaction {0}: repeat it without this option to \
@@ -87,8 +86,7 @@ pub(crate) fn digest<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
     hex::encode(&hash.finalize()[..16])
 }
 
-/// The records of this run. The default one stores nothing.
-#[derive(Default)]
+/// The records of this run. Without a folder it stores nothing.
 pub(crate) struct Journal {
     folder: Option<Folder>,
     state: Mutex<State>,
@@ -103,15 +101,10 @@ struct State {
 }
 
 impl Journal {
-    /// The journal of the current run, opened on first use.
-    pub(crate) fn current() -> Result<Arc<Self>, CliError> {
-        let Some(invocation) = Invocation::current() else { return Ok(Arc::default()) };
-        if let Some(journal) = invocation.journal.get() {
-            return Ok(journal.clone());
-        }
-        let folder = if Mode::sends() { Folder::open()? } else { Folder::existing()? };
-        let journal = Self { folder, state: Mutex::default() };
-        Ok(invocation.journal.get_or_init(|| Arc::new(journal)).clone())
+    /// Only a run that sends creates the folder.
+    pub(crate) fn open(mode: Mode) -> Result<Self, CliError> {
+        let folder = if mode.sends() { Folder::open()? } else { Folder::existing()? };
+        Ok(Self { folder, state: Mutex::default() })
     }
 
     pub(crate) fn folder(&self) -> Option<&Folder> {

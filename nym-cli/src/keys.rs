@@ -45,11 +45,17 @@ impl Keyring {
     }
 
     /// Asks for a new passphrase and stores an account of a mnemonic. The file appears whole or not at all.
-    pub(crate) fn add(&self, name: &str, words: &str, index: u32) -> Result<StoredKey, CliError> {
+    pub(crate) fn add(
+        &self,
+        name: &str,
+        words: &str,
+        index: u32,
+        passphrase_file: Option<&Path>,
+    ) -> Result<StoredKey, CliError> {
         let path = self.unused(name)?;
         let public_key = AccountKey::from_mnemonic(words, index, "n")?.public_key();
         let unusable = |reason| CliError::KeyFile { path: path.clone(), reason };
-        let passphrase = passphrase::for_new_key().map_err(unusable)?;
+        let passphrase = passphrase::for_new_key(passphrase_file).map_err(unusable)?;
         let sealed = Sealed::new(words, index, public_key, &passphrase).map_err(unusable)?;
         self.write(&path, &sealed).map_err(failed("write", &path))?;
         Ok(StoredKey { name: name.into(), path, sealed })
@@ -143,9 +149,9 @@ impl StoredKey {
     }
 
     /// Asks for the passphrase and returns the mnemonic.
-    pub(crate) fn unlock(&self) -> Result<Zeroizing<String>, CliError> {
+    pub(crate) fn unlock(&self, passphrase_file: Option<&Path>) -> Result<Zeroizing<String>, CliError> {
         let unusable = |reason| CliError::KeyFile { path: self.path.clone(), reason };
-        self.sealed.open(&passphrase::existing(&self.name).map_err(unusable)?).map_err(unusable)
+        self.sealed.open(&passphrase::existing(&self.name, passphrase_file).map_err(unusable)?).map_err(unusable)
     }
 
     /// The key, from the result of [`StoredKey::unlock`].

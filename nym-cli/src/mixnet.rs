@@ -1,16 +1,15 @@
 //! The mixnet contract: operators, delegators, and what anybody may ask.
 
 pub(crate) mod costs;
-pub mod delegators;
+pub(crate) mod delegators;
 pub(crate) mod exits;
 pub(crate) mod listing;
 pub(crate) mod moments;
 pub(crate) mod moves;
 pub(crate) mod names;
-pub mod operators;
+pub(crate) mod operators;
 mod overview;
-pub(crate) mod portfolio;
-pub mod query;
+pub(crate) mod query;
 pub(crate) mod realised;
 pub(crate) mod report;
 pub(crate) mod statement;
@@ -18,7 +17,7 @@ pub(crate) mod statement;
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, Ledger};
-pub use overview::{Overview, overview};
+pub(crate) use overview::{Overview, overview};
 
 use crate::CliError;
 

@@ -4,6 +4,7 @@ pub(crate) mod fit;
 
 use std::fmt;
 use std::io::{BufRead, IsTerminal, Read, Write};
+use std::sync::OnceLock;
 
 use comfy_table::{ContentArrangement, Table, presets};
 use cosmwasm_std::Coin;
@@ -15,8 +16,35 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use crate::invocation::Invocation;
 use crate::{CliError, Format};
+
+/// How this process writes text. `Display` implementations need it, and cannot be given a session.
+static STYLE: OnceLock<Style> = OnceLock::new();
+/// The denoms that amounts are written in.
+static DENOMS: OnceLock<ChainDetails> = OnceLock::new();
+
+struct Style {
+    shows_progress: bool,
+    width: Option<usize>,
+}
+
+/// Adapts the output to the format and the terminal. Without this call there are no progress lines, and tables are whole.
+pub(crate) fn set_up(format: Format) {
+    STYLE.get_or_init(|| Style {
+        shows_progress: format == Format::Text || std::io::stderr().is_terminal(),
+        width: fit::measure(),
+    });
+}
+
+/// Names the network's denoms. Without this call they are those of Nyx.
+pub(crate) fn set_denoms(chain: &ChainDetails) {
+    DENOMS.get_or_init(|| chain.clone());
+}
+
+/// False when a script may expect nothing but JSON on standard error.
+pub(crate) fn shows_progress() -> bool {
+    STYLE.get().is_some_and(|style| style.shows_progress)
+}
 
 /// A result in both forms.
 pub(crate) struct Output {
@@ -67,10 +95,7 @@ impl Output {
         if holds {
             return Ok(self);
         }
-        if let Some(invocation) = Invocation::current() {
-            invocation.failed_check.get_or_init(|| escape_json(&self.json).into_owned());
-        }
-        Err(CliError::Difference(self.text))
+        Err(CliError::Difference { text: self.text, json: escape_json(&self.json).into_owned() })
     }
 
     pub(crate) fn print(self, format: Format) -> String {
@@ -92,7 +117,7 @@ pub(crate) fn say(line: &str) {
 
 /// As [`say`], but not to scripts that asked for JSON.
 pub(crate) fn progress(line: &str) {
-    if Invocation::current().is_some_and(|invocation| invocation.shows_progress) {
+    if shows_progress() {
         say(line);
     }
 }
@@ -209,45 +234,27 @@ fn draw(heads: &[&str], rows: &[Vec<String>]) -> Table {
 
 /// An amount in display units: `1500000unym` is `1.5 nym`. Coins that the network does not describe stay in base units.
 pub(crate) fn for_people(coin: &Coin) -> String {
-    shown(coin, None)
+    let chain = DENOMS.get().cloned().unwrap_or_else(ChainDetails::nyx);
+    nyxd_client::display_amount(coin.amount, &coin.denom, &chain)
 }
 
-/// As [`for_people`], with the given number of decimals for the mix denom.
-pub(crate) fn display_amount(coin: &Coin, exponent: u32) -> String {
-    shown(coin, Some(exponent))
-}
-
-fn shown(coin: &Coin, mix_exponent: Option<u32>) -> String {
-    let chain = Invocation::current().and_then(|invocation| invocation.chain.get().cloned());
-    let ChainDetails { mix_denom, stake_denom, .. } = chain.unwrap_or_else(ChainDetails::nyx);
-    let (unit, exponent) = match &coin.denom {
-        base if *base == mix_denom.base => (&mix_denom.display, mix_exponent.unwrap_or(mix_denom.display_exponent)),
-        base if *base == stake_denom.base => (&stake_denom.display, stake_denom.display_exponent),
-        other => (other, 0),
-    };
-    format!("{} {}", display_number(coin.amount.u128(), exponent), escape(unit))
-}
-
-pub(crate) fn display_number(amount: u128, exponent: u32) -> String {
-    let unit = 10u128.checked_pow(exponent).unwrap_or(1);
-    let (whole, part) = (amount / unit, amount % unit);
-    if part == 0 {
-        return whole.to_string();
-    }
-    let width = exponent as usize;
-    format!("{whole}.{part:0width$}").trim_end_matches('0').to_owned()
+/// As [`for_people`], without the unit.
+pub(crate) fn number_for_people(coin: &Coin) -> String {
+    for_people(coin).split(' ').next().unwrap_or_default().to_owned()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{display_number, table};
+    use cosmwasm_std::coin;
+
+    use super::{number_for_people, table};
 
     #[test]
     fn amounts_keep_every_base_unit() {
         for (base, display) in
             [(0, "0"), (1, "0.000001"), (1_500_000, "1.5"), (100_000_000, "100"), (12_345_678, "12.345678")]
         {
-            assert_eq!(display_number(base, 6), display);
+            assert_eq!(number_for_people(&coin(base, "unym")), display);
         }
     }
 

@@ -7,21 +7,20 @@ use nym_mixnet_contract::rewards::work_factors;
 use nym_mixnet_contract::types::RewardingParams;
 use nym_network::ChainDetails;
 
-use crate::invocation::{Invocation, Mode};
-use crate::output::{confirm, display_number, for_people, is_typed, say};
+use crate::output::{confirm, for_people, is_typed, number_for_people, say};
 use crate::{Amount, CliError, Session};
 
 /// As [`Amount::coin`], and says what a number without a unit means.
-pub(crate) fn checked_coin(amount: &Amount, chain: &ChainDetails) -> Result<Coin, CliError> {
+pub(crate) fn checked_coin(session: &Session, amount: &Amount, chain: &ChainDetails) -> Result<Coin, CliError> {
     let (read, denom) = (amount.coin(chain)?, &chain.mix_denom);
     let (units, base, display) = (read.amount.u128(), &denom.base, &denom.display);
     if amount.has_unit() || units == 0 {
         return Ok(read);
     }
-    let tokens = display_number(units, denom.display_exponent);
+    let tokens = number_for_people(&read);
     let meaning = format!("a number without a unit is in {base}, so {units} is {tokens}{display}");
     if units.ilog10() < denom.display_exponent {
-        warn_and_ask(&format!("{meaning}; add the unit that you mean, {base} or {display}"))?;
+        warn_and_ask(session, &format!("{meaning}; add the unit that you mean, {base} or {display}"))?;
     } else {
         say(&format!("note: {meaning}"));
     }
@@ -37,9 +36,12 @@ pub(crate) async fn checked_cost(session: &Session, given: Option<&Amount>) -> R
     if let Some(max) = max.filter(|max| cost > *max) {
         let denom = session.chain()?.mix_denom.base;
         let [cost, max] = [cost, max].map(|units| for_people(&coin(units, &denom)));
-        warn_and_ask(&format!(
-            "a node earns at most {max} in an interval, so an operating cost of {cost} leaves its delegators nothing"
-        ))?;
+        warn_and_ask(
+            session,
+            &format!(
+                "a node earns at most {max} in an interval, so an operating cost of {cost} leaves its delegators nothing"
+            ),
+        )?;
     }
     Ok(Some(cost))
 }
@@ -54,7 +56,10 @@ pub(crate) fn check_reach(session: &Session, host: &str) -> Result<(), CliError>
         Reach::Local if is_public => "only its own machine or network can reach",
         _ => return Ok(()),
     };
-    warn_and_ask(&format!("{problem} {host}, so the node would earn nothing: give its public address or DNS name"))
+    warn_and_ask(
+        session,
+        &format!("{problem} {host}, so the node would earn nothing: give its public address or DNS name"),
+    )
 }
 
 /// The reward of an active node with a saturating pledge and a full score (`docs/protocol/mixnet-contract.md` §9.3).
@@ -68,9 +73,9 @@ fn max_interval_reward(RewardingParams { interval, rewarded_set }: &RewardingPar
 }
 
 /// Warns, and asks if a person has typed a command that sends.
-pub(crate) fn warn_and_ask(warning: &str) -> Result<(), CliError> {
+pub(crate) fn warn_and_ask(session: &Session, warning: &str) -> Result<(), CliError> {
     say(&format!("warning: {warning}"));
-    if Invocation::current().is_some() && Mode::sends() && is_typed() {
+    if session.mode.sends() && is_typed() {
         confirm("Continue?").map_err(|_| CliError::Usage("not confirmed: nothing was sent"))?;
     }
     Ok(())

@@ -1,47 +1,42 @@
 //! Where the mnemonic comes from. The first of these that is there counts: the stored key that `--from` names, the
 //! flag, the file, the variable `MNEMONIC`, a question on the terminal.
 
-use std::fmt;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use nym_files::{Kind, warn_if_others_can_read};
 use nyxd_client::{AccountId, AccountKey, PublicKey, parse_address};
 use zeroize::Zeroizing;
 
 use crate::CliError;
-use crate::invocation::Invocation;
 use crate::keys::Keyring;
-use crate::unused::{GlobalOption, mark_used};
+use crate::unused::{GlobalOption, Unused};
 
 /// The variable that holds a mnemonic.
 const VARIABLE: &str = "MNEMONIC";
 
-/// The source of the account's mnemonic. Debug output and logs do not show the words.
-#[derive(Clone, Default)]
+/// The source of the account's mnemonic. It has no `Debug`, so that no log can show the words.
+#[derive(Default)]
 pub struct SecretSource {
+    /// `--from`: the name of a stored key, or an address.
+    pub from: Option<String>,
+    pub passphrase_file: Option<PathBuf>,
     /// The words themselves. Other users of the machine can see arguments.
     pub words: Option<Zeroizing<String>>,
     /// A file with the words; `-` is standard input.
     pub file: Option<PathBuf>,
     /// Which account of the mnemonic.
     pub index: u32,
-}
-
-impl fmt::Debug for SecretSource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SecretSource")
-            .field("words", &self.words.as_ref().map(|_| "…"))
-            .field("file", &self.file)
-            .field("index", &self.index)
-            .finish()
-    }
+    /// The mnemonic of the stored key, so that the passphrase is asked for once.
+    pub unlocked: OnceLock<Zeroizing<String>>,
+    pub unused: Unused,
 }
 
 impl SecretSource {
     /// Whether an account is named without asking.
     pub fn is_given(&self) -> bool {
-        named_key().is_some() || self.has_words()
+        self.named_key().is_some() || self.has_words()
     }
 
     fn has_words(&self) -> bool {
@@ -49,30 +44,25 @@ impl SecretSource {
     }
 
     /// The account's key.
-    ///
-    /// # Errors
-    /// [`CliError::NoMnemonic`] when nothing is given and nobody can be asked; [`CliError::Mnemonic`] and
-    /// [`nyxd_client::ClientError::Mnemonic`] when what is given is unusable; [`CliError::KeyFile`] when a stored key
-    /// is missing or its passphrase wrong.
     pub fn signer(&self, prefix: &str) -> Result<AccountKey, CliError> {
-        let Some((name, invocation)) = named_key().zip(Invocation::current()) else {
-            mark_used(&[GlobalOption::AccountIndex]);
+        let Some(name) = self.named_key() else {
+            self.unused.mark_used(&[GlobalOption::AccountIndex]);
             return Ok(AccountKey::from_mnemonic(&self.words()?, self.index, prefix)?);
         };
-        let key = Keyring::open()?.get(&name)?;
-        if let Some(words) = invocation.unlocked.get() {
+        let key = Keyring::open()?.get(name)?;
+        if let Some(words) = self.unlocked.get() {
             return key.signer(words, prefix);
         }
-        let words = key.unlock()?;
-        key.signer(invocation.unlocked.get_or_init(|| words), prefix)
+        let words = key.unlock(self.passphrase_file())?;
+        key.signer(self.unlocked.get_or_init(|| words), prefix)
     }
 
     /// The account and, unless `--from` is an address, its public key. A stored key is not unlocked.
     pub(crate) fn account(&self, prefix: &str) -> Result<(AccountId, Option<PublicKey>), CliError> {
-        match named_key() {
-            Some(address) if address.parse::<AccountId>().is_ok() => Ok((parse_address(&address, prefix)?, None)),
+        match self.named_key() {
+            Some(address) if address.parse::<AccountId>().is_ok() => Ok((parse_address(address, prefix)?, None)),
             Some(name) => {
-                let key = Keyring::open()?.get(&name)?;
+                let key = Keyring::open()?.get(name)?;
                 Ok((key.address(prefix)?, Some(key.public_key())))
             }
             None => self.signer(prefix).map(|key| (key.address().clone(), Some(key.public_key()))),
@@ -87,14 +77,33 @@ impl SecretSource {
         if self.has_words() || std::io::stdin().is_terminal() { self.words() } else { read_file(Path::new("-")) }
     }
 
+    /// The file with the passphrase of a stored key.
+    pub(crate) fn passphrase_file(&self) -> Option<&Path> {
+        self.unused.mark_used(&[GlobalOption::PassphraseFile]);
+        self.passphrase_file.as_deref()
+    }
+
+    /// Whether `--from` has a value that begins as a date does, and is not the name of a stored key.
+    pub(crate) fn is_from_a_date(&self) -> bool {
+        let is_stored = |name: &str| Keyring::open().and_then(|keyring| keyring.existing(name)).is_ok();
+        self.from
+            .as_ref()
+            .is_some_and(|name| name.starts_with(|first: char| first.is_ascii_digit()) && !is_stored(name))
+    }
+
+    fn named_key(&self) -> Option<&str> {
+        self.unused.mark_used(&[GlobalOption::From]);
+        self.from.as_deref()
+    }
+
     fn words(&self) -> Result<Zeroizing<String>, CliError> {
         if let Some(words) = &self.words {
-            mark_used(&[GlobalOption::Mnemonic]);
+            self.unused.mark_used(&[GlobalOption::Mnemonic]);
             tracing::warn!("the mnemonic is visible in the list of processes: prefer --mnemonic-file or {VARIABLE}");
             return Ok(words.clone());
         }
         if let Some(path) = &self.file {
-            mark_used(&[GlobalOption::MnemonicFile]);
+            self.unused.mark_used(&[GlobalOption::MnemonicFile]);
             return read_file(path);
         }
         match std::env::var(VARIABLE) {
@@ -108,21 +117,6 @@ impl SecretSource {
             .map(Zeroizing::new)
             .map_err(|reason| CliError::Mnemonic { source_name: "the terminal".into(), reason: reason.to_string() })
     }
-}
-
-/// Whether `--from` has a value that begins as a date does, and is not the name of a stored key.
-pub(crate) fn is_from_a_date() -> bool {
-    let is_stored = |name: &str| Keyring::open().and_then(|keyring| keyring.existing(name)).is_ok();
-    from_value().is_some_and(|name| name.starts_with(|first: char| first.is_ascii_digit()) && !is_stored(&name))
-}
-
-fn named_key() -> Option<String> {
-    mark_used(&[GlobalOption::From]);
-    from_value()
-}
-
-fn from_value() -> Option<String> {
-    Invocation::current()?.from.as_deref().map(|name| name.trim().to_owned())
 }
 
 fn read_file(path: &Path) -> Result<Zeroizing<String>, CliError> {
@@ -147,7 +141,7 @@ mod tests {
     const WORDS: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
 
     #[test]
-    fn a_file_gives_the_account_and_debug_output_shows_no_words() {
+    fn a_file_gives_the_same_account_as_the_flag() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("words");
         std::fs::write(&path, format!("{WORDS}\n")).unwrap();
@@ -155,8 +149,7 @@ mod tests {
         let from_flag = SecretSource { words: Some(Zeroizing::new(WORDS.into())), ..SecretSource::default() };
         let address = from_file.signer("n").unwrap().address().clone();
         assert_eq!(from_flag.signer("n").unwrap().address(), &address);
-        assert_ne!(SecretSource { index: 1, ..from_flag.clone() }.signer("n").unwrap().address(), &address);
-        assert!(!format!("{from_flag:?}").contains("abandon"));
+        assert_ne!(SecretSource { index: 1, ..from_flag }.signer("n").unwrap().address(), &address);
 
         std::fs::write(&path, " \n").unwrap();
         assert!(from_file.signer("n").unwrap_err().to_string().contains("empty"));

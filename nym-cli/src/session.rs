@@ -1,7 +1,7 @@
 //! What a command works with: the network, the chain, the account. Each is looked for when it is first needed, so a
 //! command that needs no network runs without one.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use cosmwasm_std::Coin;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
@@ -9,13 +9,13 @@ use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::vesting::Vesting;
-use nyxd_client::{AccountId, Ledger, QueryClient, SigningClient, chain_time, machine_time};
+use nyxd_client::{AccountId, Ledger, Preview, QueryClient, SigningClient, chain_time, machine_time};
+use parking_lot::Mutex;
 
-use crate::invocation::{Invocation, Mode};
 use crate::journal::Journal;
 use crate::plausibility::checked_coin;
-use crate::unused::{GlobalOption, mark_used};
-use crate::{Amount, CliError, SecretSource};
+use crate::unused::{GlobalOption, Unused};
+use crate::{Amount, CliError, SecretSource, output};
 
 /// Age of the last block in seconds from which on the machine's clock is doubted. Providers take payments within half a
 /// minute of their date.
@@ -24,32 +24,82 @@ const OLD_BLOCK: i64 = 60;
 /// The chain, in the name of an account or of nobody.
 pub type AnyLedger = Arc<dyn Ledger>;
 
-/// A run of the program: which network, which account.
-#[derive(Clone, Debug, Default)]
+/// What happens to a command's transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Send,
+    DryRun,
+    GenerateOnly,
+}
+
+impl Mode {
+    /// Whether it is signed and sent.
+    pub(crate) fn sends(self) -> bool {
+        self == Self::Send
+    }
+}
+
+/// A run of the program: which network, which account, and whether it sends.
 pub struct Session {
     /// What was said about the network.
     pub network: NetworkChoice,
     /// What was said about the account.
     pub secret: SecretSource,
-}
-
-/// A client of the network's endpoints, with the price of `--gas-prices`.
-pub(crate) fn connect(network: &Network) -> Result<QueryClient, CliError> {
-    let chain = QueryClient::from_network(network)?;
-    let Some(text) = Invocation::current().and_then(|invocation| invocation.gas_price.clone()) else {
-        return Ok(chain);
-    };
-    let mut config = chain.config().clone();
-    config.gas.price = chain.parse_gas_price(&text).map_err(|reason| CliError::value("the gas price", text, reason))?;
-    let urls = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
-    Ok(QueryClient::connect_with_fallbacks(config, urls)?.with_fixed_gas_price())
+    pub mode: Mode,
+    pub unused: Unused,
+    /// `--gas-prices`.
+    gas_price: Option<String>,
+    journal: OnceLock<Arc<Journal>>,
+    /// The transactions that were held back because of the mode.
+    previews: Arc<Mutex<Vec<Preview>>>,
 }
 
 impl Session {
+    pub fn new(
+        network: NetworkChoice,
+        secret: SecretSource,
+        mode: Mode,
+        gas_price: Option<String>,
+        unused: Unused,
+    ) -> Self {
+        Self { network, secret, mode, unused, gas_price, journal: OnceLock::new(), previews: Arc::default() }
+    }
+
+    /// A client of a network's endpoints, with the price of `--gas-prices`.
+    pub fn connect(&self, network: &Network) -> Result<QueryClient, CliError> {
+        let chain = QueryClient::from_network(network)?;
+        let Some(text) = &self.gas_price else {
+            return Ok(chain);
+        };
+        let mut config = chain.config().clone();
+        config.gas.price =
+            chain.parse_gas_price(text).map_err(|reason| CliError::value("the gas price", text, reason))?;
+        let urls = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
+        Ok(QueryClient::connect_with_fallbacks(config, urls)?.with_fixed_gas_price())
+    }
+
+    /// The journal, opened on first use.
+    pub fn journal(&self) -> Result<Arc<Journal>, CliError> {
+        if let Some(journal) = self.journal.get() {
+            return Ok(journal.clone());
+        }
+        let journal = Journal::open(self.mode)?;
+        Ok(self.journal.get_or_init(|| Arc::new(journal)).clone())
+    }
+
+    /// As [`Journal::reported`], if the journal was used.
+    pub fn reported(&self) {
+        if let Some(journal) = self.journal.get() {
+            journal.reported();
+        }
+    }
+
+    /// The transactions that were held back because of the mode.
+    pub fn take_previews(&self) -> Vec<Preview> {
+        std::mem::take(&mut *self.previews.lock())
+    }
+
     /// The network.
-    ///
-    /// # Errors
-    /// [`CliError::Network`] when none is named or its description is unusable.
     pub fn network(&self) -> Result<Network, CliError> {
         // The caller may read any part of it.
         self.network_using(&[
@@ -63,11 +113,9 @@ impl Session {
     /// The network, for a caller that is affected by only these overrides.
     pub(crate) fn network_using(&self, overrides: &[GlobalOption]) -> Result<Network, CliError> {
         let (network, _) = self.resolve()?;
-        mark_used(&[GlobalOption::EnvFile, GlobalOption::Network]);
-        mark_used(overrides);
-        if let Some(invocation) = Invocation::current() {
-            invocation.chain.get_or_init(|| network.details.chain_details.clone());
-        }
+        self.unused.mark_used(&[GlobalOption::EnvFile, GlobalOption::Network]);
+        self.unused.mark_used(overrides);
+        output::set_denoms(&network.details.chain_details);
         Ok(network)
     }
 
@@ -84,9 +132,6 @@ impl Session {
     }
 
     /// The network, for commands that can do without one.
-    ///
-    /// # Errors
-    /// [`CliError::Network`] when one is named and its description is unusable.
     pub fn network_if_named(&self) -> Result<Option<Network>, CliError> {
         match self.network() {
             Err(CliError::Network(NetworkError::NotChosen)) => Ok(None),
@@ -100,11 +145,8 @@ impl Session {
 
     /// What an amount is on this network. One without a unit counts base units, as scripts expect, and its value in tokens
     /// is printed on standard error.
-    ///
-    /// # Errors
-    /// As [`Session::network`] and [`Amount::coin`].
     pub fn coin(&self, amount: &Amount) -> Result<Coin, CliError> {
-        checked_coin(amount, &self.chain()?)
+        checked_coin(self, amount, &self.chain()?)
     }
 
     /// As [`Session::coin`], with the unit from an option. If the amount has a unit too, both must be of one coin.
@@ -121,9 +163,6 @@ impl Session {
     }
 
     /// Base units of the mix denom, which alone nodes and delegations are paid in.
-    ///
-    /// # Errors
-    /// As [`Session::coin`], and for other denominations.
     pub fn stake(&self, amount: &Amount) -> Result<u128, CliError> {
         let coin = self.coin(amount)?;
         let denom = self.chain()?.mix_denom;
@@ -134,41 +173,36 @@ impl Session {
     }
 
     /// A client that reads the chain.
-    ///
-    /// # Errors
-    /// As [`Session::network`].
     pub fn queries(&self) -> Result<QueryClient, CliError> {
-        connect(&self.network_using(&[GlobalOption::NyxdUrl])?)
+        self.connect(&self.network_using(&[GlobalOption::NyxdUrl])?)
     }
 
     /// A client that sends from the account. Under `--dry-run` and `--generate-only` it needs no secret, and fails at its
-    /// first transaction, which [`crate::run`] then prints.
-    ///
-    /// # Errors
-    /// As [`Session::network`], and [`CliError::NoMnemonic`] without an account.
+    /// first transaction, which [`Session::take_previews`] then returns.
     pub fn signing(&self) -> Result<SigningClient, CliError> {
         self.signing_on(self.queries()?)
     }
 
     /// As [`Session::signing`], on a chain that the options need not name.
     pub(crate) fn signing_on(&self, queries: QueryClient) -> Result<SigningClient, CliError> {
-        mark_used(&[GlobalOption::DryRun, GlobalOption::GasPrices]);
-        if let Some(invocation) = Invocation::current().filter(|_| !Mode::sends()) {
+        self.unused.mark_used(&[GlobalOption::DryRun, GlobalOption::GasPrices]);
+        if !self.mode.sends() {
             let (address, public_key) = self.secret.account(queries.prefix())?;
-            let receive = move |preview| invocation.previews.lock().push(preview);
+            let previews = self.previews.clone();
+            let receive = move |preview| previews.lock().push(preview);
             return Ok(SigningClient::previewing(queries, address, public_key, receive)?);
         }
         let signer = self.secret.signer(queries.prefix())?;
-        let journal = Journal::current()?;
+        let journal = self.journal()?;
         Ok(SigningClient::new(queries, signer).with_recorder(move |signed| journal.record(signed)))
     }
 
     /// Refuses `--dry-run` and `--generate-only`. A command calls this first if it has effects besides one transaction.
     pub(crate) fn refuse_preview(&self, reason: &str) -> Result<(), CliError> {
-        if Mode::sends() {
+        if self.mode.sends() {
             return Ok(());
         }
-        let option = if Mode::current() == Mode::DryRun { "--dry-run" } else { "--generate-only" };
+        let option = if self.mode == Mode::DryRun { "--dry-run" } else { "--generate-only" };
         Err(CliError::value("the option", option, reason))
     }
 
@@ -181,41 +215,26 @@ impl Session {
     }
 
     /// The mixnet contract, for reading.
-    ///
-    /// # Errors
-    /// As [`Session::network`], and [`CliError::NoContract`] where the network names none.
     pub fn mixnet(&self) -> Result<Mixnet, CliError> {
         Ok(Mixnet::new(self.queries()?, self.mixnet_contract()?))
     }
 
     /// The mixnet contract, for sending from the account.
-    ///
-    /// # Errors
-    /// As [`Session::mixnet`] and [`Session::signing`].
     pub fn mixnet_transactions(&self) -> Result<Mixnet<SigningClient>, CliError> {
         Ok(Mixnet::new(self.signing()?, self.mixnet_contract()?))
     }
 
     /// The vesting contract, for reading.
-    ///
-    /// # Errors
-    /// As [`Session::mixnet`].
     pub fn vesting(&self) -> Result<Vesting, CliError> {
         Ok(Vesting::new(self.queries()?, self.vesting_contract()?))
     }
 
     /// The vesting contract, for sending from the account.
-    ///
-    /// # Errors
-    /// As [`Session::mixnet`] and [`Session::signing`].
     pub fn vesting_transactions(&self) -> Result<Vesting<SigningClient>, CliError> {
         Ok(Vesting::new(self.signing()?, self.vesting_contract()?))
     }
 
     /// The address that was given, or the account's own.
-    ///
-    /// # Errors
-    /// For a string that is no address, and as [`Session::signing`].
     pub fn address_or_own(&self, given: Option<&str>) -> Result<AccountId, CliError> {
         let prefix = self.chain()?.bech32_account_prefix;
         match given {
@@ -225,9 +244,6 @@ impl Session {
     }
 
     /// The quorum's contracts, in the name of the account where one is needed that pays.
-    ///
-    /// # Errors
-    /// As [`Session::mixnet`], and as [`Session::signing`] where an account is needed.
     pub fn quorum(&self, pays: bool) -> Result<(Ecash<AnyLedger>, Dkg<AnyLedger>), CliError> {
         let contracts = self.network_using(&[])?.details.contracts;
         let ecash = self.contract(
@@ -247,9 +263,6 @@ impl Session {
     }
 
     /// The time in Unix seconds: the network's where one is named, the machine's otherwise.
-    ///
-    /// # Errors
-    /// When the named network's node does not answer.
     pub async fn now(&self) -> Result<i64, CliError> {
         match self.chain() {
             Ok(_) => {

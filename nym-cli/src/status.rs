@@ -27,7 +27,6 @@ use self::delegator::Delegator;
 use self::member::Member;
 use self::operator::Operator;
 use self::report::Commands;
-use crate::invocation::Invocation;
 use crate::keys::{Keyring, address_or_key};
 use crate::mixnet::listing::market::Market;
 use crate::output::Output;
@@ -110,8 +109,7 @@ impl Arguments {
             return Ok((address_or_key(&text, prefix)?, stored(&text)));
         }
         if session.secret.is_given() {
-            let from = Invocation::current().and_then(|invocation| invocation.from.clone());
-            return Ok((session.secret.account(prefix)?.0, from.as_deref().and_then(stored)));
+            return Ok((session.secret.account(prefix)?.0, session.secret.from.as_deref().and_then(stored)));
         }
         match Keyring::open().and_then(|keys| keys.list()).unwrap_or_default().as_slice() {
             [key] => Ok((key.address(prefix)?, Some(key.name.clone()))),

@@ -6,9 +6,9 @@ use futures::TryStreamExt;
 use nyxd_client::{ClientError, Hash, QueryClient, Transaction};
 use serde_json::json;
 
-use crate::CliError;
-use crate::journal::{Entry, Journal, Record};
+use crate::journal::{Entry, Record};
 use crate::output::{Output, moment, table};
+use crate::{CliError, Session};
 
 /// The transaction with a hash, whatever came of it.
 ///
@@ -66,8 +66,8 @@ pub(crate) fn search_table(found: &[Transaction]) -> String {
 }
 
 /// The payments whose command has not printed its result.
-pub(crate) fn unfinished() -> Result<Output, CliError> {
-    let records = records()?;
+pub(crate) fn unfinished(session: &Session) -> Result<Output, CliError> {
+    let records = records(session)?;
     let rows = records.iter().map(|(_, Record { intent, time, signed, .. })| {
         [moment(*time), signed.chain_id.clone(), signed.hash.to_string(), intent.what.clone()]
     });
@@ -87,9 +87,9 @@ pub(crate) fn unfinished() -> Result<Output, CliError> {
 }
 
 /// Removes the records with these hashes, or all records if there are no hashes.
-pub(crate) fn forget(hashes: &[String]) -> Result<Output, CliError> {
+pub(crate) fn forget(session: &Session, hashes: &[String]) -> Result<Output, CliError> {
     let names = |hash: &String, record: &Record| hash.eq_ignore_ascii_case(&record.signed.hash.to_string());
-    let mut records = records()?;
+    let mut records = records(session)?;
     if let Some(hash) = hashes.iter().find(|hash| !records.iter().any(|(_, record)| names(hash, record))) {
         let what = format!("a record of transaction {}", nym_files::quote(hash));
         return Err(CliError::NotFound { what, hint: "`nym-cli tx unfinished` lists the records" });
@@ -100,6 +100,6 @@ pub(crate) fn forget(hashes: &[String]) -> Result<Output, CliError> {
     Ok(Output::value(removed).with_text(format!("records removed: {removed}; the transactions are not cancelled")))
 }
 
-fn records() -> Result<Vec<(Entry, Record)>, CliError> {
-    Ok(Journal::current()?.folder().map(|folder| folder.records("")).transpose()?.unwrap_or_default())
+fn records(session: &Session) -> Result<Vec<(Entry, Record)>, CliError> {
+    Ok(session.journal()?.folder().map(|folder| folder.records("")).transpose()?.unwrap_or_default())
 }

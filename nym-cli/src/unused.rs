@@ -1,7 +1,10 @@
 //! Global options that a command was given and did not use. Every command accepts all of them, so the code that reads one
 //! marks it, and the others are reported when the command has succeeded.
 
-use crate::invocation::Invocation;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
 use crate::output::say;
 
 /// A global option. `--generate-only` is not among them: a command without a transaction refuses it.
@@ -22,19 +25,26 @@ pub(crate) enum GlobalOption {
     VestingContract,
 }
 
-/// Records that the current command uses these options, if it was given them.
-pub(crate) fn mark_used(options: &[GlobalOption]) {
-    if let Some(invocation) = Invocation::current() {
-        invocation.unused.lock().retain(|option| !options.contains(option));
-    }
-}
+/// The options that were given, and that the command has not used so far. Clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct Unused(Arc<Mutex<Vec<GlobalOption>>>);
 
-/// Only a warning, because scripts pass the same options to every command.
-pub(crate) fn warn() {
-    let unused = Invocation::current().map(|invocation| invocation.unused.lock().clone()).unwrap_or_default();
-    if !unused.is_empty() {
-        let flags: Vec<_> = unused.into_iter().map(GlobalOption::flag).collect();
-        say(&format!("warning: this command did not use {}", flags.join(", ")));
+impl Unused {
+    pub(crate) fn new(given: Vec<GlobalOption>) -> Self {
+        Self(Arc::new(Mutex::new(given)))
+    }
+
+    /// Records that the command uses these options, if it was given them.
+    pub(crate) fn mark_used(&self, options: &[GlobalOption]) {
+        self.0.lock().retain(|option| !options.contains(option));
+    }
+
+    /// Only a warning, because scripts pass the same options to every command.
+    pub(crate) fn warn(&self) {
+        let flags: Vec<_> = self.0.lock().iter().copied().map(GlobalOption::flag).collect();
+        if !flags.is_empty() {
+            say(&format!("warning: this command did not use {}", flags.join(", ")));
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use nyxd_client::{AccountId, SigningClient};
 use serde::Serialize;
 use time::OffsetDateTime;
 
-use crate::output::{display_amount, for_people, once_sent, table};
+use crate::output::{for_people, once_sent, table};
 use crate::{CliError, Receipt, identity_key};
 
 /// What a new owner gets besides the account, to pay fees with: one token.
@@ -70,21 +70,17 @@ pub struct Standing {
     /// What the contract says.
     #[serde(flatten)]
     pub schedule: Schedule,
-    /// Digits between base and display unit.
-    #[serde(skip)]
-    pub exponent: u32,
 }
 
 impl fmt::Display for Standing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Schedule { account, period, vested, spendable, locked, delegated, pledged, withdrawn } = &self.schedule;
-        let amount = |coin: &Coin| display_amount(coin, self.exponent);
         let over = match period {
             Period::Before => "vesting has not started".to_owned(),
             Period::In(over) => format!("{over} of {} periods are over", account.periods.len()),
             Period::After => "everything is vested".to_owned(),
         };
-        writeln!(f, "{} for {}: {over}", amount(&account.coin), account.owner_address)?;
+        writeln!(f, "{} for {}: {over}", for_people(&account.coin), account.owner_address)?;
         if let Some(address) = &account.staking_address {
             writeln!(f, "{address} may delegate for the owner")?;
         }
@@ -96,13 +92,13 @@ impl fmt::Display for Standing {
             ("Pledged", pledged),
             ("Withdrawn", withdrawn),
         ];
-        writeln!(f, "{}", table(&["", "Amount"], rows.map(|(what, coin)| [what.to_owned(), amount(coin)])))?;
+        writeln!(f, "{}", table(&["", "Amount"], rows.map(|(what, coin)| [what.to_owned(), for_people(coin)])))?;
         let periods = account.periods.iter().map(|period| {
             let end = period.end();
             // At the very end of the last period its remainder is still to come.
             let after = if Some(period) == account.periods.last() { end.plus_nanos(1) } else { end };
             let all = Coin { amount: account.vested(after), denom: account.coin.denom.clone() };
-            [date(end.seconds()), amount(&all)]
+            [date(end.seconds()), for_people(&all)]
         });
         f.write_str(&table(&["Until", "Vested"], periods))
     }
@@ -122,8 +118,7 @@ pub async fn standing(vesting: &Vesting, owner: &AccountId) -> Result<Standing, 
         what: format!("a vesting account of {owner}"),
         hint: "give the owner's address, not the staking address",
     })?;
-    let exponent = vesting.ledger().config().chain.mix_denom.display_exponent;
-    Ok(Standing { schedule, exponent })
+    Ok(Standing { schedule })
 }
 
 /// The signature of a node's key over what bonds it: made with the key, or read where it was made elsewhere. The contract

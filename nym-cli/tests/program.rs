@@ -4,8 +4,6 @@
 
 use std::process::Command;
 
-use nym_cli::identity_key;
-
 fn says(code: i32, arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_nym-cli")).args(arguments).env_clear().output().unwrap();
     assert_eq!(output.status.code(), Some(code), "{arguments:?}");
@@ -140,16 +138,6 @@ fn completions_reach_every_level() {
 fn the_version_names_the_commit() {
     let expected = format!("nym-cli {} ({})\n", env!("CARGO_PKG_VERSION"), nym_program::COMMIT);
     assert_eq!(says(0, &["--version"]), expected);
-}
-
-#[test]
-fn released_key_files_keep_their_identity() {
-    for (file, identity) in [
-        ("tests/released/ccd6d9b/node.pem", "B8aN7MJq7GSSHQ3HbfWmDyvYiGs5wiBeTKAKE8ubAJoC"),
-        ("tests/released/96829f30/client.pem", "62wNWps3FE3s4AMKcRN3hyBHYbB5Vm1Ao28ntbhsua99"),
-    ] {
-        assert_eq!(identity_key::public_text(&identity_key::read_private_key(file.as_ref()).unwrap()), identity);
-    }
 }
 
 #[test]

@@ -74,11 +74,10 @@ impl Command {
             Self::Balance { address, denom, hide_denom, raw } => {
                 let address = session.address_or_own(address.as_deref())?;
                 let queries = session.queries()?;
-                let exponent = queries.config().chain.mix_denom.display_exponent;
                 let base_unit =
                     |unit: String| Amount::new("0", &unit).coin(&queries.config().chain).map(|coin| coin.denom);
                 let denom = denom.map(base_unit).transpose()?;
-                let display = BalanceDisplay { raw, hide_denom, exponent };
+                let display = BalanceDisplay { raw, hide_denom };
                 Output::of(&account::balance(&queries, &address, denom.as_deref(), display).await?)
             }
             Self::PubKey { from_mnemonic: true, .. } => {
@@ -101,10 +100,10 @@ impl Command {
                 let client = session.signing()?;
                 let recipient = client.queries().address(recipient.trim())?;
                 let coin = session.coin_in(amount, denom)?;
-                Output::of(&account::send(&client, &recipient, coin, &memo).await?)
+                Output::of(&account::send(session, &client, &recipient, coin, &memo).await?)
             }
             Self::SendMultiple { input, memo, repeat, options } => {
-                bulk::payouts::run(&session.signing()?, &input, &memo, repeat, &options).await
+                bulk::payouts::run(session, &input, &memo, repeat, &options).await
             }
         }
     }

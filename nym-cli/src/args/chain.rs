@@ -79,8 +79,8 @@ impl TxCommand {
         match self {
             Self::Sign(command) => command.run(session).await,
             Self::Broadcast { file, allow_high_fee } => tx::offline::broadcast(session, &file, allow_high_fee).await,
-            Self::Unfinished => tx::unfinished(),
-            Self::Forget { hashes, all } => tx::forget(if all { &[] } else { &hashes }),
+            Self::Unfinished => tx::unfinished(session),
+            Self::Forget { hashes, all } => tx::forget(session, if all { &[] } else { &hashes }),
             Self::Get { hash } => Output::json(&tx::get(&session.queries()?, &hash).await?),
             Self::Query { query } => {
                 let found = tx::search(&session.queries()?, &query).await?;

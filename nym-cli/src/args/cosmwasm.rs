@@ -7,7 +7,6 @@ use nyxd_client::Instantiation;
 
 use super::Ran;
 use super::instantiate_messages::Generate;
-use crate::invocation::Mode;
 use crate::journal::once;
 use crate::output::{Output, confirm};
 use crate::{Amount, CliError, Done, Receipt, Session, cosmwasm, message};
@@ -151,7 +150,7 @@ impl Command {
             }
             Self::ClearAdmin { contract_address, yes, memo } => {
                 let contract = session.queries()?.address(contract_address.trim())?;
-                if !yes && Mode::sends() {
+                if !yes && session.mode.sends() {
                     confirm(&format!("Nobody will ever be able to migrate {contract}, even to fix a bug. Continue?"))?;
                 }
                 let sent = session.signing()?.clear_admin(&contract, &memo).await?;
@@ -164,12 +163,12 @@ impl Command {
                 let funds = funds.map(|amount| session.coin_in(amount, funds_denom)).transpose()?;
                 let what = describe(&format!("execute {contract}"), message.get(), funds.as_ref(), &memo);
                 let execution = client.execute(&contract, &message, funds.into_iter().collect(), &memo);
-                Output::of(&Receipt::from(&once(&client, what, execution).await?))
+                Output::of(&Receipt::from(&once(session, &client, what, execution).await?))
             }
             Self::Query { contract_address, json_args } => {
                 let (question, queries) = (message::read(&json_args)?, session.queries()?);
                 let contract = queries.address(contract_address.trim())?;
-                Output::json(&cosmwasm::query_text(&queries, &contract, question.get()).await?)
+                Output::json(&cosmwasm::query(&queries, &contract, question.get()).await?)
             }
             Self::RawContractState { contract, output_file } => {
                 let queries = session.queries()?;
@@ -212,7 +211,7 @@ impl Init {
             };
             Ok(made?.1)
         };
-        let sent = once(&client, what, instantiation).await?;
+        let sent = once(session, &client, what, instantiation).await?;
         let contract_address = sent.attribute("instantiate", "_contract_address")?.to_owned();
         Output::of(&cosmwasm::Instantiated { contract_address, receipt: Receipt::from(&sent) })
     }

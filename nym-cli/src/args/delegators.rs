@@ -3,8 +3,6 @@ use std::path::PathBuf;
 use clap::Subcommand;
 
 use super::{NodeArgs, Ran, changes, vesting};
-use crate::mixnet::names::NodeNames;
-use crate::mixnet::portfolio::Portfolio;
 use crate::mixnet::{delegators, moves};
 use crate::output::Output;
 use crate::{Amount, Session, bulk};
@@ -95,9 +93,7 @@ impl Command {
         match self {
             Self::List { address } => {
                 let delegator = session.address_or_own(address.as_deref())?;
-                Output::of(
-                    &Portfolio::read(&session.mixnet()?, &delegator).await?.with_names(NodeNames::read(session).await),
-                )
+                Output::of(&delegators::Delegations::read(session, &delegator).await?)
             }
             Self::Rewards(Rewards::Claim { all: true, .. }) => {
                 Output::of(&delegators::claim_all_rewards(&session.mixnet_transactions()?).await?)
@@ -110,10 +106,10 @@ impl Command {
             Self::Delegate { node, amount } => {
                 let transactions = session.mixnet_transactions()?;
                 let (node_id, amount) = (node.name()?.resolve(&transactions).await?, session.stake(&amount)?);
-                Output::of(&delegators::delegate(&transactions, node_id, amount).await?)
+                Output::of(&delegators::delegate(session, &transactions, node_id, amount).await?)
             }
             Self::DelegateMulti { input, memo, options } => {
-                bulk::delegations::run(&session.mixnet_transactions()?, &input, &memo, &options).await
+                bulk::delegations::run(session, &input, &memo, &options).await
             }
             Self::Cancel(command) => command.run(session).await,
             Self::Vesting(command) => command.run(session).await,
@@ -123,7 +119,9 @@ impl Command {
                 let transactions = session.mixnet_transactions()?;
                 let node_id = node.name()?.resolve(&transactions).await?;
                 Output::of(&match amount {
-                    Some(amount) => moves::undelegate_part(&transactions, node_id, session.stake(&amount)?).await?,
+                    Some(amount) => {
+                        moves::undelegate_part(session, &transactions, node_id, session.stake(&amount)?).await?
+                    }
                     None => delegators::undelegate(&transactions, node_id).await?,
                 })
             }
@@ -133,7 +131,7 @@ impl Command {
                 let from = node.name()?.resolve(&transactions).await?;
                 let to = target.name()?.resolve(&transactions).await?;
                 let amount = amount.map(|amount| session.stake(&amount)).transpose()?;
-                Output::of(&moves::redelegate(&transactions, from, to, amount).await?)
+                Output::of(&moves::redelegate(session, &transactions, from, to, amount).await?)
             }
         }
     }

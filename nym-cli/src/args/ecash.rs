@@ -99,9 +99,6 @@ pub(super) struct Issue {
     /// its purchases, and a double spend reveals it
     #[arg(long)]
     reuse_key: bool,
-    /// This is the default
-    #[arg(long = "new-key", hide = true, conflicts_with = "reuse_key")]
-    _new_key: bool,
     /// Always included
     #[arg(long = "include-expiration-date-signatures", hide = true, requires = "output_file")]
     _expiration_date_signatures: bool,

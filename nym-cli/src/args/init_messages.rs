@@ -96,7 +96,7 @@ impl QuorumCommand {
             }
             Self::EcashBandwidth { voters, holding_account, deposit_amount } => {
                 let (group_addr, multisig_addr) = voters.or(contracts)?;
-                let deposit_amount = checked_coin(&deposit_amount, &chain)?;
+                let deposit_amount = checked_coin(session, &deposit_amount, &chain)?;
                 Output::json(&nym_ecash_contract::msg::InstantiateMsg {
                     holding_account,
                     multisig_addr,

@@ -7,7 +7,7 @@ use nym_mixnet_contract::types::RewardedSetParams;
 use super::Ran;
 use crate::init_messages::{self, MixnetParameters, MultisigParameters};
 use crate::output::{Output, progress};
-use crate::unused::{GlobalOption, mark_used};
+use crate::unused::GlobalOption;
 use crate::{CliError, Session};
 
 #[derive(Debug, Subcommand)]
@@ -122,7 +122,7 @@ impl Generate {
         match self {
             Self::Quorum(given) => given.run(session),
             Self::Vesting { mix_denom } => {
-                mark_used(&[GlobalOption::MixnetContract]);
+                session.unused.mark_used(&[GlobalOption::MixnetContract]);
                 let given = session.network.overrides.mixnet_contract_address.clone();
                 let known = session.network().ok();
                 let known = known.and_then(|network| network.details.contracts.mixnet_contract_address);
@@ -171,7 +171,7 @@ impl GenerateMixnet {
     fn run(self, session: &Session) -> Ran {
         let network = session.network().ok();
         let rewarder = network.as_ref().and_then(|network| network.rewarding_validator_address.clone());
-        mark_used(&[GlobalOption::VestingContract]);
+        session.unused.mark_used(&[GlobalOption::VestingContract]);
         let vesting = session.network.overrides.vesting_contract_address.clone();
         let known_vesting = network.and_then(|network| network.details.contracts.vesting_contract_address);
         let parameters = MixnetParameters {

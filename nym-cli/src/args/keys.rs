@@ -5,7 +5,7 @@ use zeroize::Zeroizing;
 use super::Ran;
 use crate::keys::{Keyring, StoredKey};
 use crate::output::{Output, confirm, progress, table};
-use crate::unused::{GlobalOption, mark_used};
+use crate::unused::GlobalOption;
 use crate::{CliError, Session, account};
 
 #[derive(Debug, Subcommand)]
@@ -49,8 +49,8 @@ impl Command {
                     return Err(CliError::Usage("pass --recover to store the given mnemonic"));
                 }
                 let words = if recover { recovered(session)? } else { account::create(24, &prefix)?.mnemonic };
-                mark_used(&[GlobalOption::AccountIndex]);
-                let key = keyring.add(&name, &words, session.secret.index)?;
+                session.unused.mark_used(&[GlobalOption::AccountIndex]);
+                let key = keyring.add(&name, &words, session.secret.index, session.secret.passphrase_file())?;
                 let (mut json, mut text) = describe(&key, &prefix)?;
                 if !recover {
                     progress(

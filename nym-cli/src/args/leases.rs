@@ -211,7 +211,7 @@ impl Generate {
     pub(super) fn run(self, session: &Session) -> Ran {
         let chain = session.network_if_named()?.map_or_else(ChainDetails::nyx, |network| network.details.chain_details);
         Output::json(&InstantiateMsg {
-            deposit_required: checked_coin(&self.deposit_required, &chain)?,
+            deposit_required: checked_coin(session, &self.deposit_required, &chain)?,
             term_days: self.term_days,
         })
     }

@@ -26,8 +26,7 @@ use self::proposals::Notices;
 use super::Ran;
 use crate::keys::{Keyring, address_or_key};
 use crate::output::{Output, moment, progress, say, table};
-use crate::session::connect;
-use crate::unused::{GlobalOption, mark_used};
+use crate::unused::GlobalOption;
 use crate::{CliError, Receipt, Session, account};
 
 const NO_TRANSACTION: &str = "this command sends no transaction, and writes files";
@@ -191,8 +190,7 @@ impl Command {
             Self::Deploy { genesis } => deploy(session, &read_genesis(&genesis)?).await,
             Self::Check { genesis, wait } => {
                 let founding = genesis.as_deref().map(read_genesis).transpose()?;
-                let (network, file) = (network(session, founding.as_ref())?, session.network.env_file.as_deref());
-                check(&network, file, founding.as_ref(), wait.unwrap_or_default()).await
+                check(session, &network(session, founding.as_ref())?, founding.as_ref(), wait.unwrap_or_default()).await
             }
             Self::Code { proposal, contracts } => code::compare(session, &contracts.folder(), proposal).await,
             Self::Registry { genesis, rest, testnet, out } => {
@@ -213,7 +211,7 @@ impl Command {
                     ));
                 }
                 let founding = Founding::from_genesis(&genesis, &name)?;
-                mark_used(&[GlobalOption::NyxdUrl]);
+                session.unused.mark_used(&[GlobalOption::NyxdUrl]);
                 let extra = session.network.overrides.nyxd_url.as_deref();
                 let extra = extra.map(|url| ValidatorDetails::parse(url, None, None)).transpose()?;
                 let known = files.kept(&founding, &genesis)?.map_or_else(|| founding.network(), Ok)?;
@@ -253,7 +251,7 @@ impl Joining {
         keyring.unused(&self.name)?;
         // The key is stored last, so that the same command can be repeated after a mistake.
         let join = Join::new(&plan, &self.name, roles, &AccountKey::from_mnemonic(&words, 0, PREFIX)?)?;
-        keyring.add(&self.name, &words, 0)?;
+        keyring.add(&self.name, &words, 0, session.secret.passphrase_file())?;
         warn(&plan, std::slice::from_ref(&join));
         say(&format!("Write down the mnemonic of the key {}. It is not shown again:", self.name));
         say(&words);
@@ -381,14 +379,14 @@ fn network(session: &Session, founding: Option<&Founding>) -> Result<Network, Cl
     };
     let mut network = founding.network()?;
     if let Some(url) = &session.network.overrides.nyxd_url {
-        mark_used(&[GlobalOption::NyxdUrl]);
+        session.unused.mark_used(&[GlobalOption::NyxdUrl]);
         network.details.endpoints = vec![ValidatorDetails::parse(url, None, None)?];
     }
     Ok(network)
 }
 
 async fn deploy(session: &Session, founding: &Founding) -> Ran {
-    let (chain, deployer) = (connect(&network(session, Some(founding))?)?, founding.deployer()?);
+    let (chain, deployer) = (session.connect(&network(session, Some(founding))?)?, founding.deployer()?);
     let done = "the contracts are deployed and belong to the quorum: `nym-cli network check` verifies them";
     let already = || Ok(Output::json(&json!({"outcome": done}))?.with_text(done.to_owned()));
     let Some(messages) = founding.deployment_messages(&chain).await? else { return already() };
@@ -405,7 +403,7 @@ async fn deploy(session: &Session, founding: &Founding) -> Ran {
     }
 }
 
-async fn check(network: &Network, file: Option<&Path>, founding: Option<&Founding>, timeout: Duration) -> Ran {
+async fn check(session: &Session, network: &Network, founding: Option<&Founding>, timeout: Duration) -> Ran {
     let (start, mut awaited) = (Instant::now(), String::new());
     loop {
         let findings = nym_governance::founding::check(network, founding).await?;
@@ -414,7 +412,7 @@ async fn check(network: &Network, file: Option<&Path>, founding: Option<&Foundin
         if failed.is_empty() || start.elapsed() >= timeout {
             let is_deployed = findings.iter().any(|one| one.check == "contracts" && one.verdict != Verdict::Failed);
             let hops =
-                async { if is_deployed { Box::pin(hops::check(network, file)).await } else { Default::default() } };
+                async { if is_deployed { Box::pin(hops::check(session, network)).await } else { Default::default() } };
             let notices = Box::pin(Notices::read(network, !failed.contains(&"RPC endpoints")));
             let ((more, overview), notices) = tokio::join!(hops, notices);
             let rows = notices.around(findings.into_iter().map(Row::from).chain(more).collect());

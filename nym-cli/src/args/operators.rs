@@ -243,11 +243,11 @@ impl NymNode {
                 Output::of(&sent)
             }
             Self::Pledge(Pledge::Increase { amount }) => {
-                Output::of(&operators::increase_pledge(&session.mixnet_transactions()?, session.stake(&amount)?).await?)
+                Output::of(&operators::increase_pledge(session, &amount).await?)
             }
-            Self::Pledge(Pledge::Decrease { decrease_by }) => Output::of(
-                &operators::decrease_pledge(&session.mixnet_transactions()?, session.stake(&decrease_by)?).await?,
-            ),
+            Self::Pledge(Pledge::Decrease { decrease_by }) => {
+                Output::of(&operators::decrease_pledge(session, &decrease_by).await?)
+            }
             Self::Rewards(Rewards::Claim) => {
                 Output::of(&operators::claim_rewards(&session.mixnet_transactions()?).await?)
             }

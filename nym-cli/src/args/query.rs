@@ -1,7 +1,7 @@
 use std::iter::once;
 
 use clap::Subcommand;
-use cosmwasm_std::Decimal;
+use cosmwasm_std::{Coin, Decimal};
 use nym_contracts_common::Percent;
 use nym_epochs::Published;
 use nym_mixnet_contract::types::NodeId;
@@ -13,9 +13,9 @@ use super::{NodeArgs, Ran};
 use crate::mixnet::moments::span;
 use crate::mixnet::names::NodeNames;
 use crate::mixnet::query::{self, NodeKind, Whose};
-use crate::mixnet::report::{self, NodeReport, Score};
-use crate::mixnet::{NodeName, listing, moves};
-use crate::output::{Output, display_number};
+use crate::mixnet::report::{self, Score};
+use crate::mixnet::{NodeName, Overview, listing, moves};
+use crate::output::{Output, for_people};
 use crate::unused::GlobalOption;
 use crate::{CliError, Session};
 
@@ -113,9 +113,7 @@ pub(super) enum Command {
 impl Command {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let mixnet = session.mixnet()?;
-        let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
-        let unit = &mixnet.ledger().config().chain.mix_denom.display;
-        let shown = |amount: Decimal| format!("{} {unit}", display_number(amount.to_uint_floor().u128(), exponent));
+        let shown = |amount: Decimal| for_people(&Coin::new(amount.to_uint_floor(), mixnet.ledger().mix_denom()));
         match self {
             Self::Nodes { identity_key: None, view } => nodes(session, NodeKind::Any, view).await,
             Self::Mixnodes { identity_key: None, view } => nodes(session, NodeKind::Mixnodes, view).await,
@@ -192,7 +190,7 @@ impl Command {
                 let events = query::pending_events(&mixnet).await?;
                 let queue = query::Queue { events, pending_moves: moves::pending(&mixnet, None).await? };
                 let names = NodeNames::read(session).await;
-                Ok(Output::json(&queue)?.with_text(query::pending_events_text(&mixnet, &queue, exponent, &names).await))
+                Ok(Output::json(&queue)?.with_text(query::pending_events_text(&mixnet, &queue, &names).await))
             }
             Self::Delegations { node_id, identity_key, delegator } => {
                 let whose = match (node_id, identity_key, delegator) {
@@ -203,7 +201,7 @@ impl Command {
                     }
                 };
                 let found = query::delegations(&mixnet, &whose).await?;
-                let text = query::delegations_table(&found, exponent, &NodeNames::read(session).await);
+                let text = query::delegations_table(&found, &NodeNames::read(session).await);
                 Output::list(&found, text)
             }
         }
@@ -257,11 +255,10 @@ async fn nodes(session: &Session, kind: NodeKind, view: listing::View) -> Ran {
     let mixnet = session.mixnet()?;
     let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
     let found = listing::list(&mixnet, kind, apis(session)?, exponent, view).await?;
-    Output::list(&found, listing::nodes_table(&found, exponent, view))
+    Output::list(&found, listing::nodes_table(&found, view))
 }
 
 async fn node(session: &Session, name: NodeName) -> Result<Output, CliError> {
     let mixnet = session.mixnet()?;
-    let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
-    Output::of(&NodeReport::read(&mixnet, name.details(&mixnet).await?, &apis(session)?, exponent).await?)
+    Output::of(&Overview::with_figures(&mixnet, name.details(&mixnet).await?, &apis(session)?).await?)
 }

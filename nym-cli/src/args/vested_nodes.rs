@@ -234,7 +234,7 @@ impl Mixnode {
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
                 let what = format!("increase the vesting pledge by {amount}");
-                let sent = once(vesting.ledger(), what, send(|| vesting.pledge_more(amount.clone()))).await?;
+                let sent = once(session, vesting.ledger(), what, send(|| vesting.pledge_more(amount.clone()))).await?;
                 let what = format!("the pledge grows by {}", for_people(&amount));
                 queued(session, Queued::PledgeChange, &what, &sent).await
             }
@@ -242,7 +242,8 @@ impl Mixnode {
                 let vesting = session.vesting_transactions()?;
                 let amount = coin(session.stake(&decrease_by)?, vesting.ledger().mix_denom());
                 let what = format!("decrease the vesting pledge by {amount}");
-                let sent = once(vesting.ledger(), what, send(|| vesting.decrease_pledge(amount.clone()))).await?;
+                let sent =
+                    once(session, vesting.ledger(), what, send(|| vesting.decrease_pledge(amount.clone()))).await?;
                 let what = format!("the pledge shrinks by {}", for_people(&amount));
                 queued(session, Queued::PledgeChange, &what, &sent).await
             }

@@ -77,7 +77,7 @@ impl Command {
                 let amount = coin(session.stake(&amount)?, vesting.ledger().mix_denom());
                 let outcome = format!("withdrew {}", for_people(&amount));
                 let what = format!("withdraw {amount} of vested tokens");
-                let sent = once(vesting.ledger(), what, vesting.withdraw(amount)).await?;
+                let sent = once(session, vesting.ledger(), what, vesting.withdraw(amount)).await?;
                 return Output::of(&Done::new(outcome, &sent));
             }
             Self::TransferOwnership { to } => {
@@ -225,7 +225,7 @@ impl Delegating {
                     format!("from the vesting account of {}", owner.as_ref().unwrap_or(vesting.ledger().address()));
                 let what = format!("delegate {amount} to node {node_id} {source}");
                 let delegation = send(|| vesting.delegate(node_id, amount.clone(), owner.as_ref()));
-                let sent = match once(vesting.ledger(), what, delegation).await {
+                let sent = match once(session, vesting.ledger(), what, delegation).await {
                     Err(CliError::Client(ClientError::Chain(failure)))
                         if owner.is_none() && lacks_account(&failure) =>
                     {
@@ -288,7 +288,10 @@ pub(super) async fn bond(session: &Session, bonding: &Bonding, identity: Option<
         (Some(path), named) => {
             let own = identity_key::public_text(&identity_key::read_private_key(path)?);
             if named.is_some_and(|named| named != own) {
-                warn_and_ask(&format!("--identity-key is not used: the key in {} has identity {own}", path.display()))?;
+                warn_and_ask(
+                    session,
+                    &format!("--identity-key is not used: the key in {} has identity {own}", path.display()),
+                )?;
             }
             own
         }

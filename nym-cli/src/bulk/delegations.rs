@@ -18,12 +18,11 @@ use nyxd_client::{ClientError, Outcome, SigningClient, execute_contract};
 use self::stakes::{Action, Actions, Stakes};
 use super::plan::{Plan, is_refused, name_refused_row};
 use super::{Log, Options, Run, Step};
-use crate::invocation::Mode;
 use crate::mixnet::costs::warn_of_rises;
 use crate::mixnet::delegators::{Change, MultiDelegation};
 use crate::output::{Output, for_people, is_typed, progress};
 use crate::table::{self, DecimalMark, Layout};
-use crate::{CliError, Receipt};
+use crate::{CliError, Receipt, Session};
 
 const COMMAND: &str = "delegate-multi";
 /// Nodes per transaction.
@@ -57,32 +56,18 @@ pub(crate) fn read(path: &Path, chain: &ChainDetails, mark: Option<DecimalMark>)
 }
 
 /// Brings the account's delegations to the amounts in a table.
-pub(crate) async fn run(
-    mixnet: &Mixnet<SigningClient>,
-    input: &Path,
-    memo: &str,
-    options: &Options,
-) -> Result<Output, CliError> {
+pub(crate) async fn run(session: &Session, input: &Path, memo: &str, options: &Options) -> Result<Output, CliError> {
+    let mixnet = &session.mixnet_transactions()?;
     let client = mixnet.ledger();
     let targets = read(input, &client.queries().config().chain, options.decimal_mark)?;
-    let mut run = Run::new(client, COMMAND, memo, options, Log::open(options, input, false)?).await?;
+    let mut run =
+        Run::new(session, client, COMMAND, memo, options, Log::open(session.mode, options, input, false)?).await?;
     run.lock().await?;
-    if !Mode::sends() {
+    if !run.mode.sends() {
         let (_, plan, changes) = difference(mixnet, &targets, memo).await?;
-        return plan.preview(client, memo, "changes", &changes).await;
+        return plan.preview(run.mode, client, memo, "changes", &changes).await;
     }
     Output::of(&reach(&mut run, mixnet, &targets).await?)
-}
-
-/// The same without a table or a question.
-pub(crate) async fn apply(
-    mixnet: &Mixnet<SigningClient>,
-    targets: &Targets,
-    memo: &str,
-) -> Result<MultiDelegation, CliError> {
-    let options = Options { yes: true, ..Options::default() };
-    let mut run = Run::new(mixnet.ledger(), COMMAND, memo, &options, Log::default()).await?;
-    reach(&mut run, mixnet, targets).await
 }
 
 async fn reach(
@@ -106,7 +91,7 @@ async fn reach(
     changes.sort_by_key(|change| change.node_id);
     let denom = &mixnet.ledger().queries().config().chain.mix_denom;
     let transactions = run.receipts.clone();
-    Ok(MultiDelegation { changes, transactions, denom: denom.base.clone(), exponent: denom.display_exponent })
+    Ok(MultiDelegation { changes, transactions, denom: denom.base.clone() })
 }
 
 async fn send_difference(

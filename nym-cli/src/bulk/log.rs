@@ -9,9 +9,8 @@ use nym_files::failed;
 use nyxd_client::QueryClient;
 
 use super::Options;
-use crate::invocation::Mode;
 use crate::output::once_sent;
-use crate::{CliError, Receipt};
+use crate::{CliError, Mode, Receipt};
 
 /// Longer than any line that is written here.
 const LONGEST_LINE: u64 = 4096;
@@ -27,8 +26,8 @@ pub(super) struct Log {
 
 impl Log {
     /// Fails now if the file cannot be written: a failure after paying invites a second payment.
-    pub(super) fn open(options: &Options, input: &Path, with_time: bool) -> Result<Self, CliError> {
-        let Some(path) = options.output_file.clone().filter(|_| Mode::sends()) else { return Ok(Self::default()) };
+    pub(super) fn open(mode: Mode, options: &Options, input: &Path, with_time: bool) -> Result<Self, CliError> {
+        let Some(path) = options.output_file.clone().filter(|_| mode.sends()) else { return Ok(Self::default()) };
         if path.is_file() && path.canonicalize().ok() == input.canonicalize().ok() {
             return Err(CliError::Usage("--output-file names the input table: choose another file"));
         }
@@ -68,13 +67,13 @@ impl Log {
 }
 
 /// The time of a transaction's block; empty if the node does not give it.
-pub(crate) async fn block_time(queries: &QueryClient, receipt: &Receipt) -> String {
+async fn block_time(queries: &QueryClient, receipt: &Receipt) -> String {
     let time = once_sent("the CSV file lacks the block time", queries.block_time(Some(receipt.height)).await);
     time.map(|time| time.to_rfc3339()).unwrap_or_default()
 }
 
 /// Adds rows to the end of a CSV file, starting on a new line.
-pub(crate) fn append(path: &Path, rows: &[Vec<String>]) -> Result<(), CliError> {
+fn append(path: &Path, rows: &[Vec<String>]) -> Result<(), CliError> {
     let write = || -> io::Result<()> {
         let mut file = fs::OpenOptions::new().create(true).append(true).open(path)?;
         let is_regular = file.metadata()?.is_file();

@@ -8,17 +8,16 @@ use std::time::Duration;
 
 use nym_files::{folder_of, write_private};
 use nym_network::ChainDetails;
-use nyxd_client::{AccountId, SigningClient, bank_send, machine_time, parse_address};
+use nyxd_client::{AccountId, bank_send, machine_time, parse_address};
 use serde::{Deserialize, Serialize};
 
 use super::plan::{Plan, name_refused_row};
 use super::{Log, Options, Run, Step, count};
 use crate::account::{Sent, Transfer};
-use crate::invocation::Mode;
 use crate::journal::{self, Record, is_within_retry_window};
 use crate::output::{Output, can_ask, for_people, moment, once_sent, progress, say};
 use crate::table::{self, DecimalMark, Layout};
-use crate::{CliError, Receipt};
+use crate::{CliError, Mode, Receipt, Session};
 
 /// Rows per transaction. Their events are about 1 MB in the node's answer.
 const MAX_ROWS: usize = 1000;
@@ -58,17 +57,20 @@ pub(crate) fn read(path: &Path, chain: &ChainDetails, mark: Option<DecimalMark>)
 
 /// Pays the rows of a table that no interrupted run has paid.
 pub(crate) async fn run(
-    client: &SigningClient,
+    session: &Session,
     input: &Path,
     memo: &str,
     repeat: Repeat,
     options: &Options,
 ) -> Result<Output, CliError> {
+    let client = &session.signing()?;
     let rows = read(input, &client.queries().config().chain, options.decimal_mark)?;
-    if !options.yes && Mode::sends() && !can_ask() {
+    if !options.yes && session.mode.sends() && !can_ask() {
         return Err(CliError::NotConfirmed);
     }
-    let mut run = Run::new(client, "send-multiple", memo, options, Log::open(options, input, true)?).await?;
+    let mut run =
+        Run::new(session, client, "send-multiple", memo, options, Log::open(session.mode, options, input, true)?)
+            .await?;
     let marker = Finished::path(&run, &rows);
     let before_lock = Finished::read(&run, marker.as_deref());
     run.lock().await?;
@@ -84,14 +86,16 @@ pub(crate) async fn run(
     } else if !repeat.again
         && let Some(finished) = finished
     {
-        finished.check_repeat(before_lock.as_ref() != Some(&finished), Mode::current() == Mode::DryRun)?;
+        finished.check_repeat(before_lock.as_ref() != Some(&finished), run.mode == Mode::DryRun)?;
     }
 
     let steps = unpaid.iter().map(|row| step(client.address(), row)).collect();
     let plan = Plan::new(client, steps, memo, MAX_ROWS).await.inspect_err(name_refused_row);
     let mut plan = plan.map_err(|cause| run.stopped(already_paid, cause))?;
-    if !Mode::sends() {
-        return plan.preview(client, memo, "transfers", &unpaid.into_iter().map(transfer).collect::<Vec<_>>()).await;
+    if !run.mode.sends() {
+        return plan
+            .preview(run.mode, client, memo, "transfers", &unpaid.into_iter().map(transfer).collect::<Vec<_>>())
+            .await;
     }
     run.approve(&plan, can_ask())?;
     let sent = run.send(&mut plan, None).await;
@@ -108,7 +112,7 @@ pub(crate) async fn run(
 
 /// Settles the transactions of interrupted runs that concern this table, and returns the rows that are still unpaid.
 async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Result<Vec<&'a Row>, CliError> {
-    let (queries, is_dry) = (run.client.queries(), !Mode::sends());
+    let (queries, is_dry) = (run.client.queries(), !run.mode.sends());
     let (mut unpaid, mut paid) = (Unpaid::new(rows), Vec::new());
     for (entry, record) in run.journal.earlier(&run.intent)? {
         let Record { intent, signed, .. } = &record;
@@ -142,7 +146,7 @@ async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Resul
         }
     }
     let unpaid = unpaid.into_rows();
-    if let (Mode::GenerateOnly, Some((_, _, receipt))) = (Mode::current(), paid.last()) {
+    if let (Mode::GenerateOnly, Some((_, _, receipt))) = (run.mode, paid.last()) {
         // What is signed elsewhere leaves no record here, so the next run would pay those rows again.
         return Err(CliError::Refused(format!(
             "an interrupted run has paid some of these rows, last in transaction {}: finish it without --generate-only, \
@@ -277,12 +281,8 @@ fn report(run: &Run<'_>, rows: &[Row], already_paid: usize, receipt: Receipt) ->
     }
     let lines = rows.iter().map(|row| format!("sent {}", description(row)));
     let text = lines.chain(run.receipts.iter().map(Receipt::to_string)).collect::<Vec<_>>().join("\n");
-    let sent = Sent {
-        sender: run.client.address().to_string(),
-        transfers: rows.iter().map(transfer).collect(),
-        exponent: run.client.queries().config().chain.mix_denom.display_exponent,
-        receipt,
-    };
+    let sent =
+        Sent { sender: run.client.address().to_string(), transfers: rows.iter().map(transfer).collect(), receipt };
     Output::large(&Paid { sent, transactions: &run.receipts, already_paid }, text)
 }
 
@@ -307,4 +307,33 @@ fn cells(row: &Row) -> [String; 3] {
 
 fn transfer(row: &Row) -> Transfer {
     Transfer { recipient: row.key.to_string(), amount: row.amount.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+    use cosmwasm_std::coin;
+
+    use super::{ChainDetails, read};
+
+    const ACCOUNT: &str = "n1r5v5srda7xfth3hn2s26txvrcrntldjuf0seg6";
+
+    #[test]
+    fn transfers_in_display_and_base_units_are_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("transfers.csv");
+        std::fs::write(&path, format!("address,amount,denom\n{ACCOUNT},1.5,nym\n{ACCOUNT},7,unym\n")).unwrap();
+        let rows = read(&path, &ChainDetails::nyx(), None).unwrap();
+        let amounts: Vec<_> = rows.into_iter().map(|row| row.amount).collect();
+        assert_eq!(amounts, [coin(1_500_000, "unym"), coin(7, "unym")]);
+        for bad in [
+            format!("{ACCOUNT},1.5,unym"),
+            format!("{ACCOUNT},1.0000001,nym"),
+            "n1bad,1,nym".into(),
+            format!("{ACCOUNT},1,"),
+        ] {
+            std::fs::write(&path, bad).unwrap();
+            assert!(read(&path, &ChainDetails::nyx(), None).err().unwrap().to_string().starts_with("line 1"));
+        }
+    }
 }

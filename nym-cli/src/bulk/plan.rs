@@ -9,10 +9,9 @@ use nyxd_client::{Any, ClientError, SigningClient, Stage};
 use serde::Serialize;
 
 use super::{Step, count};
-use crate::CliError;
-use crate::invocation::Mode;
 use crate::mixnet::moments;
 use crate::output::{Output, for_people, progress, say};
+use crate::{CliError, Mode};
 
 /// Message bytes per transaction. Nodes take requests of 1 MB by default, and a simulation is sent as hex.
 const MAX_BYTES: usize = 300_000;
@@ -113,6 +112,7 @@ impl Plan {
     /// result of a real run.
     pub(super) async fn preview<T: Serialize>(
         &self,
+        mode: Mode,
         client: &SigningClient,
         memo: &str,
         key: &str,
@@ -126,7 +126,7 @@ impl Plan {
             #[serde(flatten)]
             rows: BTreeMap<&'a str, &'a [T]>,
         }
-        match (Mode::current(), self.batches.len()) {
+        match (mode, self.batches.len()) {
             // The client hands the transaction over and fails.
             (Mode::GenerateOnly, 1) => {
                 _ = moments::send(|| client.execute_messages(messages(&self.steps), memo)).await?

@@ -3,25 +3,23 @@
 use std::borrow::Cow;
 use std::env::VarError;
 use std::io::IsTerminal;
+use std::path::Path;
 
 use nym_files::{Kind, warn_if_others_can_read};
 use zeroize::Zeroizing;
-
-use crate::invocation::Invocation;
-use crate::unused::{GlobalOption, mark_used};
 
 const VARIABLE: &str = "NYM_KEY_PASSPHRASE";
 /// As in the Cosmos SDK's keyring.
 const MIN_CHARACTERS: usize = 8;
 
 /// The passphrase of a stored key.
-pub(super) fn existing(name: &str) -> Result<Zeroizing<String>, String> {
-    given()?.map_or_else(|| ask(&format!("passphrase of {name} (not shown): ")), Ok)
+pub(super) fn existing(name: &str, file: Option<&Path>) -> Result<Zeroizing<String>, String> {
+    given(file)?.map_or_else(|| ask(&format!("passphrase of {name} (not shown): ")), Ok)
 }
 
 /// A prompt asks twice.
-pub(super) fn for_new_key() -> Result<Zeroizing<String>, String> {
-    let given = given()?;
+pub(super) fn for_new_key(file: Option<&Path>) -> Result<Zeroizing<String>, String> {
+    let given = given(file)?;
     let is_typed = given.is_none();
     let passphrase = given.map_or_else(|| ask("new passphrase (not shown): "), Ok)?;
     if passphrase.chars().count() < MIN_CHARACTERS {
@@ -38,11 +36,10 @@ pub(super) fn for_new_key() -> Result<Zeroizing<String>, String> {
     Ok(passphrase)
 }
 
-fn given() -> Result<Option<Zeroizing<String>>, String> {
-    if let Some(path) = Invocation::current().and_then(|invocation| invocation.passphrase_file.clone()) {
-        mark_used(&[GlobalOption::PassphraseFile]);
-        warn_if_others_can_read(&path);
-        let text = Kind::Mnemonic.read_text(&path);
+fn given(file: Option<&Path>) -> Result<Option<Zeroizing<String>>, String> {
+    if let Some(path) = file {
+        warn_if_others_can_read(path);
+        let text = Kind::Mnemonic.read_text(path);
         let text = text.map_err(|error| format!("cannot read the passphrase from {}: {error}", path.display()))?;
         return Ok(Some(normalized(text.trim_end_matches(['\r', '\n']))));
     }

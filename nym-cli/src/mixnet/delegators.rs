@@ -1,28 +1,26 @@
 //! What delegators do with their stake.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::fmt;
-use std::path::Path;
 
 use cosmwasm_std::{Coin, Uint128, coin};
+use futures::TryStreamExt;
 use futures::future::try_join_all;
-use futures::{FutureExt, TryStreamExt};
 use nym_mixnet_contract::events;
-use nym_mixnet_contract::msg::ExecuteMsg;
+use nym_mixnet_contract::msg::{ExecuteMsg, PendingMove};
 use nym_mixnet_contract::types::{Delegation, NodeId, PendingEpochEventKind};
-use nym_network::ChainDetails;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, Execution, Ledger, SigningClient, Terms};
 use serde::Serialize;
 
-use super::costs::warn_of_rises;
-use super::moments::{epoch_end, exit_time, is_in_transition, send};
+use super::costs::{self, CostRise, warn_of_rises};
+use super::moments::{OVERDUE_EXITS, epoch_end, exit_time, is_in_transition, send};
+use super::moves;
+use super::names::NodeNames;
 use super::operators::{Claimed, in_display_units, nothing_to_claim};
-use crate::bulk::{delegations, log};
 use crate::journal::once;
-use crate::output::{display_amount, say, table};
-use crate::{CliError, Done, Receipt};
+use crate::output::{for_people, progress, say, table};
+use crate::{CliError, Done, Receipt, Session};
 
 /// Delegations that one transaction claims for.
 const MAX_CLAIMS: usize = 100;
@@ -34,12 +32,17 @@ const VESTING_CLAIM: &str = "yours is of vesting tokens: use `nym-cli mixnet del
 ///
 /// # Errors
 /// What the contract refuses.
-pub async fn delegate(transactions: &Mixnet<SigningClient>, node_id: NodeId, amount: u128) -> Result<Done, CliError> {
+pub async fn delegate(
+    session: &Session,
+    transactions: &Mixnet<SigningClient>,
+    node_id: NodeId,
+    amount: u128,
+) -> Result<Done, CliError> {
     warn_of_rises(transactions, &[node_id]).await;
-    super::moves::warn_of_redelegations(transactions, node_id, |queued| queued.amount.is_none()).await;
+    moves::warn_of_redelegations(transactions, node_id, |queued| queued.amount.is_none()).await;
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
     let (client, what) = (transactions.ledger(), format!("delegate {coin} to node {node_id}"));
-    let sent = once(client, what, send(|| transactions.delegate(node_id, coin.clone()))).await?;
+    let sent = once(session, client, what, send(|| transactions.delegate(node_id, coin.clone()))).await?;
     let (amount, when) = (in_display_units(transactions, amount), epoch_end(transactions).await);
     let source = format!("paid from your own balance ({})", client.address());
     Ok(Done::new(format!("{amount} are delegated to node {node_id} {when}, and earn from then on; {source}"), &sent))
@@ -167,7 +170,7 @@ async fn standing(
 }
 
 /// An account's stake: what is delegated, and what waits for the end of the epoch.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Serialize)]
 pub struct Delegations {
     /// The account.
     pub delegator: String,
@@ -175,9 +178,10 @@ pub struct Delegations {
     pub delegations: Vec<StandingDelegation>,
     /// Requests that wait, in order.
     pub pending: Vec<PendingRequest>,
-    /// Digits between base and display unit.
+    pending_moves: Vec<PendingMove>,
+    cost_rises: Vec<CostRise>,
     #[serde(skip)]
-    pub exponent: u32,
+    names: NodeNames,
 }
 
 /// A delegation that stands.
@@ -212,25 +216,67 @@ impl PendingRequest {
 
 impl fmt::Display for Delegations {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.delegations.is_empty() && self.pending.is_empty() {
+        let mut rows = self.rows();
+        if rows.is_empty() {
             return f.write_str("No delegations");
         }
-        f.write_str(&table(&Self::HEADS, self.rows()))
+        let row = |node: String, amount: String, what: String| [node, amount, "-".to_owned(), String::new(), what];
+        for queued in &self.pending_moves {
+            let lapses = self.pending.iter().any(|request| request.undelegates(queued.node_id));
+            let what = match queued.to_node_id {
+                Some(to) if lapses => format!("not moved to node {to}, because all is undelegated"),
+                Some(to) => format!("moved to node {to} at the end of the epoch"),
+                None => "undelegated at the end of the epoch".to_owned(),
+            };
+            let amount = queued.amount.as_ref().map_or_else(|| "all".to_owned(), for_people);
+            rows.push(row(queued.node_id.to_string(), amount, what));
+        }
+        for rise in &self.cost_rises {
+            let node = rise.node_id.to_string();
+            let what = format!("{} at the end of the interval", rise.describe());
+            let is_free =
+                |cells: &[String; 5]| cells[0].split(' ').next() == Some(node.as_str()) && cells[4].is_empty();
+            match rows.iter().position(is_free) {
+                Some(index) => rows[index][4] = what,
+                None => rows.push(row(node, "-".to_owned(), what)),
+            }
+        }
+        for [node, ..] in &mut rows {
+            let node_id = node.split(' ').next().and_then(|id| id.parse().ok());
+            node.extend(node_id.map(|node_id| self.names.suffix(node_id)));
+        }
+        f.write_str(&table(&["Node Id", "Amount", "Reward", "Since block", "Pending"], rows))
     }
 }
 
 impl Delegations {
-    pub(super) const HEADS: [&'static str; 5] = ["Node Id", "Amount", "Reward", "Since block", "Pending"];
+    pub(crate) async fn read(session: &Session, delegator: &AccountId) -> Result<Self, CliError> {
+        let mixnet = &session.mixnet()?;
+        let delegations = with_rewards(mixnet, delegator).await?;
+        let pending = pending_requests(mixnet, delegator).await?;
+        let pending_moves = moves::pending(mixnet, Some(delegator)).await?;
+        let mut nodes: Vec<_> = delegations.iter().map(|standing| standing.delegation.node_id).collect();
+        nodes.extend(pending.iter().map(|request| request.node_id));
+        nodes.extend(pending_moves.iter().filter_map(|queued| queued.to_node_id));
+        let is_leaving = pending.iter().any(|request| request.amount.is_none())
+            || pending_moves.iter().any(|queued| queued.to_node_id.is_none());
+        if is_leaving && moves::is_an_exit_overdue(mixnet).await? {
+            progress(OVERDUE_EXITS);
+        }
+        let cost_rises = costs::rises(mixnet, &nodes).await?;
+        let names = NodeNames::read(session).await;
+        Ok(Self { delegator: delegator.to_string(), delegations, pending, pending_moves, cost_rises, names })
+    }
 
-    pub(super) fn rows(&self) -> Vec<[String; 5]> {
+    fn rows(&self) -> Vec<[String; 5]> {
         let node =
             |node_id: NodeId, is_vesting: bool| format!("{node_id}{}", if is_vesting { " (vesting)" } else { "" });
         let standing = self.delegations.iter().map(|standing| {
             let record = &standing.delegation;
-            let reward = standing.pending_reward.as_ref().map(|reward| display_amount(reward, self.exponent));
+            let reward = standing.pending_reward.as_ref().map(for_people);
             [
                 node(record.node_id, record.proxy.is_some()),
-                display_amount(&record.amount, self.exponent),
+                for_people(&record.amount),
                 reward.unwrap_or_else(|| "-".into()),
                 record.height.to_string(),
                 if standing.node_left { "node left: undelegate to get it back".into() } else { String::new() },
@@ -238,7 +284,7 @@ impl Delegations {
         });
         let pending = self.pending.iter().map(|request| {
             let (amount, what) = match &request.amount {
-                Some(amount) => (display_amount(amount, self.exponent), "added at the end of the epoch"),
+                Some(amount) => (for_people(amount), "added at the end of the epoch"),
                 None => ("all".into(), "undelegated at the end of the epoch"),
             };
             [node(request.node_id, request.proxy.is_some()), amount, "-".into(), String::new(), what.into()]
@@ -247,20 +293,7 @@ impl Delegations {
     }
 }
 
-/// An account's stake.
-///
-/// # Errors
-/// When the node does not answer.
-pub async fn list(queries: &Mixnet, delegator: &AccountId) -> Result<Delegations, CliError> {
-    Ok(Delegations {
-        delegator: delegator.to_string(),
-        delegations: with_rewards(queries, delegator).await?,
-        pending: pending_requests(queries, delegator).await?,
-        exponent: queries.ledger().config().chain.mix_denom.display_exponent,
-    })
-}
-
-async fn with_rewards(
+pub(crate) async fn with_rewards(
     queries: &Mixnet<impl Ledger>,
     delegator: &AccountId,
 ) -> Result<Vec<StandingDelegation>, CliError> {
@@ -298,14 +331,6 @@ pub(crate) async fn pending_requests(
     Ok(requests)
 }
 
-/// Reads wanted delegations from a table of node number and amount. One without a unit counts display units.
-///
-/// # Errors
-/// [`CliError::Row`] with the line that cannot be used.
-pub fn read_wanted(path: &Path, chain: &ChainDetails) -> Result<BTreeMap<NodeId, u128>, CliError> {
-    Ok(delegations::read(path, chain, None)?.into_iter().map(|(node_id, (amount, _))| (node_id, amount)).collect())
-}
-
 /// A step from the present delegations to the wanted ones.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Change {
@@ -317,7 +342,7 @@ pub struct Change {
     pub wanted: Uint128,
 }
 
-/// What [`delegate_multi`] did.
+/// What `delegate-multi` did.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct MultiDelegation {
     /// Every node whose delegation changes at the end of the epoch.
@@ -326,9 +351,6 @@ pub struct MultiDelegation {
     pub transactions: Vec<Receipt>,
     /// The base unit of the amounts.
     pub denom: String,
-    /// Digits between base and display unit.
-    #[serde(skip)]
-    pub exponent: u32,
 }
 
 impl fmt::Display for MultiDelegation {
@@ -337,43 +359,11 @@ impl fmt::Display for MultiDelegation {
             return f.write_str("all delegations already match their targets: nothing was sent");
         }
         for change in &self.changes {
-            let [present, wanted] = [change.present, change.wanted]
-                .map(|amount| display_amount(&Coin::new(amount, &self.denom), self.exponent));
+            let [present, wanted] =
+                [change.present, change.wanted].map(|amount| for_people(&Coin::new(amount, &self.denom)));
             writeln!(f, "node {}: {present} becomes {wanted} at the end of the epoch", change.node_id)?;
         }
         let lines: Vec<_> = self.transactions.iter().map(Receipt::to_string).collect();
         f.write_str(&lines.join("\n"))
     }
-}
-
-/// Brings the account's delegations to the wanted amounts, in base units: nodes that are not named stay, a node with
-/// amount 0 is left. Stake that one node loses is redelegated to those that gain. Contracts before 1.7.0 only give back a
-/// delegation as a whole, so there less means taking all back and delegating anew. Queued requests that are in the way
-/// are cancelled.
-///
-/// # Errors
-/// What the contract refuses; [`CliError::Unfinished`] where transactions before the failing one have taken effect.
-pub async fn delegate_multi(
-    transactions: &Mixnet<SigningClient>,
-    wanted: &BTreeMap<NodeId, u128>,
-    memo: &str,
-) -> Result<MultiDelegation, CliError> {
-    let targets = wanted.iter().map(|(node_id, amount)| (*node_id, (*amount, None))).collect();
-    delegations::apply(transactions, &targets, memo).boxed().await
-}
-
-/// Adds what was done to the end of a table: node, amount before, amount wanted.
-///
-/// # Errors
-/// [`CliError::File`] when it cannot be written; the transactions have happened all the same.
-pub fn append_changes(done: &MultiDelegation, path: &Path) -> Result<(), CliError> {
-    let hashes: Vec<_> = done.transactions.iter().map(|receipt| receipt.transaction_hash.as_str()).collect();
-    let rows: Vec<_> = done
-        .changes
-        .iter()
-        .map(|change| {
-            vec![change.node_id.to_string(), change.present.to_string(), change.wanted.to_string(), hashes.join(" ")]
-        })
-        .collect();
-    log::append(path, &rows)
 }

@@ -24,7 +24,7 @@ use super::costs::{self, CostRise};
 use super::query::{self, Node, NodeKind};
 use super::realised::{self, Realised};
 use crate::CliError;
-use crate::output::{display_amount, display_number, fit, say, table};
+use crate::output::{fit, for_people, number_for_people, say, table};
 
 /// Yields are those of a new delegation of so many display units.
 const REFERENCE_AMOUNT: u128 = 1000;
@@ -191,12 +191,13 @@ fn why_unsorted(order: Order, best: Option<Decimal>) -> Option<&'static str> {
     }
 }
 
-pub(crate) fn nodes_table(rows: &[Listed], exponent: u32, view: View) -> String {
+pub(crate) fn nodes_table(rows: &[Listed], view: View) -> String {
     let is_fitted = fit::width().is_some();
     let from_history: &[&str] = if rows.iter().all(|row| row.realised.is_empty()) { &[] } else { &realised::COLUMNS };
     let rows = rows.iter().map(|row| {
         let (name, rise) = (row.figures.name.as_deref().unwrap_or_default(), row.figures.cost_rise.as_ref());
         let (bond, rewarding) = (&row.node.details.bond_information, &row.node.details.rewarding_details);
+        let stake = rewarding.operator.saturating_add(rewarding.delegates).to_uint_floor();
         [
             bond.node_id.to_string(),
             bond.node.identity_key.clone(),
@@ -204,8 +205,8 @@ pub(crate) fn nodes_table(rows: &[Listed], exponent: u32, view: View) -> String 
                 Some(port) => format!("{}:{port}", bond.node.host),
                 None => bond.node.host.clone(),
             },
-            display_amount(&bond.original_pledge, exponent),
-            display_number(rewarding.operator.saturating_add(rewarding.delegates).to_uint_floor().u128(), exponent),
+            for_people(&bond.original_pledge),
+            number_for_people(&cosmwasm_std::Coin::new(stake, &bond.original_pledge.denom)),
             row.node.role.map(|role| role.to_string()).unwrap_or_default(),
             match (bond.is_unbonding, rise) {
                 (true, _) => "leaving".into(),
@@ -338,7 +339,7 @@ pub(super) async fn ask<T: DeserializeOwned>(
 pub(super) fn percent(share: Option<Decimal>) -> String {
     let tenths =
         share.map(|share| share.saturating_mul(Decimal::percent(100_000)).saturating_add(Decimal::percent(50)));
-    tenths.map(|tenths| format!("{} %", display_number(tenths.to_uint_floor().u128(), 1))).unwrap_or_default()
+    tenths.map(|tenths| format!("{} %", Decimal::from_ratio(tenths.to_uint_floor(), 10_u8))).unwrap_or_default()
 }
 
 /// A day's score as the height of a character.

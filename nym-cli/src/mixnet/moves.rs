@@ -12,7 +12,7 @@ use super::delegators::{ensure_executed, pending_requests};
 use super::moments::{epoch_end, exit_time, send};
 use crate::journal::once;
 use crate::output::{for_people, say};
-use crate::{CliError, Done};
+use crate::{CliError, Done, Session};
 
 /// The first version of the contract with [`StakeMsg`] and [`StakeQuery`].
 const FIRST_VERSION: &str = "1.7.0";
@@ -22,6 +22,7 @@ const VESTING: &str =
 
 /// Withdraws a part of a delegation, in base units.
 pub(crate) async fn undelegate_part(
+    session: &Session,
     mixnet: &Mixnet<SigningClient>,
     node_id: NodeId,
     amount: u128,
@@ -30,13 +31,14 @@ pub(crate) async fn undelegate_part(
     ensure_executed(mixnet, node_id, VESTING).await?;
     let amount = coin(amount, mixnet.ledger().queries().mix_denom());
     let what = format!("undelegate {amount} from node {node_id}");
-    let sent = send_once(mixnet, &StakeMsg::UndelegatePart { node_id, amount: amount.clone() }, &what).await?;
+    let sent = send_once(session, mixnet, &StakeMsg::UndelegatePart { node_id, amount: amount.clone() }, &what).await?;
     let (amount, when) = (for_people(&amount), exit_time(mixnet).await);
     Ok(Done::new(format!("{amount} are returned from node {node_id} {when}, with the delegation's rewards"), &sent))
 }
 
 /// Moves so many base units to another node, or the whole delegation with its rewards.
 pub(crate) async fn redelegate(
+    session: &Session,
     mixnet: &Mixnet<SigningClient>,
     node_id: NodeId,
     to_node_id: NodeId,
@@ -48,7 +50,8 @@ pub(crate) async fn redelegate(
     let amount = amount.map(|amount| coin(amount, mixnet.ledger().queries().mix_denom()));
     let route = format!("from node {node_id} to node {to_node_id}");
     let what = format!("redelegate {} {route}", amount.as_ref().map_or_else(|| "all".to_owned(), ToString::to_string));
-    let sent = send_once(mixnet, &StakeMsg::Redelegate { node_id, to_node_id, amount: amount.clone() }, &what).await?;
+    let sent = send_once(session, mixnet, &StakeMsg::Redelegate { node_id, to_node_id, amount: amount.clone() }, &what)
+        .await?;
     let when = epoch_end(mixnet).await;
     let outcome = match amount {
         Some(amount) => format!("{} move {route} {when}; the rewards are paid out then", for_people(&amount)),
@@ -160,9 +163,14 @@ async fn ensure_supported(mixnet: &Mixnet<SigningClient>) -> Result<(), CliError
 }
 
 /// A repeated move would take the amount twice, so it is journalled like a payment.
-async fn send_once(mixnet: &Mixnet<SigningClient>, message: &StakeMsg, what: &str) -> Result<Transaction, CliError> {
+async fn send_once(
+    session: &Session,
+    mixnet: &Mixnet<SigningClient>,
+    message: &StakeMsg,
+    what: &str,
+) -> Result<Transaction, CliError> {
     let contract = stakes(mixnet);
-    once(mixnet.ledger(), what.to_owned(), send(|| contract.execute(message, Vec::new(), what))).await
+    once(session, mixnet.ledger(), what.to_owned(), send(|| contract.execute(message, Vec::new(), what))).await
 }
 
 async fn cancel(mixnet: &Mixnet<SigningClient>, moves: &[PendingMove]) -> Result<Transaction, CliError> {

@@ -8,8 +8,7 @@ use url::Url;
 
 use super::listing::profiles;
 use crate::Session;
-use crate::invocation::Invocation;
-use crate::output::fit;
+use crate::output::{fit, shows_progress};
 use crate::unused::GlobalOption;
 
 /// Every list is complete without names.
@@ -31,7 +30,7 @@ impl NodeNames {
 
     /// Empty if no nym-api answers in time, and for scripts: JSON has no names, and in a pipe they would shift the columns.
     pub(crate) async fn download(apis: &[Url]) -> Self {
-        if fit::width().is_none() || Invocation::current().is_some_and(|invocation| !invocation.shows_progress) {
+        if fit::width().is_none() || !shows_progress() {
             return Self::default();
         }
         let found = tokio::time::timeout(TIMEOUT, profiles(apis)).await.ok().and_then(Result::ok).unwrap_or_default();

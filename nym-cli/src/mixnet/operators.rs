@@ -17,8 +17,8 @@ use super::moments::{epoch_end, exit_time, interval_end, send};
 use super::overview::{describe_costs, queued_costs};
 use super::report::unbonded;
 use crate::journal::once;
-use crate::output::{display_amount, for_people, once_sent, say};
-use crate::{CliError, Done, Receipt, identity_key};
+use crate::output::{for_people, once_sent, say};
+use crate::{Amount, CliError, Done, Receipt, Session, identity_key};
 
 /// A node that was bonded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -193,30 +193,34 @@ pub(crate) async fn update_cost_params_by<F: Future<Output = Result<Transaction,
         costs.interval_operating_cost.amount = cost.into();
     }
     let sent = send(|| update(costs.clone())).await?;
-    let (kept, when) = (describe_costs(&costs, exponent(transactions)), interval_end(transactions).await);
+    let (kept, when) = (describe_costs(&costs), interval_end(transactions).await);
     Ok(Done::new(format!("the operator keeps {kept}, {when}"), &sent))
 }
 
-/// Adds to the pledge at the end of the epoch; base units of the mix denom.
+/// Adds to the pledge at the end of the epoch.
 ///
 /// # Errors
 /// What the contract refuses.
-pub async fn increase_pledge(transactions: &Mixnet<SigningClient>, amount: u128) -> Result<Done, CliError> {
+pub async fn increase_pledge(session: &Session, amount: &Amount) -> Result<Done, CliError> {
+    let transactions = &session.mixnet_transactions()?;
+    let amount = session.stake(amount)?;
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
     let what = format!("increase the pledge by {coin}");
-    let sent = once(transactions.ledger(), what, send(|| transactions.pledge_more(coin.clone()))).await?;
+    let sent = once(session, transactions.ledger(), what, send(|| transactions.pledge_more(coin.clone()))).await?;
     let (amount, when) = (in_display_units(transactions, amount), epoch_end(transactions).await);
     Ok(Done::new(format!("the pledge grows by {amount} {when}"), &sent))
 }
 
-/// Takes from the pledge at the end of the epoch; base units of the mix denom.
+/// Takes from the pledge at the end of the epoch.
 ///
 /// # Errors
 /// What the contract refuses.
-pub async fn decrease_pledge(transactions: &Mixnet<SigningClient>, amount: u128) -> Result<Done, CliError> {
+pub async fn decrease_pledge(session: &Session, amount: &Amount) -> Result<Done, CliError> {
+    let transactions = &session.mixnet_transactions()?;
+    let amount = session.stake(amount)?;
     let coin = coin(amount, transactions.ledger().queries().mix_denom());
     let what = format!("decrease the pledge by {coin}");
-    let sent = once(transactions.ledger(), what, send(|| transactions.decrease_pledge(coin.clone()))).await?;
+    let sent = once(session, transactions.ledger(), what, send(|| transactions.decrease_pledge(coin.clone()))).await?;
     let (amount, when) = (in_display_units(transactions, amount), epoch_end(transactions).await);
     Ok(Done::new(format!("the pledge shrinks by {amount}, returned {when}"), &sent))
 }
@@ -304,11 +308,7 @@ pub(super) async fn nothing_to_claim(mixnet: &Mixnet<SigningClient>) -> CliError
 
 /// An amount of the mix denom for people.
 pub(super) fn in_display_units(mixnet: &Mixnet<SigningClient>, amount: u128) -> String {
-    display_amount(&coin(amount, mixnet.ledger().queries().mix_denom()), exponent(mixnet))
-}
-
-fn exponent(mixnet: &Mixnet<SigningClient>) -> u32 {
-    mixnet.ledger().queries().config().chain.mix_denom.display_exponent
+    for_people(&coin(amount, mixnet.ledger().queries().mix_denom()))
 }
 
 fn is_signed(document: &[u8], identity: &str, signature: &MessageSignature) -> Result<bool, CliError> {

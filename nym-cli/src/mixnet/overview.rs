@@ -8,13 +8,15 @@ use nyxd_client::Ledger;
 use nyxd_client::mixnet::Mixnet;
 use serde::Serialize;
 
+use super::listing::{Figures, percent};
 use super::moments::{epoch_end, interval_end};
 use super::query::{self, Node};
+use super::report::Score;
 use crate::CliError;
-use crate::output::display_amount;
+use crate::output::for_people;
 
 /// A node, what it has earned, and what will change.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Serialize)]
 pub struct Overview {
     /// The contract's records and its role.
     #[serde(flatten)]
@@ -23,9 +25,11 @@ pub struct Overview {
     pub claimable_reward: Option<Coin>,
     /// What waits, and when it counts, in words.
     pub queued: Vec<String>,
-    /// Digits between base and display unit.
+    /// Set by [`Overview::with_figures`], as is the score.
+    #[serde(flatten)]
+    pub(super) figures: Option<Figures>,
     #[serde(skip)]
-    pub exponent: u32,
+    pub(super) score: Option<Score>,
 }
 
 impl fmt::Display for Overview {
@@ -41,10 +45,9 @@ impl fmt::Display for Overview {
                 writeln!(f, "role     none in this epoch: roles are assigned each epoch, by stake and performance")?
             }
         }
-        let shown = |amount: cosmwasm_std::Decimal| {
-            display_amount(&Coin::new(amount.to_uint_floor(), &bond.original_pledge.denom), self.exponent)
-        };
-        writeln!(f, "pledge   {}", display_amount(&bond.original_pledge, self.exponent))?;
+        let shown =
+            |amount: cosmwasm_std::Decimal| for_people(&Coin::new(amount.to_uint_floor(), &bond.original_pledge.denom));
+        writeln!(f, "pledge   {}", for_people(&bond.original_pledge))?;
         let (operator, delegates) = (rewarding.operator, rewarding.delegates);
         writeln!(
             f,
@@ -54,22 +57,35 @@ impl fmt::Display for Overview {
             shown(delegates)
         )?;
         match &self.claimable_reward {
-            Some(reward) if !reward.amount.is_zero() => {
-                writeln!(f, "reward   {} to claim", display_amount(reward, self.exponent))?
-            }
+            Some(reward) if !reward.amount.is_zero() => writeln!(f, "reward   {} to claim", for_people(reward))?,
             _ => writeln!(f, "reward   nothing to claim yet")?,
         }
-        write!(f, "keeps    {}", describe_costs(&rewarding.cost_params, self.exponent))?;
+        write!(f, "keeps    {}", describe_costs(&rewarding.cost_params))?;
         for queued in &self.queued {
             write!(f, "\nqueued   {queued}")?;
+        }
+        let (Some(figures), Some(score)) = (&self.figures, &self.score) else { return Ok(()) };
+        let Figures { name, saturation, expected_yield, yield_if_active, .. } = figures;
+        if let Some(name) = name {
+            write!(f, "\nname     {}, as the node says", nym_files::quote(name))?;
+        }
+        write!(f, "\nscore    {score}")?;
+        if saturation.is_some() {
+            write!(f, "\nsize     {} saturation", percent(*saturation))?;
+        }
+        if expected_yield.is_some() {
+            write!(f, "\nyield    {} a year for a new delegation", percent(*expected_yield))?;
+            if yield_if_active.is_some() && yield_if_active != expected_yield {
+                write!(f, ", and {} with an active role", percent(*yield_if_active))?;
+            }
         }
         Ok(())
     }
 }
 
 /// What an operator keeps, in words.
-pub(super) fn describe_costs(costs: &NodeCostParams, exponent: u32) -> String {
-    let cost = display_amount(&costs.interval_operating_cost, exponent);
+pub(super) fn describe_costs(costs: &NodeCostParams) -> String {
+    let cost = for_people(&costs.interval_operating_cost);
     let percent = costs.profit_margin_percent.value() * cosmwasm_std::Decimal::percent(10_000);
     format!("{cost} an interval first, then {percent} % of the rest")
 }
@@ -78,11 +94,7 @@ pub(super) fn describe_costs(costs: &NodeCostParams, exponent: u32) -> String {
 ///
 /// # Errors
 /// When the node of the chain does not answer.
-pub async fn overview(
-    mixnet: &Mixnet<impl Ledger>,
-    details: NymNodeDetails,
-    exponent: u32,
-) -> Result<Overview, CliError> {
+pub async fn overview(mixnet: &Mixnet<impl Ledger>, details: NymNodeDetails) -> Result<Overview, CliError> {
     let node_id = details.bond_information.node_id;
     let mut queued = Vec::new();
     if details.bond_information.is_unbonding {
@@ -97,23 +109,15 @@ pub async fn overview(
             _ => None,
         };
         if let Some((change, amount)) = change {
-            queued.push(format!(
-                "the pledge {change} by {} {}",
-                display_amount(amount, exponent),
-                epoch_end(mixnet).await
-            ));
+            queued.push(format!("the pledge {change} by {} {}", for_people(amount), epoch_end(mixnet).await));
         }
     }
     if let Some(new_costs) = queued_costs(mixnet, &details).await? {
-        queued.push(format!(
-            "the operator keeps {} {}",
-            describe_costs(&new_costs, exponent),
-            interval_end(mixnet).await
-        ));
+        queued.push(format!("the operator keeps {} {}", describe_costs(&new_costs), interval_end(mixnet).await));
     }
     let claimable_reward = mixnet.pending_node_operator_reward(node_id).await?.amount_earned;
     let role = query::role_of(mixnet, node_id).await?;
-    Ok(Overview { node: Node { details, role }, claimable_reward, queued, exponent })
+    Ok(Overview { node: Node { details, role }, claimable_reward, queued, figures: None, score: None })
 }
 
 /// What an operator has asked to keep from the next interval on.

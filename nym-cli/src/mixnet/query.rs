@@ -17,7 +17,7 @@ use super::moments::{epoch_end, interval_end, span};
 use super::names::NodeNames;
 use super::overview::describe_costs;
 use crate::CliError;
-use crate::output::{display_amount, moment, table};
+use crate::output::{for_people, moment, table};
 
 /// A bonded node and what it does in this epoch.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -170,16 +170,11 @@ pub(crate) struct Queue {
 }
 
 /// A line for each request, under the moment at which it counts.
-pub(crate) async fn pending_events_text(
-    mixnet: &Mixnet<impl Ledger>,
-    queue: &Queue,
-    exponent: u32,
-    names: &NodeNames,
-) -> String {
+pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, queue: &Queue, names: &NodeNames) -> String {
     let (mut lines, events) = (Vec::new(), &queue.events);
     let mut requests: Vec<_> =
-        events.epoch_events.iter().map(|event| (event.id, epoch_request(&event.event.kind, exponent, names))).collect();
-    requests.extend(queue.pending_moves.iter().map(|queued| (queued.event_id, move_request(queued, exponent, names))));
+        events.epoch_events.iter().map(|event| (event.id, epoch_request(&event.event.kind, names))).collect();
+    requests.extend(queue.pending_moves.iter().map(|queued| (queued.event_id, move_request(queued, names))));
     requests.sort_unstable();
     if !requests.is_empty() {
         lines.push(format!("{}:", epoch_end(mixnet).await));
@@ -189,7 +184,7 @@ pub(crate) async fn pending_events_text(
         lines.push(format!("{}:", interval_end(mixnet).await));
         lines.extend(events.interval_events.iter().map(|event| match &event.event.kind {
             PendingIntervalEventKind::ChangeNymNodeCostParams { node_id, new_costs } => {
-                format!("  node {} keeps {}", names.label(*node_id), describe_costs(new_costs, exponent))
+                format!("  node {} keeps {}", names.label(*node_id), describe_costs(new_costs))
             }
             other => format!("  {}", named(other)),
         }));
@@ -197,29 +192,29 @@ pub(crate) async fn pending_events_text(
     if lines.is_empty() { "no requests are pending".to_owned() } else { lines.join("\n") }
 }
 
-fn epoch_request(kind: &PendingEpochEventKind, exponent: u32, names: &NodeNames) -> String {
+fn epoch_request(kind: &PendingEpochEventKind, names: &NodeNames) -> String {
     let node = |node_id: &NodeId| names.label(*node_id);
     match kind {
         PendingEpochEventKind::Delegate { owner, node_id, amount, .. } => {
-            format!("{owner} delegates {} to node {}", display_amount(amount, exponent), node(node_id))
+            format!("{owner} delegates {} to node {}", for_people(amount), node(node_id))
         }
         PendingEpochEventKind::Undelegate { owner, node_id, .. } => {
             format!("{owner} undelegates from node {}", node(node_id))
         }
         PendingEpochEventKind::NymNodePledgeMore { node_id, amount } => {
-            format!("the pledge of node {} grows by {}", node(node_id), display_amount(amount, exponent))
+            format!("the pledge of node {} grows by {}", node(node_id), for_people(amount))
         }
         PendingEpochEventKind::NymNodeDecreasePledge { node_id, decrease_by } => {
-            format!("the pledge of node {} shrinks by {}", node(node_id), display_amount(decrease_by, exponent))
+            format!("the pledge of node {} shrinks by {}", node(node_id), for_people(decrease_by))
         }
         PendingEpochEventKind::UnbondNymNode { node_id } => format!("node {} unbonds", node(node_id)),
         other => named(other),
     }
 }
 
-fn move_request(queued: &PendingMove, exponent: u32, names: &NodeNames) -> String {
+fn move_request(queued: &PendingMove, names: &NodeNames) -> String {
     let PendingMove { owner, node_id, to_node_id, amount, .. } = queued;
-    let amount = amount.as_ref().map_or_else(|| "all".to_owned(), |amount| display_amount(amount, exponent));
+    let amount = amount.as_ref().map_or_else(|| "all".to_owned(), for_people);
     let from = names.label(*node_id);
     match to_node_id {
         Some(to) => format!("{owner} moves {amount} from node {from} to node {}", names.label(*to)),
@@ -269,12 +264,12 @@ pub async fn delegations(queries: &Mixnet<impl Ledger>, whose: &Whose) -> Result
     Ok(list.try_collect().await?)
 }
 
-pub(crate) fn delegations_table(delegations: &[Delegation], exponent: u32, names: &NodeNames) -> String {
+pub(crate) fn delegations_table(delegations: &[Delegation], names: &NodeNames) -> String {
     let rows = delegations.iter().map(|delegation| {
         [
             names.label(delegation.node_id),
             delegation.owner.to_string(),
-            display_amount(&delegation.amount, exponent),
+            for_people(&delegation.amount),
             delegation.height.to_string(),
         ]
     });

@@ -7,63 +7,27 @@ use nym_contracts_common::Percent;
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails};
 use nyxd_client::Ledger;
 use nyxd_client::mixnet::Mixnet;
-use serde::Serialize;
 use url::Url;
 
 use super::costs::CostRise;
-use super::listing::{self, Figures, Profile, Terms, percent};
+use super::listing::{self, Figures, Profile, Terms};
 use super::overview::queued_costs;
 use super::{NodeName, Overview, overview};
 use crate::CliError;
-use crate::error::UNBONDED;
 
-/// Adds to [`Overview`], which callers construct and which therefore cannot get more fields.
-#[derive(Serialize)]
-pub(crate) struct NodeReport {
-    #[serde(flatten)]
-    overview: Overview,
-    #[serde(flatten)]
-    figures: Figures,
-    #[serde(skip)]
-    score: Score,
-}
-
-impl NodeReport {
-    pub(crate) async fn read(
-        mixnet: &Mixnet<impl Ledger>,
-        details: NymNodeDetails,
-        apis: &[Url],
-        exponent: u32,
-    ) -> Result<Self, CliError> {
+impl Overview {
+    /// With the score and the figures that delegators compare.
+    pub(crate) async fn with_figures(mixnet: &Mixnet, details: NymNodeDetails, apis: &[Url]) -> Result<Self, CliError> {
         let node_id = details.bond_information.node_id;
+        let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
         let queued = queued_costs(mixnet, &details).await?;
         let rise = queued.and_then(|queued| CostRise::new(node_id, &details.rewarding_details.cost_params, queued));
         let (overview, terms, profile) =
-            tokio::join!(overview(mixnet, details, exponent), Terms::read(mixnet, exponent), profile(apis, node_id));
-        let (overview, score) = (overview?, Score::of(&profile));
+            tokio::join!(overview(mixnet, details), Terms::read(mixnet, exponent), profile(apis, node_id));
+        let overview = overview?;
+        let score = Score::of(&profile);
         let figures = Figures::new(&overview.node, profile.unwrap_or_default(), &terms?, rise);
-        Ok(Self { overview, figures, score })
-    }
-}
-
-impl fmt::Display for NodeReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Figures { name, saturation, expected_yield, yield_if_active, .. } = &self.figures;
-        write!(f, "{}", self.overview)?;
-        if let Some(name) = name {
-            write!(f, "\nname     {}, as the node says", nym_files::quote(name))?;
-        }
-        write!(f, "\nscore    {}", self.score)?;
-        if saturation.is_some() {
-            write!(f, "\nsize     {} saturation", percent(*saturation))?;
-        }
-        if expected_yield.is_some() {
-            write!(f, "\nyield    {} a year for a new delegation", percent(*expected_yield))?;
-            if yield_if_active.is_some() && yield_if_active != expected_yield {
-                write!(f, ", and {} with an active role", percent(*yield_if_active))?;
-            }
-        }
-        Ok(())
+        Ok(Self { figures: Some(figures), score: Some(score), ..overview })
     }
 }
 
@@ -136,6 +100,5 @@ pub(crate) async fn unbonded(mixnet: &Mixnet<impl Ledger>, name: &NodeName) -> O
         NodeName::Owner(owner) => mixnet.unbonded_nodes_of_owner(owner).try_fold(None, last).await,
     };
     let node = node.ok()??;
-    let what = format!("node {} of {} unbonded in block {}", node.node_id, node.owner, node.unbonding_height);
-    Some(CliError::NotFound { what, hint: UNBONDED })
+    Some(CliError::Unbonded { node_id: node.node_id, owner: node.owner.into(), height: node.unbonding_height })
 }

@@ -25,7 +25,6 @@ use self::servers::Servers;
 use self::values::{SUMS, Values, unpriced};
 use crate::CliError;
 use crate::output::{Output, moment, say, table};
-use crate::secrets::is_from_a_date;
 use crate::session::Session;
 use crate::unused::GlobalOption;
 
@@ -80,7 +79,7 @@ struct Unit {
 
 impl Arguments {
     pub(crate) async fn run(self, session: &Session) -> Result<Output, CliError> {
-        self.check()?;
+        self.check(session)?;
         let network = session.network_using(&[GlobalOption::NymApiUrl])?.details;
         let denom = &network.chain_details.mix_denom;
         let unit = Unit { name: denom.display.to_uppercase(), decimals: denom.display_exponent };
@@ -124,9 +123,9 @@ impl Arguments {
         Output::large(&reports, sections.join("\n\n"))
     }
 
-    fn check(&self) -> Result<(), CliError> {
+    fn check(&self, session: &Session) -> Result<(), CliError> {
         // It would be a date, and a warning would come after a file with the wrong days was written.
-        if self.since.is_none() && is_from_a_date() {
+        if self.since.is_none() && session.secret.is_from_a_date() {
             return Err(CliError::Usage("--from names a key, not a date: give the first day with --since"));
         }
         if self.until.is_some() && self.since > self.until {

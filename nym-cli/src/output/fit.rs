@@ -4,8 +4,7 @@ use std::io::IsTerminal;
 
 use comfy_table::Table;
 
-use super::draw;
-use crate::invocation::Invocation;
+use super::{STYLE, draw};
 
 /// Headers of the columns that may be hidden, the least important first.
 const OPTIONAL: [&str; 26] = [
@@ -42,9 +41,12 @@ const WRAPPED: [&str; 6] = ["Pending", "Description", "Node Ids", "Command", "Ru
 const WRAP_WIDTH: usize = 20;
 const DEFAULT_WIDTH: usize = 80;
 
-/// The width that tables should have. Pipes and callers of the library get whole tables.
+/// The width that tables should have. Pipes get whole tables.
 pub(crate) fn width() -> Option<usize> {
-    Invocation::current()?;
+    STYLE.get()?.width
+}
+
+pub(super) fn measure() -> Option<usize> {
     let given = nym_io::environment::variables().get("COLUMNS").and_then(|columns| columns.parse::<usize>().ok());
     given.filter(|columns| *columns > 0).or_else(|| {
         let measured = || Table::new().width().filter(|columns| *columns > 0).map_or(DEFAULT_WIDTH, usize::from);

@@ -40,21 +40,22 @@ struct Position {
 impl Delegator {
     pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
         let (mixnet, address) = (reader.mixnet()?, &reader.address);
-        let list = delegators::list(&mixnet, address).await?;
-        if list.delegations.is_empty() && list.pending.is_empty() {
+        let delegations = delegators::with_rewards(&mixnet, address).await?;
+        let pending = delegators::pending_requests(&mixnet, address).await?;
+        if delegations.is_empty() && pending.is_empty() {
             return Ok(None);
         }
         let (moves, can_move) =
             tokio::try_join!(moves::pending(&mixnet, Some(address)), moves::are_supported(&mixnet))?;
         let tokens = |amount: u128| coin(amount, &reader.network.details.chain_details.mix_denom.base);
         let (mut delegated, mut unclaimed, mut positions, mut queued) = (0, 0, Vec::new(), Vec::new());
-        for standing in &list.delegations {
+        for standing in &delegations {
             let (node_id, is_vesting) = (standing.delegation.node_id, standing.delegation.proxy.is_some());
             let mut left = standing.delegation.amount.amount.u128();
             delegated = left.saturating_add(delegated);
             unclaimed =
                 standing.pending_reward.as_ref().map_or(0, |reward| reward.amount.u128()).saturating_add(unclaimed);
-            let is_returned = list.pending.iter().any(|request| {
+            let is_returned = pending.iter().any(|request| {
                 request.node_id == node_id && request.amount.is_none() && request.proxy.is_some() == is_vesting
             });
             let exits = if is_returned {
@@ -77,7 +78,7 @@ impl Delegator {
                 is_queued: false,
             }));
         }
-        positions.extend(list.pending.into_iter().filter_map(|request| {
+        positions.extend(pending.into_iter().filter_map(|request| {
             let is_vesting = request.proxy.is_some();
             Some(Position { node_id: request.node_id, amount: request.amount?, is_vesting, is_queued: true })
         }));

@@ -94,8 +94,7 @@ impl Operator {
     pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
         let mixnet = reader.mixnet()?;
         if let Some(details) = mixnet.owned_node(&reader.address).await? {
-            let exponent = reader.network.details.chain_details.mix_denom.display_exponent;
-            let node = overview(&mixnet, details, exponent).await?;
+            let node = overview(&mixnet, details).await?;
             return Ok(Some(Self::Bonded(Box::new(Bonded {
                 node,
                 clients: Err(String::new()),

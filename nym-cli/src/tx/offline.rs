@@ -12,9 +12,8 @@ use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::value::{RawValue, Value};
 
-use crate::invocation::{Invocation, Mode};
 use crate::output::{Output, for_people, progress, say};
-use crate::{CliError, Receipt, Session};
+use crate::{CliError, Mode, Receipt, Session};
 
 // Not a doc comment: clap would show it as the description of the command.
 #[derive(Debug, Args)]
@@ -42,10 +41,9 @@ pub(crate) struct Sign {
 const HARMLESS_FEE: u64 = 1_000_000;
 
 /// The result of a command that ran with `--dry-run` or `--generate-only`. Its client has put the transaction into the
-/// invocation and then failed, which ended the command before anything that depends on the transaction.
-pub(crate) fn previewed(result: Result<Output, CliError>) -> Result<Output, CliError> {
-    let previews = Invocation::current().map(|invocation| std::mem::take(&mut *invocation.previews.lock()));
-    match (previews.as_deref().unwrap_or_default(), Mode::current()) {
+/// session and then failed, which ended the command before anything that depends on the transaction.
+pub(crate) fn previewed(session: &Session, result: Result<Output, CliError>) -> Result<Output, CliError> {
+    match (session.take_previews().as_slice(), session.mode) {
         ([], Mode::GenerateOnly) => result.and(Err(CliError::Usage("this command has no transaction to generate"))),
         ([], _) => result,
         ([Preview { transaction, chain_id, account_number, sequence, .. }], Mode::GenerateOnly) => {

@@ -21,9 +21,9 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 use url::{Host, Url};
 
+use crate::Session;
 use crate::mixnet::realised::from_best_history;
 use crate::output::{for_people, table};
-use crate::session::connect;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -40,9 +40,10 @@ pub(super) struct Row {
     figures: Map<String, Value>,
 }
 
-/// The findings, and the text that follows all findings. `file` is the network file, unless the network is from elsewhere.
-pub(super) async fn check(network: &Network, file: Option<&Path>) -> (Vec<Row>, String) {
-    let (floors, staked) = match read(network).await {
+/// The findings, and the text that follows all findings.
+pub(super) async fn check(session: &Session, network: &Network) -> (Vec<Row>, String) {
+    let file = session.network.env_file.as_deref();
+    let (floors, staked) = match read(session, network).await {
         Ok(read) => read,
         Err(reason) => return (vec![Row::warning("stakes", reason), relay(network, file, None)], String::new()),
     };
@@ -77,10 +78,10 @@ impl From<Finding> for Row {
 }
 
 /// Reads the network as a client does, or says why there are no figures.
-async fn read(network: &Network) -> Result<(Floors, StakedTopology), String> {
+async fn read(session: &Session, network: &Network) -> Result<(Floors, StakedTopology), String> {
     let reading = async || -> Result<Option<StakedTopology>, Box<dyn std::error::Error>> {
         let address = addresses_of(network)?.remove("mixnet").ok_or("the network has no mixnet contract")?;
-        if StakeTable::new(connect(network)?.stored(&address, STAKES_KEY).await?).is_none() {
+        if StakeTable::new(session.connect(network)?.stored(&address, STAKES_KEY).await?).is_none() {
             return Ok(None);
         }
         let sources = Sources::of(&network.details)?;

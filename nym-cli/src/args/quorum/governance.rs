@@ -13,7 +13,6 @@ use serde_json::{Map, Value, json};
 use super::changes::{ACCOUNT_BYTES, Change};
 use super::{governance_of, refusals};
 use crate::args::Ran;
-use crate::invocation::Mode;
 use crate::keys::address_or_key;
 use crate::output::{Output, confirm, once_sent, progress, say};
 use crate::{CliError, Done, Receipt, Session};
@@ -54,7 +53,7 @@ pub(super) async fn name_key(session: &Session, account: &str, yes: bool) -> Ran
     let client = session.signing()?;
     let multisig = QuorumContracts::of(&session.network()?, client.clone())?.multisig;
     let (member, key) = (member_of(&multisig).await?, governance_key(client.queries(), account).await?);
-    if !yes && Mode::sends() && key.as_ref() == account {
+    if !yes && session.mode.sends() && key.as_ref() == account {
         confirm(&format!("Only the holder of {key} will be able to vote for {member}, or to undo this. Is that you?"))?;
     }
     let message = AnyExecuteMsg::SetGovernanceKey { member: member.to_string(), key: Some(key.to_string()) };

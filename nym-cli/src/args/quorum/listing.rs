@@ -9,7 +9,6 @@ use serde_json::json;
 use super::{contracts, governance_of};
 use crate::Session;
 use crate::args::Ran;
-use crate::invocation::Invocation;
 use crate::output::{Output, say, table};
 
 /// More pending proposals would push the first off the screen.
@@ -70,11 +69,9 @@ pub(super) async fn governance(session: &Session, finished: usize) -> Ran {
 /// is also warned of what reaches stakes, which the latest proposals may not include.
 async fn read_pending(governance: &Governance) -> Pending {
     let pending = governance.pending().await;
-    let is_text_read = Invocation::current().is_some_and(|invocation| invocation.shows_progress);
-    let warned = pending
-        .proposals
-        .iter()
-        .filter(|proposal| proposal.voters == Voters::Validators || (proposal.reaches_stakes && !is_text_read));
+    let warned = pending.proposals.iter().filter(|proposal| {
+        proposal.voters == Voters::Validators || (proposal.reaches_stakes && !crate::output::shows_progress())
+    });
     for line in warned.map(PendingProposal::summary).chain(pending.gaps.iter().cloned()) {
         say(&format!("warning: {line}"));
     }

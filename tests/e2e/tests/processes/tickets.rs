@@ -13,6 +13,7 @@ use nym_api_requests::Payable;
 use nym_api_requests::ecash::{TicketRejection, VerifyEcashTicketBody};
 use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_ecash::{CredentialSpendingData, SecretKeyUser};
+use nym_files::{ED25519, create_private};
 use serde_json::Value;
 
 use crate::processes::network::{Processes, eventually};
@@ -55,7 +56,8 @@ async fn a_ticketbook_is_bought_and_spent(network: &Processes, client: &Client) 
 
 /// The operator of a gateway that sends no payee statement along does it by hand, with the gateway's key file.
 async fn a_provider_says_who_is_paid(network: &Processes, client: &Client) {
-    nym_cli::identity_key::write_private_key(client.file("gateway.pem").as_ref(), &provider()).unwrap();
+    let key = ED25519.private_pem(provider().as_bytes());
+    create_private(client.file("gateway.pem").as_ref(), key.as_bytes()).unwrap();
     let ticket = client.ticket();
     let payable = async |provider: &str| {
         let (credential, gateway_cosmos_addr) = (ticket.clone(), provider.into());
@@ -259,7 +261,7 @@ impl Client {
     }
 
     fn user(&self) -> SecretKeyUser {
-        nym_cli::ecash::ClientFiles::read(self.config().as_ref()).unwrap().user().unwrap()
+        SecretKeyUser::from_seed(&ED25519.read_private(self.file("key.pem").as_ref()).unwrap()[..])
     }
 
     fn command(&self, arguments: &[&str]) -> std::process::Command {

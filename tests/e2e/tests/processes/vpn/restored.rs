@@ -111,7 +111,7 @@ async fn a_vpn_folder(network: &Localnet, person: &Person) -> Vec<u8> {
 }
 
 async fn a_ticketbook_file(network: &Localnet) {
-    ecash(network, &format!("issue-ticket-book --output-file book --new-key --bs58-encoded-client-secret {PROVIDER}"));
+    ecash(network, &format!("issue-ticket-book --output-file book --bs58-encoded-client-secret {PROVIDER}"));
     for store in ["first.db", "sdk.db", "cli.db", "failover.db", "shared.db", "outage.db"] {
         let mut offline = command("nym-cli").unwrap();
         offline.args(["ecash", "import-ticket-book", "--credential-path", "book", "--credentials-store", store]);
