@@ -1,7 +1,7 @@
 //! Floors that the localnet's own nodes hold in every epoch.
 
 use nym_mixnet_contract::directory::STAKES_KEY;
-use nym_mixnet_contract::msg::StakeMsg;
+use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::RewardedSetParams;
 use nym_topology::StakeTable;
 use nyxd_client::Ledger as _;
@@ -22,7 +22,7 @@ pub async fn set(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let own = network.nodes.iter().filter_map(|node| stakes.get(&node.id?).copied());
     let (layer, gateways) = floors(own.collect(), mixnet.rewarding_params().await?.rewarded_set);
     let [layer_units, entry, exit] = [layer, gateways, gateways].map(|floor| (u128::from(floor) * NYM).into());
-    let message = StakeMsg::UpdateStakeFloors { layer: layer_units, entry, exit };
+    let message = ExecuteMsg::UpdateStakeFloors { layer: layer_units, entry, exit };
     network.client(network.accounts.admin("mixnet")).execute(mixnet.address(), &message, vec![], "floors").await?;
     Ok(((), Outcome::held(format!("{layer} NYM for a layer, {gateways} NYM for entries and for exits"))))
 }

@@ -14,7 +14,7 @@ use nyxd_client::group::Group;
 use nyxd_client::group::contract::msg as group;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::directory::STAKES_KEY;
-use nyxd_client::mixnet::contract::msg::{ExecuteMsg, StakeMsg};
+use nyxd_client::mixnet::contract::msg::ExecuteMsg;
 use nyxd_client::mixnet::contract::types::{
     Interval, IntervalRewardingParamsUpdate, NodeId, PendingIntervalEventKind, RewardedSetParams, RewardingParams,
 };
@@ -133,9 +133,6 @@ impl Effects<'_> {
         let governance = self.governance;
         match message {
             Message::Mixnet(message) => self.on_mixnet(&governance.contract(ContractKind::Mixnet)?, message).await?,
-            Message::Stake(StakeMsg::UpdateStakeFloors { layer, entry, exit }) => {
-                self.on_floors(&governance.contract(ContractKind::Mixnet)?, [layer, entry, exit]).await?;
-            }
             Message::Group(group::ExecuteMsg::UpdateMembers { remove, add }) => {
                 let members = governance.members().await?;
                 let leaving = members.0.iter().filter(|member| {
@@ -152,10 +149,10 @@ impl Effects<'_> {
                  current pause of payouts"
                     .to_owned(),
             ),
-            Message::SharedKey(ecash::SharedKeyMsg::AdoptSharedKey {}) => {
+            Message::Ecash(ecash::ExecuteMsg::AdoptSharedKey {}) => {
                 self.doubts.push("this cannot be undone".to_owned());
             }
-            Message::Payout(ecash::PayoutMsg::PausePayouts { duration_secs }) => {
+            Message::Ecash(ecash::ExecuteMsg::PausePayouts { duration_secs }) => {
                 self.on_pause(&governance.contract(ContractKind::Ecash)?, duration_secs).await?;
             }
             Message::Ecash(ecash::ExecuteMsg::UpdateDefaultDepositValue { new_deposit }) => {
@@ -183,6 +180,9 @@ impl Effects<'_> {
                 {
                     self.doubts.push("a queued change replaces these places at the end of the interval".to_owned());
                 }
+            }
+            ExecuteMsg::UpdateStakeFloors { layer, entry, exit } => {
+                self.on_floors(mixnet, [layer, entry, exit]).await?
             }
             ExecuteMsg::UpdateKeyValidity { epochs } => {
                 let now = mixnet.key_rotation_state().await?.validity_epochs;

@@ -40,8 +40,6 @@ fn ordinary(text: &'static str) -> Meaning {
 pub(crate) fn meaning(message: &Message) -> Option<Meaning> {
     match message {
         Message::Mixnet(message) => Some(of_mixnet(message)),
-        Message::Approval(message) => of_approvals(message),
-        Message::Stake(message) => of_stakes(message),
         Message::Vesting(message) => Some(of_vesting(message)),
         Message::Monitors(message) => Some(of_monitors(message)),
         Message::Names(message) => Some(of_names(message)),
@@ -49,9 +47,6 @@ pub(crate) fn meaning(message: &Message) -> Option<Meaning> {
         Message::Group(message) => Some(of_group(message)),
         Message::Multisig(message) => of_multisig(message),
         Message::Ecash(message) => Some(of_ecash(message)),
-        Message::Payee(message) => of_payees(message),
-        Message::Payout(message) => of_payouts(message),
-        Message::SharedKey(message) => of_shared_key(message),
         Message::Dkg(message) => Some(of_dkg(message)),
     }
 }
@@ -83,6 +78,10 @@ fn of_mixnet(message: &mixnet::ExecuteMsg) -> Meaning {
         M::AdminMigrateVestedMixNode(_)
         | M::AdminMigrateVestedDelegation(_)
         | M::AdminBatchMigrateVestedDelegations { .. } => reaching("turn vested stake into ordinary stake"),
+        M::RequireEpochApprovals { .. } => reaching("set whether each epoch's rewards need the signers' approval"),
+        M::UpdateStakeFloors { .. } => {
+            ordinary("set the least stake that clients demand of each hop; amounts are in base units")
+        }
         M::BondNymNode { .. }
         | M::UnbondNymNode { .. }
         | M::UpdateNodeConfig { .. }
@@ -98,6 +97,15 @@ fn of_mixnet(message: &mixnet::ExecuteMsg) -> Meaning {
         | M::ReconcileEpochEvents { .. }
         | M::AssignRoles { .. }
         | M::TakeEpochTransition { .. }
+        | M::ProposeEpoch { .. }
+        | M::ApproveEpoch { .. }
+        | M::ApproveRoles { .. }
+        | M::AdvanceEpoch { .. }
+        | M::ApproveDescriptions { .. }
+        | M::CompleteExit { .. }
+        | M::UndelegatePart { .. }
+        | M::Redelegate { .. }
+        | M::CancelMove { .. }
         | M::ProposeNodeRemoval { .. }
         | M::WithdrawUnpaid { .. }
         | M::ReturnDelegations { .. }
@@ -130,32 +138,6 @@ fn of_mixnet(message: &mixnet::ExecuteMsg) -> Meaning {
         | M::WithdrawOperatorRewardOnBehalf(_)
         | M::WithdrawDelegatorRewardOnBehalf { .. } => REACHING_BY_NAME,
     }
-}
-
-fn of_approvals(message: &mixnet::ApprovalMsg) -> Option<Meaning> {
-    use mixnet::ApprovalMsg as M;
-    Some(match message {
-        M::RequireEpochApprovals { .. } => reaching("set whether each epoch's rewards need the signers' approval"),
-        M::ProposeEpoch { .. }
-        | M::ApproveEpoch { .. }
-        | M::ApproveRoles { .. }
-        | M::AdvanceEpoch { .. }
-        | M::ApproveDescriptions { .. } => REACHING_BY_NAME,
-        _ => return None,
-    })
-}
-
-fn of_stakes(message: &mixnet::StakeMsg) -> Option<Meaning> {
-    use mixnet::StakeMsg as M;
-    Some(match message {
-        M::UpdateStakeFloors { .. } => {
-            ordinary("set the least stake that clients demand of each hop; amounts are in base units")
-        }
-        M::CompleteExit { .. } | M::UndelegatePart { .. } | M::Redelegate { .. } | M::CancelMove { .. } => {
-            REACHING_BY_NAME
-        }
-        _ => return None,
-    })
 }
 
 fn of_vesting(message: &vesting::ExecuteMsg) -> Meaning {
@@ -277,7 +259,14 @@ fn of_ecash(message: &ecash::ExecuteMsg) -> Meaning {
         M::RemoveFromBlacklist { .. } => ordinary("remove a key from the blacklist"),
         M::ForfeitDeposit { .. } => ordinary("withhold a deposit"),
         M::ReleaseDeposit { .. } => ordinary("release a withheld deposit"),
-        M::RedeemTickets { .. } | M::PayForTickets { .. } => ordinary("pay for tickets"),
+        M::RedeemTickets { .. }
+        | M::PayForTickets { .. }
+        | M::PayForTicketsTo { .. }
+        | M::PayForDatedTickets { .. } => ordinary("pay for tickets"),
+        M::RestrictPayouts { mixnet_contract: None } => ordinary("pay anyone for tickets"),
+        M::RestrictPayouts { .. } => ordinary("pay for tickets only to owners of bonded nodes"),
+        M::PausePayouts { .. } => ordinary("pause the payouts for tickets"),
+        M::AdoptSharedKey { .. } => ordinary("let clients buy under the shared key, which then cannot be blacklisted"),
         M::DepositTicketBookFunds { .. }
         | M::RequestRedemption { .. }
         | M::ProposeToBlacklist { .. }
@@ -288,39 +277,12 @@ fn of_ecash(message: &ecash::ExecuteMsg) -> Meaning {
         | M::ProposeForfeit { .. }
         | M::ProposePardon { .. }
         | M::RequestPayout { .. }
+        | M::RequestPayoutTo { .. }
+        | M::RequestDatedPayout { .. }
         | M::ProposeSweep { .. }
         | M::FinishSweep { .. }
         | M::ProposeAdminAction { .. } => ORDINARY_BY_NAME,
     }
-}
-
-fn of_payees(message: &ecash::PayeeMsg) -> Option<Meaning> {
-    use ecash::PayeeMsg as M;
-    Some(match message {
-        M::PayForTicketsTo { .. } => ordinary("pay for tickets"),
-        M::RequestPayoutTo { .. } => ORDINARY_BY_NAME,
-        _ => return None,
-    })
-}
-
-fn of_payouts(message: &ecash::PayoutMsg) -> Option<Meaning> {
-    use ecash::PayoutMsg as M;
-    Some(match message {
-        M::RestrictPayouts { mixnet_contract: None } => ordinary("pay anyone for tickets"),
-        M::RestrictPayouts { .. } => ordinary("pay for tickets only to owners of bonded nodes"),
-        M::PausePayouts { .. } => ordinary("pause the payouts for tickets"),
-        M::PayForDatedTickets { .. } => ordinary("pay for tickets"),
-        M::RequestDatedPayout { .. } => ORDINARY_BY_NAME,
-        _ => return None,
-    })
-}
-
-fn of_shared_key(message: &ecash::SharedKeyMsg) -> Option<Meaning> {
-    use ecash::SharedKeyMsg as M;
-    Some(match message {
-        M::AdoptSharedKey { .. } => ordinary("let clients buy under the shared key, which then cannot be blacklisted"),
-        _ => return None,
-    })
 }
 
 fn of_dkg(message: &dkg::ExecuteMsg) -> Meaning {

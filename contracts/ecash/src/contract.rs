@@ -2,24 +2,21 @@
 
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
-use cosmwasm_std::{Binary, Coin, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128, to_json_binary};
+use cosmwasm_std::{Binary, Coin, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
 use cw4::Cw4Contract;
 use nym_contracts_common::quorum::proposal_id_of;
 use nym_contracts_common::{administration, check_and_bump_contract_version, store_build_information};
 
-use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, PACKAGE_NAME, SHARED_PUBLIC_KEY, TICKETBOOK_SIZE};
+use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, PACKAGE_NAME, TICKETBOOK_SIZE};
 use crate::error::ContractError;
-use crate::msg::{
-    AnyExecuteMsg, AnyQueryMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, PayeeMsg, PayoutMsg, PayoutQuery,
-    PayoutRestrictionResponse, QueryMsg, SharedKeyMsg, SharedKeyQuery, SharedKeyResponse,
-};
+use crate::msg::{ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg};
 use crate::payouts::Terms;
 use crate::prices::{ensure_possible, ensure_reduced};
 use crate::proposals::PROPOSAL_REPLY;
 use crate::state::{
     ADMIN, CONFIG, Config, DEFAULT_PRICE_AMOUNTS, DEFAULT_PRICE_DEPOSITS, EXPECTED_INVARIANTS, Invariants, MULTISIG,
-    NEXT_DEPOSIT, PAYOUT_RESTRICTION, PENDING_PROPOSAL, POOL_COUNTERS, PendingProposal, REDUCED_DEPOSITS,
-    RecordedProposal, SHARED_KEY_ADOPTED_AT, UNRECORDED_WORTH,
+    NEXT_DEPOSIT, PENDING_PROPOSAL, POOL_COUNTERS, PendingProposal, REDUCED_DEPOSITS, RecordedProposal,
+    UNRECORDED_WORTH,
 };
 use crate::types::{PoolCounters, ProposalKind};
 use crate::worth::value_older_deposits;
@@ -69,68 +66,7 @@ pub fn instantiate(
 ///
 /// # Errors
 /// When the message is refused; each reason is a [`ContractError`].
-pub fn execute_any(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
-    match msg {
-        AnyExecuteMsg::Base(msg) => execute(deps, env, info, msg),
-        AnyExecuteMsg::Payee(msg) => execute_payee(deps, &env, &info, msg),
-        AnyExecuteMsg::Payout(msg) => execute_payout(deps, &env, &info, msg),
-        AnyExecuteMsg::SharedKey(SharedKeyMsg::AdoptSharedKey {}) => {
-            ensure_no_coins(&info)?;
-            blacklist::adopt_shared_key(deps, &env, &info)
-        }
-    }
-}
-
-#[inline(never)]
-fn execute_payee(deps: DepsMut, env: &Env, info: &MessageInfo, msg: PayeeMsg) -> Result<Response, ContractError> {
-    ensure_no_coins(info)?;
-    let terms = |payee| Terms { payee: Some(payee), served_by: None };
-    match msg {
-        PayeeMsg::RequestPayoutTo { commitment_bs58, number_of_tickets, payee } => {
-            payouts::request_payout(deps, env, info, commitment_bs58, number_of_tickets, &terms(payee))
-        }
-        PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, payee } => {
-            payouts::pay_for_tickets(deps, env, info, n, &gw, &commitment_bs58, &terms(payee))
-        }
-    }
-}
-
-#[inline(never)]
-fn execute_payout(deps: DepsMut, env: &Env, info: &MessageInfo, msg: PayoutMsg) -> Result<Response, ContractError> {
-    ensure_no_coins(info)?;
-    let terms = |payee, served_by| Terms { payee, served_by: Some(served_by) };
-    match msg {
-        PayoutMsg::RequestDatedPayout { commitment_bs58, number_of_tickets, payee, served_by } => {
-            payouts::request_payout(deps, env, info, commitment_bs58, number_of_tickets, &terms(payee, served_by))
-        }
-        PayoutMsg::PayForDatedTickets { n, gw, commitment_bs58, payee, served_by } => {
-            payouts::pay_for_tickets(deps, env, info, n, &gw, &commitment_bs58, &terms(payee, served_by))
-        }
-        PayoutMsg::RestrictPayouts { mixnet_contract } => restriction::restrict(deps, info, mixnet_contract.as_deref()),
-        PayoutMsg::PausePayouts { duration_secs } => restriction::pause(deps, env, info, duration_secs),
-    }
-}
-
-/// Exports [`execute_any`] and [`query_any`] under the names that chains call.
-#[cfg(all(feature = "entry-points", target_arch = "wasm32"))]
-mod export {
-    use super::{AnyExecuteMsg, AnyQueryMsg, Binary, ContractError, Deps, DepsMut, Env, MessageInfo, Response};
-
-    #[cosmwasm_std::entry_point]
-    fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
-        super::execute_any(deps, env, info, msg)
-    }
-
-    #[cosmwasm_std::entry_point]
-    fn query(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, ContractError> {
-        super::query_any(deps, env, msg)
-    }
-}
-
-/// As [`execute_any`], for an [`ExecuteMsg`].
-///
-/// # Errors
-/// When the message is refused.
+#[cfg_attr(feature = "entry-points", entry_point)]
 #[inline(never)]
 pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, ContractError> {
     // The handlers are `#[inline(never)]`: merged into this function they need more local variables than the 100 that
@@ -153,6 +89,22 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
         ExecuteMsg::PayForTickets { n, gw, commitment_bs58 } => {
             payouts::pay_for_tickets(deps, env, &info, n, &gw, &commitment_bs58, &Terms::default())
         }
+        ExecuteMsg::RequestPayoutTo { commitment_bs58, number_of_tickets, payee } => {
+            let terms = Terms { payee: Some(payee), served_by: None };
+            payouts::request_payout(deps, env, &info, commitment_bs58, number_of_tickets, &terms)
+        }
+        ExecuteMsg::PayForTicketsTo { n, gw, commitment_bs58, payee } => {
+            let terms = Terms { payee: Some(payee), served_by: None };
+            payouts::pay_for_tickets(deps, env, &info, n, &gw, &commitment_bs58, &terms)
+        }
+        ExecuteMsg::RequestDatedPayout { commitment_bs58, number_of_tickets, payee, served_by } => {
+            let terms = Terms { payee, served_by: Some(served_by) };
+            payouts::request_payout(deps, env, &info, commitment_bs58, number_of_tickets, &terms)
+        }
+        ExecuteMsg::PayForDatedTickets { n, gw, commitment_bs58, payee, served_by } => {
+            let terms = Terms { payee, served_by: Some(served_by) };
+            payouts::pay_for_tickets(deps, env, &info, n, &gw, &commitment_bs58, &terms)
+        }
         ExecuteMsg::ProposeSweep { recipient } => sweeps::propose_sweep(deps, env, &info, recipient),
         ExecuteMsg::BeginSweep { recipient, changes, until } => {
             sweeps::begin_sweep(deps, env, &info, recipient.as_deref(), changes, until)
@@ -165,6 +117,11 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
         ExecuteMsg::UpdateDefaultDepositValue { new_deposit } => prices::update_default(deps, env, &info, new_deposit),
         ExecuteMsg::SetReducedDepositPrice { address, deposit } => prices::set_reduced(deps, &info, &address, deposit),
         ExecuteMsg::RemoveReducedDepositPrice { address } => prices::remove_reduced(deps, &info, &address),
+        ExecuteMsg::RestrictPayouts { mixnet_contract } => {
+            restriction::restrict(deps, &info, mixnet_contract.as_deref())
+        }
+        ExecuteMsg::PausePayouts { duration_secs } => restriction::pause(deps, env, &info, duration_secs),
+        ExecuteMsg::AdoptSharedKey {} => blacklist::adopt_shared_key(deps, env, &info),
         ExecuteMsg::ProposeAdminAction { action } => proposals::propose_admin_action(deps, env, &info, action),
         ExecuteMsg::CarryOutAdminAction { action, changes, until } => {
             proposals::carry_out_admin_action(deps, env, info, action, changes, until)
@@ -215,28 +172,7 @@ pub fn reply(deps: DepsMut, env: Env, reply: Reply) -> Result<Response, Contract
 ///
 /// # Errors
 /// When an address or commitment is malformed, or storage contradicts itself.
-pub fn query_any(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, ContractError> {
-    match msg {
-        AnyQueryMsg::Base(msg) => query(deps, env, msg),
-        AnyQueryMsg::Payout(PayoutQuery::GetPayoutRestriction {}) => {
-            let mixnet_contract = PAYOUT_RESTRICTION.may_load(deps.storage)?;
-            Ok(to_json_binary(&PayoutRestrictionResponse { mixnet_contract })?)
-        }
-        AnyQueryMsg::Payout(PayoutQuery::GetPayoutLimit {}) => {
-            Ok(to_json_binary(&crate::payout_limit::state(deps.storage, env.block.time)?)?)
-        }
-        AnyQueryMsg::SharedKey(SharedKeyQuery::GetSharedKey {}) => {
-            let adopted_at_height = SHARED_KEY_ADOPTED_AT.may_load(deps.storage)?;
-            Ok(to_json_binary(&SharedKeyResponse { public_key: SHARED_PUBLIC_KEY.to_owned(), adopted_at_height })?)
-        }
-    }
-}
-
-/// As [`query_any`], for a [`QueryMsg`].
-///
-/// # Errors
-/// When the query is refused.
-#[inline(never)]
+#[cfg_attr(feature = "entry-points", entry_point)]
 pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> Result<Binary, ContractError> {
     queries::answer(deps, &env, msg)
 }

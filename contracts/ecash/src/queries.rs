@@ -5,27 +5,29 @@ use cw_storage_plus::Bound;
 use nym_contracts_common::page_limit;
 
 use crate::blacklist::proposals_against;
-use crate::constants::SUBSIDISED_BATCH;
 use crate::constants::pages::{self, PageSize};
+use crate::constants::{SHARED_PUBLIC_KEY, SUBSIDISED_BATCH};
 use crate::error::ContractError;
 use crate::forfeits::is_never_withheld;
 use crate::msg::{
     BlacklistProposalResponse, BlacklistProposalsResponse, BlacklistedAccount, BlacklistedAccountResponse, DepositData,
     DepositResponse, DepositsStatistics, ForfeitProposalResponse, ForfeitedDepositResponse, IssuanceStandingResponse,
     LatestDepositResponse, PagedBlacklistedAccountResponse, PagedDepositsResponse, PagedForfeitedDepositsResponse,
-    PayoutResponse, PoolResponse, QueryMsg, SubsidyResponse, WhitelistedAccountsResponse,
+    PayoutResponse, PayoutRestrictionResponse, PoolResponse, QueryMsg, SharedKeyResponse, SubsidyResponse,
+    WhitelistedAccountsResponse,
 };
 use crate::payouts::decode_commitment;
 use crate::state::{
     ADMIN, BLACKLIST, BLACKLIST_PROPOSALS, CONFIG, CUSTOM_PRICE_AMOUNTS, CUSTOM_PRICE_DEPOSITS, DEFAULT_PRICE_AMOUNTS,
-    DEFAULT_PRICE_DEPOSITS, DEPOSITS, FORFEIT_PROPOSALS, FORFEITED, NEXT_DEPOSIT, PAYOUTS, POOL_COUNTERS,
-    REDUCED_DEPOSITS, SUBSIDIES, SUPPLEMENTS, TICKETS_PAID, deposit_key,
+    DEFAULT_PRICE_DEPOSITS, DEPOSITS, FORFEIT_PROPOSALS, FORFEITED, NEXT_DEPOSIT, PAYOUT_RESTRICTION, PAYOUTS,
+    POOL_COUNTERS, REDUCED_DEPOSITS, SHARED_KEY_ADOPTED_AT, SUBSIDIES, SUPPLEMENTS, TICKETS_PAID, deposit_key,
 };
 use crate::types::{Deposit, DepositId, WhitelistedAccount};
 use crate::worth::{deposits_left, missing_from, paid_per_ticketbook, payable_tickets};
-use crate::{docket, sweeps};
+use crate::{docket, payout_limit, sweeps};
 
 /// Answers a question.
+#[inline(never)]
 pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary, ContractError> {
     let storage = deps.storage;
     let answer = match question {
@@ -82,6 +84,14 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         }
         QueryMsg::GetSweep {} => to_json_binary(&sweeps::standing(storage)?),
         QueryMsg::GetPool {} => to_json_binary(&pool(storage, env)?),
+        QueryMsg::GetPayoutRestriction {} => {
+            to_json_binary(&PayoutRestrictionResponse { mixnet_contract: PAYOUT_RESTRICTION.may_load(storage)? })
+        }
+        QueryMsg::GetPayoutLimit {} => to_json_binary(&payout_limit::state(storage, env.block.time)?),
+        QueryMsg::GetSharedKey {} => {
+            let adopted_at_height = SHARED_KEY_ADOPTED_AT.may_load(storage)?;
+            to_json_binary(&SharedKeyResponse { public_key: SHARED_PUBLIC_KEY.to_owned(), adopted_at_height })
+        }
     };
     Ok(answer?)
 }

@@ -4,14 +4,14 @@
 //! The seed of the draw is the block that approved the rewards, and nothing that a member does afterwards changes it.
 
 use cosmwasm_std::{
-    Addr, Binary, Deps, DepsMut, Env, Event, HexBinary, MessageInfo, Response, StdError, StdResult, Storage, from_json,
+    Addr, Binary, Deps, DepsMut, Env, Event, HexBinary, MessageInfo, Response, StdResult, Storage, from_json,
     to_json_vec,
 };
 
 use crate::directory::{DESCRIPTION_PROPOSALS_KEY, DescriptionProposal};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::msg::{ApprovalMsg, EpochApprovals, EpochProposal};
+use crate::msg::{EpochApprovals, EpochProposal};
 use crate::queue::ensure_epoch_in_progress;
 use crate::state::{
     ADMIN, APPROVALS_REQUIRED, EPOCH_STATUS, INTERVAL, PROPOSALS, REWARDING_PARAMS, ROLE_APPROVALS, ROLES_DUE_SINCE,
@@ -30,42 +30,13 @@ const LONGEST_SCORES: usize = 60_000;
 /// Lists of descriptions that one rewarder may propose in an epoch. The second is for nodes that appear after the first.
 const MAX_DESCRIPTION_PROPOSALS: usize = 2;
 
-/// Carries out a message.
+/// Carries out `require_epoch_approvals`.
 #[inline(never)]
-pub(crate) fn execute(
-    deps: DepsMut,
-    env: &Env,
-    info: &MessageInfo,
-    msg: ApprovalMsg,
-) -> Result<Response, ContractError> {
-    match msg {
-        ApprovalMsg::RequireEpochApprovals { required } => {
-            ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
-            ensure_epoch_in_progress(deps.storage)?;
-            require(deps.storage, required)?;
-            Ok(Response::new())
-        }
-        ApprovalMsg::ProposeEpoch { epoch, sheet, height, performances } => {
-            let proposal = EpochProposal {
-                epoch,
-                proposer: info.sender.clone(),
-                sheet,
-                height,
-                performances,
-                approvals: Vec::new(),
-            };
-            propose(deps, env, proposal)
-        }
-        ApprovalMsg::ApproveEpoch { epoch, proposer } => {
-            let transition = current(deps.as_ref(), env, epoch)?;
-            let proposal = proposal_of(deps.storage, &proposer, epoch)?;
-            let proposal = proposal.ok_or_else(|| refusal("that rewarder has made no proposal for this epoch"))?;
-            approve(deps, env, &transition, proposal, &info.sender)
-        }
-        ApprovalMsg::ApproveRoles { epoch, roles, scores } => approve_roles(deps, env, info, epoch, roles, &scores),
-        ApprovalMsg::AdvanceEpoch { epoch, limit } => advance(deps, env, epoch, limit),
-        ApprovalMsg::ApproveDescriptions { epoch, hash } => approve_descriptions(deps, env, &info.sender, epoch, hash),
-    }
+pub(crate) fn update_requirement(deps: DepsMut, info: &MessageInfo, required: bool) -> Result<Response, ContractError> {
+    ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
+    ensure_epoch_in_progress(deps.storage)?;
+    require(deps.storage, required)?;
+    Ok(Response::new())
 }
 
 /// Switches approvals on or off.
@@ -107,17 +78,30 @@ pub(crate) fn unpaid_epochs(storage: &dyn Storage) -> StdResult<u32> {
 }
 
 #[inline(never)]
-fn propose(deps: DepsMut, env: &Env, proposal: EpochProposal) -> Result<Response, ContractError> {
+pub(crate) fn propose(deps: DepsMut, env: &Env, proposal: EpochProposal) -> Result<Response, ContractError> {
     let (transition, proposer) = (current(deps.as_ref(), env, proposal.epoch)?, proposal.proposer.clone());
     rewarders::ensure_turn(&transition, &proposer, proposal.epoch, &proposal.sheet)?;
     if proposal_of(deps.storage, &proposer, proposal.epoch)?.is_some() {
-        return Err(refusal("the sender has already made a proposal for this epoch"));
+        return Err(ContractError::SecondEpochProposal);
     }
     let due = rewards::work_due(deps.storage, &REWARDING_PARAMS.load(deps.storage)?, 0)?;
     if proposal.performances.len() != due.len() || proposal.performances.iter().any(|percent| *percent > 100) {
-        return Err(refusal("a proposal needs one byte from 0 to 100 for each node of 'get_work_factors'"));
+        return Err(ContractError::MalformedPerformances);
     }
     approve(deps, env, &transition, proposal, &proposer)
+}
+
+#[inline(never)]
+pub(crate) fn approve_epoch(
+    deps: DepsMut,
+    env: &Env,
+    sender: &Addr,
+    epoch: EpochId,
+    proposer: &Addr,
+) -> Result<Response, ContractError> {
+    let transition = current(deps.as_ref(), env, epoch)?;
+    let proposal = proposal_of(deps.storage, proposer, epoch)?.ok_or(ContractError::NoEpochProposal)?;
+    approve(deps, env, &transition, proposal, sender)
 }
 
 #[inline(never)]
@@ -143,7 +127,7 @@ fn approve(
 }
 
 #[inline(never)]
-fn approve_roles(
+pub(crate) fn approve_roles(
     mut deps: DepsMut,
     env: &Env,
     info: &MessageInfo,
@@ -158,7 +142,7 @@ fn approve_roles(
     }
     if !roles.iter().map(|assignment| assignment.role).eq(Role::IN_ORDER_OF_ASSIGNMENT) || scores.len() > LONGEST_SCORES
     {
-        return Err(refusal("an approval needs all six roles in order, and at most 60000 bytes of scores"));
+        return Err(ContractError::MalformedRoleApproval);
     }
     let approval = [epoch.to_be_bytes().as_slice(), &directory::roles_digest(&roles, scores)].concat();
     deps.storage.set(&ROLE_APPROVALS.key(info.sender.clone()), &approval);
@@ -174,7 +158,7 @@ fn approve_roles(
 }
 
 #[inline(never)]
-fn approve_descriptions(
+pub(crate) fn approve_descriptions(
     deps: DepsMut,
     env: &Env,
     sender: &Addr,
@@ -189,7 +173,7 @@ fn approve_descriptions(
     if index == proposals.len() {
         let own = proposals.iter().filter(|proposal| proposal.approvals.first() == Some(sender)).count();
         if hash.len() != size_of::<directory::Hash>() || own >= MAX_DESCRIPTION_PROPOSALS {
-            return Err(refusal("a rewarder may propose two lists in an epoch, each with a hash of 32 bytes"));
+            return Err(ContractError::InvalidDescriptionProposal);
         }
         proposals.push(DescriptionProposal { hash, approvals: Vec::new() });
     }
@@ -207,7 +191,7 @@ fn approve_descriptions(
 }
 
 #[inline(never)]
-fn advance(mut deps: DepsMut, env: &Env, epoch: EpochId, limit: u32) -> Result<Response, ContractError> {
+pub(crate) fn advance(mut deps: DepsMut, env: &Env, epoch: EpochId, limit: u32) -> Result<Response, ContractError> {
     let transition = current(deps.as_ref(), env, epoch)?;
     match (transition.state, &transition.holder) {
         (EpochState::Rewarding { last_rewarded, .. }, Some(holder)) => pay(deps, env, holder, last_rewarded, limit),
@@ -215,9 +199,7 @@ fn advance(mut deps: DepsMut, env: &Env, epoch: EpochId, limit: u32) -> Result<R
             ROLES_DUE_SINCE.save(deps.storage, &transition.now)?;
             epochs::reconcile_epoch_events(deps.branch(), env, &itself(env), Some(limit))
         }
-        _ if transition.now < deadline(deps.storage, &transition)? => {
-            Err(refusal("the rewarders still have time to approve: 'get_epoch_approvals' has the deadline"))
-        }
+        _ if transition.now < deadline(deps.storage, &transition)? => Err(ContractError::ApprovalsStillOpen),
         (EpochState::InProgress, _) => {
             let unpaid = unpaid_epochs(deps.storage)?.saturating_add(1).min(MOST_UNPAID_EPOCHS);
             UNPAID_EPOCHS.save(deps.storage, &unpaid)?;
@@ -241,7 +223,7 @@ fn advance(mut deps: DepsMut, env: &Env, epoch: EpochId, limit: u32) -> Result<R
 fn pay(mut deps: DepsMut, env: &Env, holder: &Holder, after: NodeId, limit: u32) -> Result<Response, ContractError> {
     let epoch = INTERVAL.load(deps.storage)?.current_epoch_absolute_id();
     let approved = proposal_of(deps.storage, &holder.rewarder, epoch)?.map(|proposal| proposal.performances);
-    let approved = approved.ok_or_else(|| refusal("the approved proposal is missing"))?;
+    let approved = approved.ok_or(ContractError::ApprovedProposalMissing)?;
     let due = rewards::work_due(deps.storage, &REWARDING_PARAMS.load(deps.storage)?, 0)?;
     let left = due.into_iter().zip(approved.iter()).filter(|((node_id, _), _)| *node_id > after);
     let mut response = Response::new();
@@ -261,7 +243,7 @@ fn current(deps: Deps, env: &Env, epoch: EpochId) -> Result<EpochTransition, Con
         return Err(ContractError::OtherEpoch { current: transition.epoch });
     }
     if !are_required(deps.storage, env)? {
-        return Err(refusal("this epoch needs no approvals: its rewarders send 'take_epoch_transition'"));
+        return Err(ContractError::ApprovalsNotRequired);
     }
     Ok(transition)
 }
@@ -293,9 +275,4 @@ fn deadline(storage: &dyn Storage, transition: &EpochTransition) -> StdResult<u6
 
 fn itself(env: &Env) -> MessageInfo {
     MessageInfo { sender: env.contract.address.clone(), funds: Vec::new() }
-}
-
-/// Programs match on [`ContractError`] exhaustively, so these refusals have no variants.
-pub(crate) fn refusal(reason: &str) -> ContractError {
-    StdError::generic_err(reason).into()
 }

@@ -2,18 +2,13 @@
 
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
-use cosmwasm_std::{
-    Addr, Binary, Coin, Decimal, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128, to_json_binary,
-};
+use cosmwasm_std::{Addr, Binary, Coin, Decimal, Deps, DepsMut, Env, MessageInfo, Reply, Response, Uint128};
 use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
 
 use crate::cache::Cache;
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION, INITIAL_MINIMUM_PLEDGE, PACKAGE_NAME};
 use crate::error::ContractError;
-use crate::msg::{
-    AnyExecuteMsg, AnyQueryMsg, ApprovalQuery, ExecuteMsg, InstantiateMsg, MigrateMsg, OnBehalf, QueryMsg, StakeMsg,
-    StakeQuery,
-};
+use crate::msg::{EpochProposal, ExecuteMsg, InstantiateMsg, MigrateMsg, OnBehalf, QueryMsg};
 use crate::state::{
     ADMIN, CUMULATIVE_EPOCH_WORK, EPOCH_STATUS, INTERVAL, LAST_EPOCH_EVENT, LAST_EXECUTED_EPOCH_EVENT,
     LAST_EXECUTED_INTERVAL_EVENT, LAST_INTERVAL_EVENT, OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE,
@@ -103,45 +98,22 @@ pub fn instantiate(
 ///
 /// # Errors
 /// When the message is refused; each reason is a [`ContractError`].
-pub fn execute_any(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
-    if !matches!(msg, AnyExecuteMsg::Base(_)) {
+#[cfg_attr(feature = "entry-points", entry_point)]
+pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, ContractError> {
+    if !takes_funds(&msg) {
         funds::none(&info.funds)?;
     }
     let mut cache = Cache::new(deps.storage);
     let deps = DepsMut { storage: &mut cache, api: deps.api, querier: deps.querier };
-    let response = match msg {
-        AnyExecuteMsg::Base(msg) => execute(deps, env, info, msg),
-        AnyExecuteMsg::Approval(msg) => approvals::execute(deps, &env, &info, msg),
-        AnyExecuteMsg::Stake(msg) => execute_stake(deps, &env, info, msg),
-    };
+    let response = dispatch(deps, &env, info, msg);
     cache.flush();
     response
-}
-
-#[inline(never)]
-fn execute_stake(deps: DepsMut, env: &Env, info: MessageInfo, msg: StakeMsg) -> Result<Response, ContractError> {
-    match msg {
-        StakeMsg::CompleteExit { event_id } => exits::complete(deps, env, event_id),
-        StakeMsg::UndelegatePart { node_id, amount } => {
-            moves::request(deps, env, info.sender, (node_id, None), Some(amount))
-        }
-        StakeMsg::Redelegate { node_id, to_node_id, amount } => {
-            moves::request(deps, env, info.sender, (node_id, Some(to_node_id)), amount)
-        }
-        StakeMsg::CancelMove { event_id } => moves::cancel(deps, &info.sender, event_id),
-        StakeMsg::UpdateStakeFloors { layer, entry, exit } => {
-            stake_table::update_floors(deps, &info, [layer, entry, exit])
-        }
-    }
 }
 
 /// Exports the entry points whose messages are read through a tree.
 #[cfg(all(feature = "entry-points", target_arch = "wasm32"))]
 mod export {
-    use super::{
-        AnyExecuteMsg, AnyQueryMsg, Binary, ContractError, Deps, DepsMut, Env, InstantiateMsg, MessageInfo, MigrateMsg,
-        Response,
-    };
+    use super::{ContractError, DepsMut, Env, InstantiateMsg, MessageInfo, MigrateMsg, Response};
     use crate::msg::tree::ViaTree;
 
     #[cosmwasm_std::entry_point]
@@ -158,30 +130,13 @@ mod export {
     fn migrate(deps: DepsMut, env: Env, msg: ViaTree<MigrateMsg>) -> Result<Response, ContractError> {
         super::migrate(deps, env, msg.0)
     }
-
-    #[cosmwasm_std::entry_point]
-    fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: AnyExecuteMsg) -> Result<Response, ContractError> {
-        super::execute_any(deps, env, info, msg)
-    }
-
-    #[cosmwasm_std::entry_point]
-    fn query(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, ContractError> {
-        super::query_any(deps, env, msg)
-    }
 }
 
-/// As [`execute_any`], for an [`ExecuteMsg`].
-///
-/// # Errors
-/// When the message is refused.
 #[inline(never)]
-pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, ContractError> {
-    if !takes_funds(&msg) {
-        funds::none(&info.funds)?;
-    }
+fn dispatch(deps: DepsMut, env: &Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, ContractError> {
     // The handlers are `#[inline(never)]`: merged into this function they need more local variables
     // than the 100 that a chain allows.
-    let (env, party) = (&env, &Party::from(&info));
+    let party = &Party::from(&info);
     match msg {
         ExecuteMsg::BondNymNode { node, cost_params, owner_signature } => {
             nodes::bond_nym_node(deps, env, party, node, cost_params, &owner_signature)
@@ -273,6 +228,41 @@ fn execute_addition(deps: DepsMut, env: &Env, info: MessageInfo, msg: ExecuteMsg
         }
         ExecuteMsg::OfferAdmin { admin } => admin::offer_admin(deps, &info, admin.as_deref()),
         ExecuteMsg::AcceptAdmin {} => admin::accept_admin(deps, info),
+        ExecuteMsg::CompleteExit { event_id } => exits::complete(deps, env, event_id),
+        ExecuteMsg::UndelegatePart { node_id, amount } => {
+            moves::request(deps, env, info.sender, (node_id, None), Some(amount))
+        }
+        ExecuteMsg::Redelegate { node_id, to_node_id, amount } => {
+            moves::request(deps, env, info.sender, (node_id, Some(to_node_id)), amount)
+        }
+        ExecuteMsg::CancelMove { event_id } => moves::cancel(deps, &info.sender, event_id),
+        ExecuteMsg::UpdateStakeFloors { layer, entry, exit } => {
+            stake_table::update_floors(deps, &info, [layer, entry, exit])
+        }
+        other => execute_approval(deps, env, info, other),
+    }
+}
+
+/// Messages that approve and advance an epoch (`docs/protocol/epochs.md` §2).
+#[inline(never)]
+fn execute_approval(deps: DepsMut, env: &Env, info: MessageInfo, msg: ExecuteMsg) -> Result<Response, ContractError> {
+    match msg {
+        ExecuteMsg::RequireEpochApprovals { required } => approvals::update_requirement(deps, &info, required),
+        ExecuteMsg::ProposeEpoch { epoch, sheet, height, performances } => {
+            let proposal =
+                EpochProposal { epoch, proposer: info.sender, sheet, height, performances, approvals: Vec::new() };
+            approvals::propose(deps, env, proposal)
+        }
+        ExecuteMsg::ApproveEpoch { epoch, proposer } => {
+            approvals::approve_epoch(deps, env, &info.sender, epoch, &proposer)
+        }
+        ExecuteMsg::ApproveRoles { epoch, roles, scores } => {
+            approvals::approve_roles(deps, env, &info, epoch, roles, &scores)
+        }
+        ExecuteMsg::AdvanceEpoch { epoch, limit } => approvals::advance(deps, env, epoch, limit),
+        ExecuteMsg::ApproveDescriptions { epoch, hash } => {
+            approvals::approve_descriptions(deps, env, &info.sender, epoch, hash)
+        }
         legacy => execute_legacy(deps, env, info, legacy),
     }
 }
@@ -325,25 +315,7 @@ pub fn reply(deps: DepsMut, _env: Env, reply: Reply) -> Result<Response, Contrac
 ///
 /// # Errors
 /// When an address is malformed or storage contradicts itself.
-pub fn query_any(deps: Deps, env: Env, msg: AnyQueryMsg) -> Result<Binary, ContractError> {
-    match msg {
-        AnyQueryMsg::Base(msg) => query(deps, env, msg),
-        AnyQueryMsg::Approval(ApprovalQuery::GetEpochApprovals {}) => {
-            Ok(to_json_binary(&approvals::query(deps, &env)?)?)
-        }
-        AnyQueryMsg::Stake(StakeQuery::GetOldestExit {}) => Ok(to_json_binary(&exits::oldest(deps.storage)?)?),
-        AnyQueryMsg::Stake(StakeQuery::GetPendingMoves { owner, start_after, limit }) => {
-            Ok(to_json_binary(&moves::page(deps, owner.as_deref(), start_after, limit)?)?)
-        }
-        AnyQueryMsg::Stake(StakeQuery::GetUptime {}) => Ok(to_json_binary(&epochs::uptime(deps.storage)?)?),
-    }
-}
-
-/// As [`query_any`], for a [`QueryMsg`].
-///
-/// # Errors
-/// When an address is malformed or storage contradicts itself.
-#[inline(never)]
+#[cfg_attr(feature = "entry-points", entry_point)]
 pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> Result<Binary, ContractError> {
     queries::answer(deps, &env, msg)
 }

@@ -41,6 +41,24 @@ pub enum ContractError {
     OtherRewardDue { node_id: NodeId, work: Decimal },
     #[error("node {node_id} has a role already")]
     SecondRole { node_id: NodeId },
+    #[error("epochs need a threshold of approvals: send 'propose_epoch'")]
+    ApprovalsRequired,
+    #[error("this epoch needs no approvals: its rewarders send 'take_epoch_transition'")]
+    ApprovalsNotRequired,
+    #[error("the sender has already made a proposal for this epoch")]
+    SecondEpochProposal,
+    #[error("a proposal needs one byte from 0 to 100 for each node of 'get_work_factors'")]
+    MalformedPerformances,
+    #[error("an approval needs all six roles in order, and at most 60000 bytes of scores")]
+    MalformedRoleApproval,
+    #[error("a rewarder may propose two lists in an epoch, each with a hash of 32 bytes")]
+    InvalidDescriptionProposal,
+    #[error("the rewarders still have time to approve: 'get_epoch_approvals' has the deadline")]
+    ApprovalsStillOpen,
+    #[error("the approved proposal is missing")]
+    ApprovedProposalMissing,
+    #[error("that rewarder has made no proposal for this epoch")]
+    NoEpochProposal,
     #[error("cannot migrate: {0}")]
     FailedMigration(#[from] MigrationError),
 
@@ -85,6 +103,8 @@ pub enum ContractError {
     InvalidEd25519Signature { nonce: u32 },
     #[error("{owner} has bonded node {node_id} already: an account bonds one node")]
     AlreadyOwnsNymNode { owner: Addr, node_id: NodeId },
+    #[error("{maximum} nodes are bonded, which is the maximum: try again after one has left")]
+    TooManyNodes { maximum: u32 },
 
     #[error("no such request is pending: it was never made, or was already executed")]
     NothingQueued,
@@ -110,6 +130,14 @@ pub enum ContractError {
     NodeIsBonded { node_id: NodeId },
     #[error("nothing is delegated to node {node_id}")]
     NoDelegations { node_id: NodeId },
+    #[error("the stake is already on that node: name another")]
+    RedelegationToSameNode,
+    #[error("this event is no queued undelegation, pledge reduction or unbonding")]
+    NoQueuedExit,
+    #[error("from 1 to {available} base units of this delegation can be moved")]
+    InvalidMoveAmount { available: Uint128 },
+    #[error("this request can be completed in {seconds} s, if no epoch has executed it by then")]
+    ExitNotDue { seconds: u64 },
 
     #[error("the epoch is not over: it started at {start} and ends at {end}, and it is {now} (seconds since 1970)")]
     EpochInProgress { now: u64, start: i64, end: i64 },

@@ -6,7 +6,6 @@
 use cosmwasm_std::{DepsMut, Env, Order, Response, StdResult, Storage};
 use cw_storage_plus::Bound;
 
-use crate::approvals::refusal;
 use crate::error::ContractError;
 use crate::execution::execute_queued;
 use crate::msg::QueuedExit;
@@ -57,13 +56,12 @@ pub(crate) fn is_unbonding_deferred(storage: &dyn Storage, node_id: NodeId) -> S
 #[inline(never)]
 pub(crate) fn complete(deps: DepsMut, env: &Env, event_id: EpochEventId) -> Result<Response, ContractError> {
     let storage = deps.storage;
-    let no_exit = || refusal("this event is no queued undelegation, pledge reduction or unbonding");
     let before = match EPOCH_EVENTS.may_load(storage, event_id)?.map(|event| event.kind) {
         Some(PendingEpochEventKind::Undelegate { owner, node_id, proxy }) => {
             let key = delegation_key(node_id, &owner, proxy.as_ref());
             // There it only holds a place in the queue.
             if DELEGATING_AGAIN.may_load(storage, key.clone())? == Some(event_id) {
-                return Err(no_exit());
+                return Err(ContractError::NoQueuedExit);
             }
             DELEGATING.may_load(storage, key)?
         }
@@ -71,13 +69,11 @@ pub(crate) fn complete(deps: DepsMut, env: &Env, event_id: EpochEventId) -> Resu
         Some(PendingEpochEventKind::NymNodeDecreasePledge { .. }) => None,
         // A partial undelegation.
         None if EXITS.has(storage, event_id) => None,
-        _ => return Err(no_exit()),
+        _ => return Err(ContractError::NoQueuedExit),
     };
     let left = deadline(storage, event_id)?.saturating_sub(env.block.time.seconds());
     if left > 0 {
-        return Err(refusal(&format!(
-            "this request can be completed in {left} s, if no epoch has executed it by then"
-        )));
+        return Err(ContractError::ExitNotDue { seconds: left });
     }
     let mut response = Response::new();
     for id in before.filter(|before| *before < event_id).into_iter().chain([event_id]) {

@@ -8,7 +8,6 @@ use cw_storage_plus::Bound;
 use nym_contracts_common::page_limit;
 
 use crate::addition::Addition;
-use crate::approvals::refusal;
 use crate::constants::pages;
 use crate::delegations::existing;
 use crate::error::ContractError;
@@ -39,7 +38,7 @@ pub(crate) fn request(
     if let Some(target) = to_node_id {
         ensure_epoch_in_progress(storage)?;
         if target == node_id {
-            return Err(refusal("the stake is already on that node: name another"));
+            return Err(ContractError::RedelegationToSameNode);
         }
         ensure_bonded(storage, target)?;
     }
@@ -49,7 +48,7 @@ pub(crate) fn request(
         None => available,
     };
     if moved.is_zero() || moved > available {
-        return Err(refusal(&format!("from 1 to {available} base units of this delegation can be moved")));
+        return Err(ContractError::InvalidMoveAmount { available });
     }
     // Neither what moves nor what stays may be below the minimum, which is the price of a place in the queue.
     let (denom, minimum) = (&state.rewarding_denom, state.params.delegations_params.minimum_delegation.as_ref());

@@ -3,7 +3,6 @@
 use cosmwasm_std::{Addr, Api, Coin, DepsMut, Env, Event, Response, StdResult, Storage, Uint128};
 use nym_contracts_common::{ED25519_SIGNATURE_LENGTH, MessageSignature, Percent, decode_identity_key};
 
-use crate::approvals::refusal;
 use crate::constants::{DEFAULT_OPERATING_COST, DEFAULT_PROFIT_MARGIN, MAXIMUM_HOST_LENGTH};
 use crate::error::ContractError;
 use crate::events::{self, attributes};
@@ -105,7 +104,7 @@ fn bond(
     let public_key = decode_identity_key(&node.identity_key)?;
     let state = STATE.load(deps.storage)?;
     if TOTALS.load(deps.storage)?.nodes >= MAX_BONDS {
-        return Err(refusal("10000 nodes are bonded, which is the maximum: try again after one has left"));
+        return Err(ContractError::TooManyNodes { maximum: MAX_BONDS });
     }
     let pledge = funds::pledge(&party.funds, &state.rewarding_denom, &minimum_pledge(deps.storage, &state)?)?;
     ensure_allowed_costs(&state, &cost_params)?;

@@ -19,6 +19,7 @@ use crate::msg::QueryMsg;
 use crate::state::{ADMIN, EPOCH_EVENTS, EPOCH_STATUS, INTERVAL_EVENTS, KEY_ROTATION, NONCES, REWARDING_PARAMS, STATE};
 
 /// Answers a question.
+#[inline(never)]
 pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary, ContractError> {
     let storage = deps.storage;
     let answer = match question {
@@ -148,6 +149,10 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         | QueryMsg::GetKeyValidity {}
         | QueryMsg::GetTotals {}
         | QueryMsg::GetNodeRole { .. }
+        | QueryMsg::GetEpochApprovals {}
+        | QueryMsg::GetOldestExit {}
+        | QueryMsg::GetPendingMoves { .. }
+        | QueryMsg::GetUptime {}
         | QueryMsg::GetOfferedAdmin {}) => payments::answer_addition(deps, env, &addition),
         legacy => return legacy::answer(deps, legacy),
     };

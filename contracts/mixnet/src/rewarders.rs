@@ -52,7 +52,7 @@ pub(crate) fn take_epoch_transition(
     let standing = transition(deps.as_ref(), env)?;
     ensure_turn(&standing, &info.sender, epoch, &sheet)?;
     if approvals::are_required(deps.storage, env)? {
-        return Err(approvals::refusal("epochs need a threshold of approvals: send 'propose_epoch'"));
+        return Err(ContractError::ApprovalsRequired);
     }
     let holder = Holder { rewarder: info.sender.clone(), since: standing.now, height: standing.height, sheet };
     hold(deps, env, &standing, holder, info.sender.clone())

@@ -7,7 +7,7 @@ use futures::{StreamExt, TryStreamExt};
 use nyxd_client::ecash::contract::constants::{
     BLACKLIST_PROPOSAL_TITLE, FORFEIT_PROPOSAL_TITLE, PAYOUT_PROPOSAL_TITLE, REDEMPTION_PROPOSAL_TITLE,
 };
-use nyxd_client::ecash::contract::msg::{AnyExecuteMsg, ExecuteMsg, PayeeMsg, PayoutMsg};
+use nyxd_client::ecash::contract::msg::ExecuteMsg;
 use nyxd_client::ecash::contract::types::ProposalKind;
 use nyxd_client::multisig::Proposal as MultisigProposal;
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg as MultisigMsg;
@@ -105,15 +105,13 @@ impl QuorumChain {
             other => other?,
         };
         let terms = match self.only_message(&proposal.msgs) {
-            Some(AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { payee, .. })) => {
+            Some(ExecuteMsg::PayForTicketsTo { payee, .. }) => {
                 PayoutTerms { payee: Some(payee), ..PayoutTerms::default() }
             }
-            Some(AnyExecuteMsg::Payout(PayoutMsg::PayForDatedTickets { payee, served_by, .. })) => {
+            Some(ExecuteMsg::PayForDatedTickets { payee, served_by, .. }) => {
                 PayoutTerms { payee, served_by: Some(served_by.seconds()), pays_nothing: false }
             }
-            Some(AnyExecuteMsg::Base(ExecuteMsg::RedeemTickets { .. })) => {
-                PayoutTerms { pays_nothing: true, ..PayoutTerms::default() }
-            }
+            Some(ExecuteMsg::RedeemTickets { .. }) => PayoutTerms { pays_nothing: true, ..PayoutTerms::default() },
             _ => PayoutTerms::default(),
         };
         Ok(self.read(proposal).await?.map(|proposal| (proposal, terms)))
@@ -284,14 +282,7 @@ impl QuorumChain {
         if proposal.proposer.as_str() != self.contracts.ecash.address().as_ref() {
             return Ok(None);
         }
-        let message = match self.only_message(&proposal.msgs) {
-            Some(AnyExecuteMsg::Base(message)) => message,
-            Some(
-                AnyExecuteMsg::Payee(PayeeMsg::PayForTicketsTo { n, gw, commitment_bs58, .. })
-                | AnyExecuteMsg::Payout(PayoutMsg::PayForDatedTickets { n, gw, commitment_bs58, .. }),
-            ) => ExecuteMsg::PayForTickets { n, gw, commitment_bs58 },
-            _ => return Ok(None),
-        };
+        let Some(message) = self.only_message(&proposal.msgs) else { return Ok(None) };
         Ok(match (proposal.title.as_str(), message) {
             (BLACKLIST_PROPOSAL_TITLE, ExecuteMsg::AddToBlacklist { public_key }) => {
                 let stored = self.contracts.ecash.blacklist_proposal(proposal.id).await?;
@@ -314,16 +305,19 @@ impl QuorumChain {
             (REDEMPTION_PROPOSAL_TITLE, ExecuteMsg::RedeemTickets { n, gw }) => {
                 Some(Matter::Redeem { commitment: proposal.description.clone(), tickets: n, provider: gw })
             }
-            (PAYOUT_PROPOSAL_TITLE, ExecuteMsg::PayForTickets { n, gw, commitment_bs58 })
-                if commitment_bs58 == proposal.description =>
-            {
+            (
+                PAYOUT_PROPOSAL_TITLE,
+                ExecuteMsg::PayForTickets { n, gw, commitment_bs58 }
+                | ExecuteMsg::PayForTicketsTo { n, gw, commitment_bs58, .. }
+                | ExecuteMsg::PayForDatedTickets { n, gw, commitment_bs58, .. },
+            ) if commitment_bs58 == proposal.description => {
                 Some(Matter::Redeem { commitment: commitment_bs58, tickets: n, provider: gw })
             }
             _ => None,
         })
     }
 
-    fn only_message(&self, messages: &[CosmosMsg<Empty>]) -> Option<AnyExecuteMsg> {
+    fn only_message(&self, messages: &[CosmosMsg<Empty>]) -> Option<ExecuteMsg> {
         match messages {
             [CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, funds })]
                 if funds.is_empty() && contract_addr == self.contracts.ecash.address().as_ref() =>

@@ -10,7 +10,7 @@ use nyxd_client::Ledger as _;
 use nyxd_client::mixnet::contract::directory::{
     DESCRIPTION_PROPOSALS_KEY, DescriptionProposal, Hash, NEXT_DESCRIPTIONS_KEY,
 };
-use nyxd_client::mixnet::contract::msg::ApprovalMsg;
+use nyxd_client::mixnet::contract::msg::ExecuteMsg;
 use nyxd_client::mixnet::contract::types::{EpochId, EpochState};
 
 use super::Rewarder;
@@ -116,8 +116,8 @@ impl Voter {
 
         let sending = async {
             directory.keep_list(next, list).await?;
-            let message = ApprovalMsg::ApproveDescriptions { epoch: facts.epoch, hash: list.hash().into() };
-            Ok::<_, EpochError>(mixnet.send_approval(&message, &format!("epoch {}", facts.epoch)).await?)
+            let message = ExecuteMsg::ApproveDescriptions { epoch: facts.epoch, hash: list.hash().into() };
+            Ok::<_, EpochError>(mixnet.execute(&message, Vec::new(), &format!("epoch {}", facts.epoch)).await?)
         };
         let sent = sending.await;
         match &sent {

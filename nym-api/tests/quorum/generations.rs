@@ -13,7 +13,7 @@ use nym_ecash::{
     EcashDay, PreparedKey, SecretKeyAuth, SecretKeyUser, SetShare, Share, TicketType, WithdrawalRequest,
     aggregate_coin_indices, aggregate_expiration_dates, issue, sign_coin_indices, sign_expiration_dates,
 };
-use nyxd_client::ecash::contract::msg::PayoutMsg;
+use nyxd_client::ecash::contract::msg::ExecuteMsg;
 use nyxd_client::{Execution, Ledger as _, Terms};
 use rand::rngs::OsRng;
 use tokio::io::AsyncReadExt;
@@ -125,7 +125,7 @@ async fn keys_that_nobody_can_read_put_no_others_out_of_service() {
 
 async fn pause_payouts(network: &DealtQuorum, duration_secs: u64) -> Result<(), String> {
     let ecash = network.chain.of(&network.chain.contracts.admin).ecash;
-    let message = Execution::new(ecash.address(), &PayoutMsg::PausePayouts { duration_secs }, vec![]).unwrap();
+    let message = Execution::new(ecash.address(), &ExecuteMsg::PausePayouts { duration_secs }, vec![]).unwrap();
     ecash.ledger().execute(vec![message], "", Terms::default()).await.map(drop).map_err(|error| error.to_string())
 }
 

@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use nym_governance::ContractKind;
-use nym_mixnet_contract::msg::ApprovalMsg;
+use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::EpochState;
 use nyxd_client::SigningClient;
 use nyxd_client::mixnet::Mixnet;
@@ -73,8 +73,9 @@ pub(super) async fn advance_epoch(session: &Session) -> Ran {
     let mixnet = session.mixnet_transactions()?;
     let epoch = mixnet.epoch_transition().await?.epoch;
     loop {
-        let sent =
-            mixnet.send_approval(&ApprovalMsg::AdvanceEpoch { epoch, limit: BATCH }, "advancing the epoch").await?;
+        let sent = mixnet
+            .execute(&ExecuteMsg::AdvanceEpoch { epoch, limit: BATCH }, Vec::new(), "advancing the epoch")
+            .await?;
         let transition = mixnet.epoch_transition().await?;
         if transition.epoch != epoch {
             return Output::of(&Done::new(format!("epoch {epoch} has ended"), &sent));

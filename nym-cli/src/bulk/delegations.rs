@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use cosmwasm_std::coin;
 use nym_files::Notation;
-use nym_mixnet_contract::msg::{ExecuteMsg, StakeMsg};
+use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{NodeId, QueuedRequest};
 use nym_network::ChainDetails;
 use nyxd_client::mixnet::Mixnet;
@@ -191,7 +191,6 @@ fn steps(
 ) -> Result<(Vec<Step>, Vec<Change>), ClientError> {
     let (sender, denom) = (mixnet.ledger().address(), mixnet.ledger().queries().mix_denom());
     let plain = |message: ExecuteMsg| execute_contract(sender, mixnet.address(), &message, &[]);
-    let moving = |message: StakeMsg| execute_contract(sender, mixnet.address(), &message, &[]);
     let cancel = |request| plain(ExecuteMsg::CancelRequest { request });
     let mut steps = Vec::new();
     for (&node_id, &(wanted, line)) in targets {
@@ -214,13 +213,13 @@ fn steps(
                     cancel(QueuedRequest::Delegation { node_id })
                 }
                 Action::CancelUndelegation => cancel(QueuedRequest::Undelegation { node_id }),
-                Action::CancelMove(event_id) => moving(StakeMsg::CancelMove { event_id }),
+                Action::CancelMove(event_id) => plain(ExecuteMsg::CancelMove { event_id }),
                 Action::Undelegate => plain(ExecuteMsg::Undelegate { node_id }),
                 Action::UndelegatePart(amount) => {
-                    moving(StakeMsg::UndelegatePart { node_id, amount: coin(amount, denom) })
+                    plain(ExecuteMsg::UndelegatePart { node_id, amount: coin(amount, denom) })
                 }
                 Action::Redelegate(to_node_id, amount) => {
-                    moving(StakeMsg::Redelegate { node_id, to_node_id, amount: Some(coin(amount, denom)) })
+                    plain(ExecuteMsg::Redelegate { node_id, to_node_id, amount: Some(coin(amount, denom)) })
                 }
                 Action::Delegate(amount) => {
                     step.pays = coin(amount, denom);

@@ -1,10 +1,10 @@
 //! Undelegations, pledge reductions and unbondings that no epoch has executed in time.
 
 use futures::TryStreamExt;
-use nym_mixnet_contract::msg::StakeMsg;
+use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{EpochEventId, PendingEpochEventKind};
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{AccountId, Execution, Ledger, SigningClient, Terms};
+use nyxd_client::{AccountId, SigningClient};
 
 use super::moves;
 use crate::output::say;
@@ -15,8 +15,7 @@ pub(crate) async fn complete(mixnet: &Mixnet<SigningClient>, staker: Option<&Acc
     let queued = queued(mixnet, staker).await?;
     let (mut completed, mut refusal) = (Vec::new(), None);
     for &event_id in &queued {
-        let message = Execution::new(mixnet.address(), &StakeMsg::CompleteExit { event_id }, Vec::new())?;
-        match Ledger::execute(mixnet.ledger(), vec![message], "completing an exit", Terms::default()).await {
+        match mixnet.execute(&ExecuteMsg::CompleteExit { event_id }, Vec::new(), "completing an exit").await {
             Ok(sent) => completed.push(sent),
             Err(error) if error.is_refusal() => drop(refusal.get_or_insert(error)),
             Err(error) => return Err(error.into()),

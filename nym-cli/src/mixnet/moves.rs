@@ -2,10 +2,10 @@
 
 use cosmwasm_std::coin;
 use nym_contracts_common::compare_contract_versions;
-use nym_mixnet_contract::msg::{PendingMove, PendingMovesResponse, QueuedExit, StakeMsg, StakeQuery};
+use nym_mixnet_contract::msg::{ExecuteMsg, PendingMove, PendingMovesResponse, QueryMsg, QueuedExit};
 use nym_mixnet_contract::types::NodeId;
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{AccountId, Contract, Ledger, SigningClient, Transaction};
+use nyxd_client::{AccountId, Ledger, SigningClient, Transaction};
 
 use super::costs::warn_of_rises;
 use super::delegators::{ensure_executed, pending_requests};
@@ -14,7 +14,7 @@ use crate::journal::once;
 use crate::output::{for_people, say};
 use crate::{CliError, Done, Session};
 
-/// The first version of the contract with [`StakeMsg`] and [`StakeQuery`].
+/// The first version of the contract with moves and `complete_exit`.
 const FIRST_VERSION: &str = "1.7.0";
 const PAGE_SIZE: u32 = 100;
 const VESTING: &str =
@@ -31,7 +31,8 @@ pub(crate) async fn undelegate_part(
     ensure_executed(mixnet, node_id, VESTING).await?;
     let amount = coin(amount, mixnet.ledger().queries().mix_denom());
     let what = format!("undelegate {amount} from node {node_id}");
-    let sent = send_once(session, mixnet, &StakeMsg::UndelegatePart { node_id, amount: amount.clone() }, &what).await?;
+    let sent =
+        send_once(session, mixnet, &ExecuteMsg::UndelegatePart { node_id, amount: amount.clone() }, &what).await?;
     let (amount, when) = (for_people(&amount), exit_time(mixnet).await);
     Ok(Done::new(format!("{amount} are returned from node {node_id} {when}, with the delegation's rewards"), &sent))
 }
@@ -50,8 +51,9 @@ pub(crate) async fn redelegate(
     let amount = amount.map(|amount| coin(amount, mixnet.ledger().queries().mix_denom()));
     let route = format!("from node {node_id} to node {to_node_id}");
     let what = format!("redelegate {} {route}", amount.as_ref().map_or_else(|| "all".to_owned(), ToString::to_string));
-    let sent = send_once(session, mixnet, &StakeMsg::Redelegate { node_id, to_node_id, amount: amount.clone() }, &what)
-        .await?;
+    let sent =
+        send_once(session, mixnet, &ExecuteMsg::Redelegate { node_id, to_node_id, amount: amount.clone() }, &what)
+            .await?;
     let when = epoch_end(mixnet).await;
     let outcome = match amount {
         Some(amount) => format!("{} move {route} {when}; the rewards are paid out then", for_people(&amount)),
@@ -117,7 +119,7 @@ pub(crate) async fn are_supported(mixnet: &Mixnet<impl Ledger>) -> Result<bool, 
 }
 
 /// The queued moves of an account or of all, in the order of the queue. An older contract has none.
-pub(crate) async fn pending<L: Ledger + Clone>(
+pub(crate) async fn pending<L: Ledger>(
     mixnet: &Mixnet<L>,
     owner: Option<&AccountId>,
 ) -> Result<Vec<PendingMove>, CliError> {
@@ -125,10 +127,10 @@ pub(crate) async fn pending<L: Ledger + Clone>(
     if !are_supported(mixnet).await? {
         return Ok(moves);
     }
-    let (contract, owner) = (stakes(mixnet), owner.map(ToString::to_string));
+    let owner = owner.map(ToString::to_string);
     loop {
-        let query = StakeQuery::GetPendingMoves { owner: owner.clone(), start_after, limit: Some(PAGE_SIZE) };
-        let page: PendingMovesResponse = contract.ask(&query).await?;
+        let query = QueryMsg::GetPendingMoves { owner: owner.clone(), start_after, limit: Some(PAGE_SIZE) };
+        let page: PendingMovesResponse = mixnet.ask(&query).await?;
         if page.moves.is_empty() || (start_after.is_some() && page.start_next_after == start_after) {
             break;
         }
@@ -147,7 +149,7 @@ pub(super) async fn is_an_exit_overdue(mixnet: &Mixnet) -> Result<bool, CliError
     if !are_supported(mixnet).await? {
         return Ok(false);
     }
-    let oldest: Option<QueuedExit> = stakes(mixnet).ask(&StakeQuery::GetOldestExit {}).await?;
+    let oldest: Option<QueuedExit> = mixnet.ask(&QueryMsg::GetOldestExit {}).await?;
     let now = mixnet.ledger().latest_block().await?.time;
     Ok(oldest.is_some_and(|exit| exit.deadline <= now))
 }
@@ -166,21 +168,15 @@ async fn ensure_supported(mixnet: &Mixnet<SigningClient>) -> Result<(), CliError
 async fn send_once(
     session: &Session,
     mixnet: &Mixnet<SigningClient>,
-    message: &StakeMsg,
+    message: &ExecuteMsg,
     what: &str,
 ) -> Result<Transaction, CliError> {
-    let contract = stakes(mixnet);
-    once(session, mixnet.ledger(), what.to_owned(), send(|| contract.execute(message, Vec::new(), what))).await
+    once(session, mixnet.ledger(), what.to_owned(), send(|| mixnet.execute(message, Vec::new(), what))).await
 }
 
 async fn cancel(mixnet: &Mixnet<SigningClient>, moves: &[PendingMove]) -> Result<Transaction, CliError> {
     let messages: Vec<_> =
-        moves.iter().rev().map(|queued| (StakeMsg::CancelMove { event_id: queued.event_id }, Vec::new())).collect();
-    let contract = stakes(mixnet);
-    let sent = send(|| contract.execute_many(&messages, "cancelling moves of stake")).await?;
+        moves.iter().rev().map(|queued| (ExecuteMsg::CancelMove { event_id: queued.event_id }, Vec::new())).collect();
+    let sent = send(|| mixnet.execute_many(&messages, "cancelling moves of stake")).await?;
     Ok(sent)
-}
-
-fn stakes<L: Ledger + Clone>(mixnet: &Mixnet<L>) -> Contract<(StakeQuery, StakeMsg), L> {
-    Contract::new(mixnet.ledger().clone(), mixnet.address().clone())
 }

@@ -2,15 +2,12 @@
 
 use cosmrs::proto::cosmwasm::wasm::v1::MsgExecuteContractResponse;
 use cosmwasm_std::{Coin, Timestamp};
-use nym_ecash_contract::msg::{
-    AdminAction, ExecuteMsg, Pardon, PayeeMsg, PayoutMsg, SharedKeyMsg, deposit_id_from_data, proposal_id_from_data,
-};
+use nym_ecash_contract::msg::{AdminAction, ExecuteMsg, Pardon, deposit_id_from_data, proposal_id_from_data};
 use nym_ecash_contract::types::{DepositId, DoubleSpendEvidence, ForfeitEvidence, ProposalId};
-use serde::Serialize;
 
 use super::Ecash;
 use crate::contract::Sent;
-use crate::{AccountId, ClientError, Execution, Ledger, Terms, Transaction};
+use crate::{AccountId, ClientError, Ledger, Terms, Transaction};
 
 const DEPOSIT_MEMO: &str = "ticketbook deposit";
 
@@ -85,7 +82,7 @@ impl<L: Ledger> Ecash<L> {
         payee: &AccountId,
     ) -> Proposed {
         let (commitment_bs58, payee) = (commitment_bs58.into(), payee.to_string());
-        let message = PayeeMsg::RequestPayoutTo { commitment_bs58, number_of_tickets, payee };
+        let message = ExecuteMsg::RequestPayoutTo { commitment_bs58, number_of_tickets, payee };
         self.propose(&message, "requesting payment for tickets").await
     }
 
@@ -98,21 +95,19 @@ impl<L: Ledger> Ecash<L> {
         served_by: Timestamp,
     ) -> Proposed {
         let (commitment_bs58, payee) = (commitment_bs58.into(), payee.map(ToString::to_string));
-        let message = PayoutMsg::RequestDatedPayout { commitment_bs58, number_of_tickets, payee, served_by };
+        let message = ExecuteMsg::RequestDatedPayout { commitment_bs58, number_of_tickets, payee, served_by };
         self.propose(&message, "requesting payment for tickets").await
     }
 
     /// Restricts payouts to accounts that own a node in a mixnet contract, or lifts the restriction. Admin only.
     pub async fn restrict_payouts(&self, mixnet_contract: Option<&AccountId>) -> Sent {
-        let message = PayoutMsg::RestrictPayouts { mixnet_contract: mixnet_contract.map(ToString::to_string) };
-        let message = Execution::new(self.address(), &message, vec![])?;
-        self.ledger().execute(vec![message], "changing who may be paid for tickets", Terms::default()).await
+        let message = ExecuteMsg::RestrictPayouts { mixnet_contract: mixnet_contract.map(ToString::to_string) };
+        self.execute(&message, vec![], "changing who may be paid for tickets").await
     }
 
     /// Exempts the shared key from the blacklist, which cannot be undone. Admin only.
     pub async fn adopt_shared_key(&self) -> Sent {
-        let message = Execution::new(self.address(), &SharedKeyMsg::AdoptSharedKey {}, vec![])?;
-        self.ledger().execute(vec![message], "adopting the shared ticketbook key", Terms::default()).await
+        self.execute(&ExecuteMsg::AdoptSharedKey {}, vec![], "adopting the shared ticketbook key").await
     }
 
     /// Proposes to blacklist a double spender. Members of the group only.
@@ -195,9 +190,8 @@ impl<L: Ledger> Ecash<L> {
         self.execute(&message, vec![], "removing a reduced deposit price").await
     }
 
-    async fn propose(&self, message: &(impl Serialize + Sync), memo: &str) -> Proposed {
-        let message = Execution::new(self.address(), message, vec![])?;
-        let sent = self.ledger().execute(vec![message], memo, Terms::default()).await?;
+    async fn propose(&self, message: &ExecuteMsg, memo: &str) -> Proposed {
+        let sent = self.execute(message, vec![], memo).await?;
         let data = data_of(&sent, 0)?;
         let id = proposal_id_from_data(&data).ok_or_else(|| {
             ClientError::answer(format!("transaction {}", sent.hash), "its data is not an 8-byte proposal id")

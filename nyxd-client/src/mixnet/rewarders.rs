@@ -1,11 +1,11 @@
 //! Who turns the epochs (`docs/protocol/epochs.md` §1).
 
-use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals, ExecuteMsg, QueryMsg};
+use nym_mixnet_contract::msg::{EpochApprovals, ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::types::{EpochTransition, NodeId, Rewarders, WorkFactor};
 
 use super::Mixnet;
 use crate::contract::Sent;
-use crate::{ClientError, Execution, Ledger, Terms, ledger};
+use crate::{ClientError, Ledger};
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Mixnet<L> {
@@ -26,17 +26,10 @@ impl<L: Ledger> Mixnet<L> {
 
     /// The proposals for the current epoch; `None` in a contract that knows no approvals.
     pub async fn epoch_approvals(&self) -> Result<Option<EpochApprovals>, ClientError> {
-        let query = serde_json::to_vec(&ApprovalQuery::GetEpochApprovals {});
-        match ledger::query(self.ledger(), self.address(), query).await {
+        match self.ask(&QueryMsg::GetEpochApprovals {}).await {
             Err(error) if error.is_refusal() => Ok(None),
-            response => response?.decode().map(Some),
+            answer => answer.map(Some),
         }
-    }
-
-    /// Sends a message about approvals.
-    pub async fn send_approval(&self, message: &ApprovalMsg, memo: &str) -> Sent {
-        let message = Execution::new(self.address(), message, Vec::new())?;
-        self.ledger().execute(vec![message], memo, Terms::default()).await
     }
 
     /// Says who turns the epochs. Admin only.

@@ -65,7 +65,7 @@ impl Proven {
     ) -> Result<Self, ClientError> {
         let QuorumContracts { ecash, dkg, group, multisig } = QuorumContracts::of(network, node.clone())?;
         let code: [(&AccountId, QueryCode); 4] = [
-            (ecash.address(), |deps, env, query| run(nym_ecash_contract::contract::query_any, deps, env, query)),
+            (ecash.address(), |deps, env, query| run(nym_ecash_contract::contract::query, deps, env, query)),
             (dkg.address(), |deps, env, query| run(nym_dkg_contract::contract::query, deps, env, query)),
             (group.address(), |deps, env, query| run(nym_group_contract::contract::query, deps, env, query)),
             (multisig.address(), |deps, env, query| run(nym_multisig_contract::contract::query, deps, env, query)),

@@ -20,7 +20,7 @@ use cosmrs::tx::{Body, Fee, SignDoc, SignerInfo};
 use nym_contract_scenarios::Contract;
 use nym_contract_scenarios::mixnet::{NodeIdentity, instantiation, nym, percent, usual_costs};
 use nym_mixnet_contract::directory::encode_scores;
-use nym_mixnet_contract::msg::{ApprovalMsg, ExecuteMsg, QueryMsg};
+use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::types::{
     EpochState, EpochTransition, NodeId, NodeRewardingParameters, NymNode, Rewarders, RewardingParams, Role,
     RoleAssignment,
@@ -128,7 +128,7 @@ async fn epoch_of_a_thousand(chain: &mut Chain) -> Result<u32> {
             chain.succeed(operator, vec![message], "").await?;
         }
     }
-    chain.execute(ADMIN, &[ApprovalMsg::RequireEpochApprovals { required: true }], "").await?;
+    chain.execute(ADMIN, &[ExecuteMsg::RequireEpochApprovals { required: true }], "").await?;
     for _ in 0..5 {
         epoch_with_approvals(chain).await?;
     }
@@ -153,9 +153,9 @@ async fn epoch_with_approvals(chain: &mut Chain) -> Result<[(&'static str, u32);
     let memo = format!("epoch {epoch}");
 
     let performances = vec![PERFORMANCE; REWARDED].into();
-    let propose = ApprovalMsg::ProposeEpoch { epoch, sheet: sheet(), height: transition.height, performances };
+    let propose = ExecuteMsg::ProposeEpoch { epoch, sheet: sheet(), height: transition.height, performances };
     let proposal = chain.execute(members[0], &[propose], &memo).await?;
-    let approve = ApprovalMsg::ApproveEpoch { epoch, proposer: transition.turns[0].rewarder.clone() };
+    let approve = ExecuteMsg::ApproveEpoch { epoch, proposer: transition.turns[0].rewarder.clone() };
     let (approvals, late) = chain.approve(&members[1..], &approve, &memo).await?;
 
     let (mut rewards, mut reconciling) = (0, 0);
@@ -165,11 +165,11 @@ async fn epoch_with_approvals(chain: &mut Chain) -> Result<[(&'static str, u32);
             EpochState::ReconcilingEvents => (&mut reconciling, REQUESTS_AT_ONCE),
             _ => break,
         };
-        *sum += chain.execute(members[0], &[ApprovalMsg::AdvanceEpoch { epoch, limit }], &memo).await?;
+        *sum += chain.execute(members[0], &[ExecuteMsg::AdvanceEpoch { epoch, limit }], &memo).await?;
     }
 
     let scores = encode_scores(&(1..=chain.nodes).map(|node_id| (node_id, PERFORMANCE)).collect()).into();
-    let approve = ApprovalMsg::ApproveRoles { epoch, roles: chain.roles()?, scores };
+    let approve = ExecuteMsg::ApproveRoles { epoch, roles: chain.roles()?, scores };
     let (roles, late_roles) = chain.approve(&members, &approve, &memo).await?;
     ensure!(chain.transition()?.epoch == epoch + 1, "the approvals did not end the epoch");
     Ok([
@@ -184,7 +184,7 @@ async fn epoch_with_approvals(chain: &mut Chain) -> Result<[(&'static str, u32);
 
 /// The gas of the four transactions that the driver sends where the admin requires no approvals.
 async fn epoch_without_approvals(chain: &mut Chain) -> Result<u32> {
-    chain.execute(ADMIN, &[ApprovalMsg::RequireEpochApprovals { required: false }], "").await?;
+    chain.execute(ADMIN, &[ExecuteMsg::RequireEpochApprovals { required: false }], "").await?;
     let transition = chain.end_epoch().await?;
     let (epoch, member) = (transition.epoch, chain.rewarders(&transition)?[0]);
     let memo = format!("epoch {epoch} by sheet {}", sheet());
@@ -311,7 +311,7 @@ impl Chain {
     }
 
     /// Each member sends the approval. Returns the gas of those that count, and of the last two, which are not needed.
-    async fn approve(&mut self, members: &[usize], approval: &ApprovalMsg, memo: &str) -> Result<(u32, u32)> {
+    async fn approve(&mut self, members: &[usize], approval: &ExecuteMsg, memo: &str) -> Result<(u32, u32)> {
         let (in_time, too_late) = members.split_at(members.len() - 2);
         let (mut counted, mut wasted) = (0, 0);
         for &member in in_time {

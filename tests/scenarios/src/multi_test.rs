@@ -44,10 +44,8 @@ impl Engine for MultiTest {
     fn store(&mut self, contract: Contract) -> CodeId {
         let code: Box<dyn cw_multi_test::Contract<Empty>> = match contract {
             Contract::Mixnet => {
-                use nym_mixnet_contract::contract::{execute_any, instantiate, migrate, query_any, reply};
-                Box::new(
-                    ContractWrapper::new(execute_any, instantiate, query_any).with_migrate(migrate).with_reply(reply),
-                )
+                use nym_mixnet_contract::contract::{execute, instantiate, migrate, query, reply};
+                Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate).with_reply(reply))
             }
             Contract::Vesting => {
                 use nym_vesting_contract::contract::{execute, instantiate, migrate, query};
@@ -74,10 +72,8 @@ impl Engine for MultiTest {
                 Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate).with_reply(reply))
             }
             Contract::Ecash => {
-                use nym_ecash_contract::contract::{execute_any, instantiate, migrate, query_any, reply};
-                Box::new(
-                    ContractWrapper::new(execute_any, instantiate, query_any).with_migrate(migrate).with_reply(reply),
-                )
+                use nym_ecash_contract::contract::{execute, instantiate, migrate, query, reply};
+                Box::new(ContractWrapper::new(execute, instantiate, query).with_migrate(migrate).with_reply(reply))
             }
         };
         self.chain.store_code(code)

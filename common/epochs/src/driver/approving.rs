@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
 
 use cosmwasm_std::Addr;
-use nym_mixnet_contract::msg::{ApprovalMsg, EpochApprovals, EpochProposal};
+use nym_mixnet_contract::msg::{EpochApprovals, EpochProposal, ExecuteMsg};
 use nym_mixnet_contract::types::{EpochId, EpochState, EpochTransition, Holder};
 
 use super::{Driver, REQUESTS_AT_ONCE, REWARDS_AT_ONCE, Step};
@@ -23,7 +23,7 @@ pub(super) struct Progress {
     seen: Option<(Discriminant<EpochState>, u64)>,
     /// How often it has refused each proposal, and the block time at which it looks again.
     refused: BTreeMap<Addr, (u32, u64)>,
-    roles: Option<ApprovalMsg>,
+    roles: Option<ExecuteMsg>,
     /// It has sent `advance_epoch`, and goes on without waiting for others.
     leads: bool,
 }
@@ -58,28 +58,28 @@ impl Driver {
             _ if self.may_advance(facts, approvals, rank, since).await? => {
                 let is_paying = matches!(facts.state, EpochState::Rewarding { .. });
                 let limit = if is_paying { self.rewards_at_once } else { self.requests_at_once };
-                ApprovalMsg::AdvanceEpoch { epoch: facts.epoch, limit }
+                ExecuteMsg::AdvanceEpoch { epoch: facts.epoch, limit }
             }
             other => return other.map(|_| Step::Waiting),
         };
         self.send(facts, message).await
     }
 
-    async fn send(&mut self, facts: &EpochTransition, message: ApprovalMsg) -> Result<Step, EpochError> {
-        let (epoch, is_advance) = (facts.epoch, matches!(message, ApprovalMsg::AdvanceEpoch { .. }));
+    async fn send(&mut self, facts: &EpochTransition, message: ExecuteMsg) -> Result<Step, EpochError> {
+        let (epoch, is_advance) = (facts.epoch, matches!(message, ExecuteMsg::AdvanceEpoch { .. }));
         let batch = match facts.state {
             EpochState::Rewarding { last_rewarded, .. } => Action::Reward { after: last_rewarded },
             EpochState::ReconcilingEvents => Action::Reconcile,
             _ => Action::Take,
         };
-        match self.mixnet.send_approval(&message, &format!("epoch {epoch}")).await {
+        match self.mixnet.execute(&message, Vec::new(), &format!("epoch {epoch}")).await {
             Ok(sent) => {
                 if is_advance && facts.state == EpochState::InProgress {
                     tracing::warn!(epoch, "too few rewarders approved this epoch: its roles stay and its rewards wait");
                 }
                 tracing::info!(epoch, state = %facts.state, height = sent.height, "advancing the epoch");
                 self.progress.leads |= is_advance;
-                if matches!(message, ApprovalMsg::ApproveRoles { .. }) {
+                if matches!(message, ExecuteMsg::ApproveRoles { .. }) {
                     self.progress.roles = Some(message);
                 }
                 Ok(Step::Sent(Box::new(sent)))
@@ -95,7 +95,7 @@ impl Driver {
         facts: &EpochTransition,
         approvals: &EpochApprovals,
         rank: usize,
-    ) -> Result<Option<ApprovalMsg>, EpochError> {
+    ) -> Result<Option<ExecuteMsg>, EpochError> {
         let (offers, turn, epoch) = (self.observer.offers(), &facts.turns[rank], facts.epoch);
         // A member that reaches no node cannot judge.
         if offers.is_empty() {
@@ -118,7 +118,7 @@ impl Driver {
             let Some(reason) =
                 self.review(facts, proposal, is_lenient).await.unwrap_or_else(|error| Some(error.to_string()))
             else {
-                return Ok(Some(ApprovalMsg::ApproveEpoch { epoch, proposer }));
+                return Ok(Some(ExecuteMsg::ApproveEpoch { epoch, proposer }));
             };
             if count == 0 {
                 tracing::warn!(epoch, %proposer, reason, "not approving a rewarder's proposal");
@@ -130,7 +130,7 @@ impl Driver {
         }
         let sheet = self.write_sheet(facts, offers).await?;
         let performances = self.performances(&sheet).await?.into();
-        Ok(Some(ApprovalMsg::ProposeEpoch { epoch, sheet: sheet.hash(), height: sheet.height, performances }))
+        Ok(Some(ExecuteMsg::ProposeEpoch { epoch, sheet: sheet.hash(), height: sheet.height, performances }))
     }
 
     /// Recomputes a proposal, and says what speaks against it. It keeps the inputs of one that it can approve.
@@ -177,7 +177,7 @@ impl Driver {
     }
 
     /// The roles that follow from the approved inputs, unless it has approved them already.
-    async fn approve_roles(&self, epoch: EpochId, holder: &Holder) -> Result<Option<ApprovalMsg>, EpochError> {
+    async fn approve_roles(&self, epoch: EpochId, holder: &Holder) -> Result<Option<ExecuteMsg>, EpochError> {
         let sheet = match (self.archive.sheet(epoch, &holder.sheet), &self.evidence) {
             (None, Some(evidence)) => evidence.sheet(epoch, holder).await,
             (kept, _) => kept,
@@ -185,7 +185,7 @@ impl Driver {
         let Some(sheet) = sheet else { return Ok(None) };
         let sizes = self.mixnet.rewarding_params().await?.rewarded_set;
         let [roles, ..] = sheet.draws(&self.mixnet, self.history.as_ref(), holder, &sizes, u64::MAX).await?;
-        let message = ApprovalMsg::ApproveRoles { epoch, roles, scores: sheet.score_table().into() };
+        let message = ExecuteMsg::ApproveRoles { epoch, roles, scores: sheet.score_table().into() };
         Ok(Some(message).filter(|message| self.progress.roles.as_ref() != Some(message)))
     }
 

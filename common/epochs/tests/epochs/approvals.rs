@@ -4,7 +4,7 @@ use cosmwasm_std::Decimal;
 use nym_api_requests::scores::Scores;
 use nym_epochs::{Audit, History as _, Observer as _, Sheet};
 use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment};
-use nym_mixnet_contract::msg::{ApprovalMsg, ExecuteMsg};
+use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{EpochState, Role, RoleAssignment};
 use nyxd_client::Ledger as _;
 
@@ -31,8 +31,8 @@ async fn propose(world: &World, forge: fn(&mut Sheet), performance: Option<u8>) 
     let due = world.mixnet.work_factors().await.unwrap().into_iter();
     let percent = |(node_id, _)| performance.unwrap_or(sheet.nodes[&node_id].paying.round_to_integer());
     let performances = due.map(percent).collect::<Vec<_>>().into();
-    let proposal = ApprovalMsg::ProposeEpoch { epoch: 1, sheet: sheet.hash(), height, performances };
-    world.members[1].mixnet.send_approval(&proposal, "").await.unwrap();
+    let proposal = ExecuteMsg::ProposeEpoch { epoch: 1, sheet: sheet.hash(), height, performances };
+    world.members[1].mixnet.execute(&proposal, Vec::new(), "").await.unwrap();
 }
 
 #[tokio::test]
@@ -87,15 +87,15 @@ async fn a_proposer_that_approves_other_roles_than_were_drawn_changes_nothing() 
             for index in [0, 2, 3] {
                 world.step(index).await;
             }
-            let advance = ApprovalMsg::AdvanceEpoch { epoch: 1, limit: 10 };
+            let advance = ExecuteMsg::AdvanceEpoch { epoch: 1, limit: 10 };
             for _ in 0..2 {
-                world.members[1].mixnet.send_approval(&advance, "").await.unwrap();
+                world.members[1].mixnet.execute(&advance, Vec::new(), "").await.unwrap();
             }
         }
         let list = |role| RoleAssignment { role, nodes: if role == Role::Layer1 { own.clone() } else { vec![] } };
         let roles = Role::IN_ORDER_OF_ASSIGNMENT.map(list).into();
-        let approval = ApprovalMsg::ApproveRoles { epoch: 1, roles, scores: Default::default() };
-        world.members[1].mixnet.send_approval(&approval, "").await.unwrap();
+        let approval = ExecuteMsg::ApproveRoles { epoch: 1, roles, scores: Default::default() };
+        world.members[1].mixnet.execute(&approval, Vec::new(), "").await.unwrap();
         world.kill(1);
         let audit = world.turn().await;
         assert_eq!((world.holders(&audit), world.mixnet.rewarded_set().await.unwrap().roles().len()), (vec![1], 7));
@@ -158,7 +158,11 @@ async fn a_proposer_that_pays_one_node_at_a_time_is_overtaken() {
         if !matches!(world.facts().await.state, EpochState::Rewarding { .. }) {
             return assert!(world.facts().await.holder.is_some());
         }
-        world.members[1].mixnet.send_approval(&ApprovalMsg::AdvanceEpoch { epoch: 1, limit: 1 }, "").await.unwrap();
+        world.members[1]
+            .mixnet
+            .execute(&ExecuteMsg::AdvanceEpoch { epoch: 1, limit: 1 }, Vec::new(), "")
+            .await
+            .unwrap();
         world.act(|mixnet| nym_contract_scenarios::Engine::advance_time(&mut *mixnet.engine, 10)).await;
     }
     panic!("the others have waited for it");
@@ -168,8 +172,8 @@ async fn a_proposer_that_pays_one_node_at_a_time_is_overtaken() {
 async fn descriptions_count_for_the_one_epoch_after_three_members_have_approved_them() {
     let mut world = world().await;
     let vote = async |world: &World, member: usize, hash: &[u8]| {
-        let message = ApprovalMsg::ApproveDescriptions { epoch: world.facts().await.epoch, hash: hash.into() };
-        world.members[member].mixnet.send_approval(&message, "").await.is_ok()
+        let message = ExecuteMsg::ApproveDescriptions { epoch: world.facts().await.epoch, hash: hash.into() };
+        world.members[member].mixnet.execute(&message, Vec::new(), "").await.is_ok()
     };
     let committed = async |world: &World| {
         let stored = world.mixnet.ledger().stored(world.mixnet.address(), COMMITMENT_KEY).await.unwrap();

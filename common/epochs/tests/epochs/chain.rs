@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use cosmwasm_std::Coin;
 use nym_contract_scenarios::LocalLedger;
 use nym_epochs::{EpochError, History, Stakes};
-use nym_mixnet_contract::msg::{ApprovalMsg, ExecuteMsg};
+use nym_mixnet_contract::msg::ExecuteMsg;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, Block, ChainFailure, ClientError, Execution, Ledger, Stage, Terms, Transaction};
 use parking_lot::Mutex;
@@ -103,16 +103,12 @@ impl Ledger for Node {
     ) -> Result<Transaction, ClientError> {
         let mut work = 0;
         for execution in &mut messages {
-            let Ok(mut message) = serde_json::from_slice(&execution.message) else {
-                if let ApprovalMsg::AdvanceEpoch { limit, .. } = serde_json::from_slice(&execution.message).unwrap() {
-                    work += limit;
-                }
-                continue;
-            };
+            let mut message = serde_json::from_slice(&execution.message).unwrap();
             (self.tamper)(&mut message);
             execution.message = serde_json::to_vec(&message).unwrap();
             work += match message {
                 ExecuteMsg::RewardNode { .. } => 1,
+                ExecuteMsg::AdvanceEpoch { limit, .. } => limit,
                 ExecuteMsg::ReconcileEpochEvents { limit } => limit.unwrap(),
                 _ => 0,
             };

@@ -146,10 +146,10 @@ impl Deployment {
         ];
         if *pays_only_bonded {
             let mixnet_contract = Some(self.address(ContractKind::Mixnet).to_string());
-            sent.push(ecash::PayoutMsg::RestrictPayouts { mixnet_contract }.into());
+            sent.push(ecash::ExecuteMsg::RestrictPayouts { mixnet_contract }.into());
         }
         if *adopts_shared_key {
-            sent.push(ecash::SharedKeyMsg::AdoptSharedKey {}.into());
+            sent.push(ecash::ExecuteMsg::AdoptSharedKey {}.into());
         }
         sent.extend(ContractKind::ALL.into_iter().filter_map(|kind| Message::offer_admin(kind, Some(multisig))));
         sent.push(AnyExecuteMsg::ProposeGovernance { description: "Founding".to_owned(), msgs }.into());

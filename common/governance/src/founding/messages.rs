@@ -68,8 +68,8 @@ impl fmt::Display for ContractKind {
 }
 
 macro_rules! messages {
-    ($($variant:ident($message:ty) to $contract:ident,)*) => {
-        /// A message that one of the contracts executes. A contract with several enums of messages has a variant for each.
+    ($($variant:ident($message:ty),)*) => {
+        /// A message that one of the contracts executes.
         #[derive(Clone, Debug, PartialEq, Serialize)]
         #[serde(untagged)]
         #[allow(missing_docs, reason = "the contracts document their messages")]
@@ -88,36 +88,30 @@ macro_rules! messages {
             /// The contract that executes it.
             pub fn contract(&self) -> ContractKind {
                 match self {
-                    $(Self::$variant(_) => ContractKind::$contract,)*
+                    $(Self::$variant(_) => ContractKind::$variant,)*
                 }
             }
 
             /// Reads JSON as that contract does.
             pub fn parse(contract: ContractKind, json: &[u8]) -> Option<Self> {
-                $(if contract == ContractKind::$contract && let Ok(message) = serde_json::from_slice(json) {
-                    return Some(Self::$variant(message));
-                })*
-                None
+                match contract {
+                    $(ContractKind::$variant => serde_json::from_slice(json).ok().map(Self::$variant),)*
+                }
             }
         }
     };
 }
 
 messages! {
-    Mixnet(mixnet::ExecuteMsg) to Mixnet,
-    Approval(mixnet::ApprovalMsg) to Mixnet,
-    Stake(mixnet::StakeMsg) to Mixnet,
-    Vesting(vesting::ExecuteMsg) to Vesting,
-    Monitors(monitors::ExecuteMsg) to Monitors,
-    Names(names::ExecuteMsg) to Names,
-    Services(services::ExecuteMsg) to Services,
-    Group(group::ExecuteMsg) to Group,
-    Multisig(multisig::AnyExecuteMsg) to Multisig,
-    Ecash(ecash::ExecuteMsg) to Ecash,
-    Payee(ecash::PayeeMsg) to Ecash,
-    Payout(ecash::PayoutMsg) to Ecash,
-    SharedKey(ecash::SharedKeyMsg) to Ecash,
-    Dkg(dkg::ExecuteMsg) to Dkg,
+    Mixnet(mixnet::ExecuteMsg),
+    Vesting(vesting::ExecuteMsg),
+    Monitors(monitors::ExecuteMsg),
+    Names(names::ExecuteMsg),
+    Services(services::ExecuteMsg),
+    Group(group::ExecuteMsg),
+    Multisig(multisig::AnyExecuteMsg),
+    Ecash(ecash::ExecuteMsg),
+    Dkg(dkg::ExecuteMsg),
 }
 
 impl Message {

@@ -214,6 +214,64 @@ pub enum ExecuteMsg {
     },
     /// Become the admin. Only who was asked.
     AcceptAdmin {},
+
+    /// As `request_payout`, but another account receives the coins. The request is stored under the sender.
+    RequestPayoutTo {
+        /// Base58 of 32 bytes: SHA-256 of the serial numbers in order.
+        commitment_bs58: String,
+        /// How many tickets.
+        number_of_tickets: u16,
+        /// Who is paid.
+        payee: String,
+    },
+    /// Pay for the tickets of such a request. Multisig only.
+    PayForTicketsTo {
+        /// How many tickets.
+        n: u16,
+        /// Who asked.
+        gw: String,
+        /// The commitment of the request.
+        commitment_bs58: String,
+        /// Who is paid.
+        payee: String,
+    },
+    /// As `request_payout_to`, for tickets that were served before a fall of the price. They keep their earlier worth.
+    RequestDatedPayout {
+        /// Base58 of 32 bytes: SHA-256 of the serial numbers in order.
+        commitment_bs58: String,
+        /// How many tickets.
+        number_of_tickets: u16,
+        /// Who is paid; null for the sender.
+        payee: Option<String>,
+        /// Signers vote only if they had recorded every ticket by this time.
+        served_by: Timestamp,
+    },
+    /// Pay for the tickets of such a request. Multisig only.
+    PayForDatedTickets {
+        /// How many tickets.
+        n: u16,
+        /// Who asked.
+        gw: String,
+        /// The commitment of the request.
+        commitment_bs58: String,
+        /// Who is paid; null for `gw`.
+        payee: Option<String>,
+        /// The time that the request names.
+        served_by: Timestamp,
+    },
+    /// Accept payout requests only for accounts that own a bonded node. Admin only.
+    RestrictPayouts {
+        /// The contract that holds the bonds; null lifts the restriction.
+        mixnet_contract: Option<String>,
+    },
+    /// Accept and execute no payout request for a time. With its extensions a pause lasts at most five days. Admin only.
+    PausePayouts {
+        /// From now on; 0 ends the pause.
+        duration_secs: u64,
+    },
+    /// Exempt the shared key from the blacklist, so that clients buy their ticketbooks under it. This cannot be undone.
+    /// Admin only.
+    AdoptSharedKey {},
 }
 
 /// What the quorum can forgive; in JSON exactly the [`ExecuteMsg`] of the same name.

@@ -144,4 +144,14 @@ pub enum QueryMsg {
     /// The sweep that runs, and what sweeps have taken.
     #[returns(SweepResponse)]
     GetSweep {},
+
+    /// Whether only owners of bonded nodes are paid.
+    #[returns(PayoutRestrictionResponse)]
+    GetPayoutRestriction {},
+    /// What the daily limit and a pause allow now.
+    #[returns(PayoutLimitResponse)]
+    GetPayoutLimit {},
+    /// The shared key, and whether it is adopted.
+    #[returns(SharedKeyResponse)]
+    GetSharedKey {},
 }

@@ -223,6 +223,36 @@ pub struct SweepResponse {
     pub total_swept: Coin,
 }
 
+/// The state of the daily limit. Times are Unix seconds.
+#[cw_serde]
+#[non_exhaustive]
+pub struct PayoutLimitResponse {
+    /// From when neither the limit nor a pause stops a batch of up to 10,000 tickets.
+    pub payable_from: u64,
+    /// Until when the limit last stopped payouts; 0 if it never did.
+    pub exhausted_until: u64,
+    /// How many tickets can be paid now without overdrawing the limit.
+    pub tickets: u64,
+}
+
+/// Who may be paid for tickets.
+#[cw_serde]
+#[non_exhaustive]
+pub struct PayoutRestrictionResponse {
+    /// The contract in which a payee must own a node; null if any account may be paid.
+    pub mixnet_contract: Option<Addr>,
+}
+
+/// The user key whose secret is published.
+#[cw_serde]
+#[non_exhaustive]
+pub struct SharedKeyResponse {
+    /// Its public key in base58.
+    pub public_key: String,
+    /// The block from which it cannot be blacklisted; null if it still can.
+    pub adopted_at_height: Option<u64>,
+}
+
 /// The number of a new proposal, as the data of a transaction carries it.
 #[must_use]
 pub fn proposal_id_from_data(data: &[u8]) -> Option<ProposalId> {

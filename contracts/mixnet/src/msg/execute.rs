@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Coin, Timestamp};
+use cosmwasm_std::{Addr, Binary, Coin, HexBinary, Timestamp, Uint128};
 use nym_contracts_common::{IdentityKey, MessageSignature};
 
 use crate::types::{
-    ActiveSetUpdate, ContractStateParamsUpdate, EpochId, Gateway, InitialRewardingParams,
+    ActiveSetUpdate, ContractStateParamsUpdate, EpochEventId, EpochId, Gateway, InitialRewardingParams,
     IntervalRewardingParamsUpdate, MixNode, NodeConfigUpdate, NodeCostParams, NodeId, NodeRewardingParameters, NymNode,
     OperatingCostRange, OutdatedVersionWeights, ProfitMarginRange, QueuedRequest, Rewarders, RoleAssignment,
     VersionScoreFormulaParams,
@@ -413,6 +413,90 @@ pub enum ExecuteMsg {
         mix_id: NodeId,
         /// The account.
         owner: String,
+    },
+
+    /// Say whether a group's rewards and roles need a threshold of approvals. Admin only.
+    RequireEpochApprovals {
+        /// True in a new contract.
+        required: bool,
+    },
+    /// Propose an epoch's rewards, and approve them. Once per rewarder and epoch, from its turn on.
+    ProposeEpoch {
+        /// The epoch that ends, counted since the contract began.
+        epoch: EpochId,
+        /// SHA-256 of the reward inputs, in hex.
+        sheet: String,
+        /// The block after which those inputs were read.
+        height: u64,
+        /// One byte from 0 to 100 for each node of `get_work_factors`, in that order.
+        performances: Binary,
+    },
+    /// Approve another rewarder's proposal. The approval that reaches the threshold begins the transition.
+    ApproveEpoch {
+        /// The epoch that ends.
+        epoch: EpochId,
+        /// Whose proposal.
+        proposer: Addr,
+    },
+    /// Approve the next epoch's roles and scores. The approval that reaches the threshold begins that epoch.
+    ApproveRoles {
+        /// The epoch that ends.
+        epoch: EpochId,
+        /// All six roles, in the order of assignment.
+        roles: Vec<RoleAssignment>,
+        /// The scores that clients choose nodes by (`docs/protocol/topology.md` §2).
+        scores: Binary,
+    },
+    /// Pay approved rewards, execute queued requests or, after the deadline, go on without approvals. Anyone may send it.
+    AdvanceEpoch {
+        /// The epoch that ends.
+        epoch: EpochId,
+        /// The most rewards or requests to handle.
+        limit: u32,
+    },
+    /// Approve the node descriptions that clients use in the next epoch. The first approval of a list proposes it.
+    ApproveDescriptions {
+        /// The current epoch.
+        epoch: EpochId,
+        /// SHA-256 of the list (`docs/protocol/topology.md` §6).
+        hash: HexBinary,
+    },
+
+    /// Execute a queued undelegation, pledge reduction or unbonding whose deadline has passed. Anyone may send it, in every state.
+    CompleteExit {
+        /// Its ID in `get_pending_epoch_events` or `get_pending_moves`.
+        event_id: EpochEventId,
+    },
+    /// Withdraw a part of a delegation at the end of the epoch, with all its rewards. It is accepted in every state.
+    UndelegatePart {
+        /// The node.
+        node_id: NodeId,
+        /// What is taken from the delegated amount.
+        amount: Coin,
+    },
+    /// Move stake to another node at the end of the epoch. If that node has left by then, the stake stays where it is.
+    Redelegate {
+        /// The node that has the stake.
+        node_id: NodeId,
+        /// The node that gets it.
+        to_node_id: NodeId,
+        /// What is taken from the delegated amount; the rewards are then paid out. If it is absent, the whole delegation moves
+        /// with its rewards.
+        amount: Option<Coin>,
+    },
+    /// Cancel a queued `undelegate_part` or `redelegate` of the sender.
+    CancelMove {
+        /// Its ID in `get_pending_moves`.
+        event_id: EpochEventId,
+    },
+    /// Set the least stake that clients demand of each hop, in base units, from the next epoch on. 0 demands nothing. Admin only.
+    UpdateStakeFloors {
+        /// Of each mix layer.
+        layer: Uint128,
+        /// Of all entry gateways.
+        entry: Uint128,
+        /// Of all exits.
+        exit: Uint128,
     },
 }
 

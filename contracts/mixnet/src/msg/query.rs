@@ -460,4 +460,24 @@ pub enum QueryMsg {
         /// Page size.
         limit: Option<u32>,
     },
+
+    /// The proposals for the current epoch, and how long they have to gather approvals.
+    #[returns(EpochApprovals)]
+    GetEpochApprovals {},
+    /// The exit that has waited longest.
+    #[returns(Option<QueuedExit>)]
+    GetOldestExit {},
+    /// The queued `undelegate_part` and `redelegate` requests, which `get_pending_epoch_events` leaves out.
+    #[returns(PendingMovesResponse)]
+    GetPendingMoves {
+        /// Only those of this account, ordered by node. Otherwise all, in the order of the queue.
+        owner: Option<String>,
+        /// `start_next_after` of the page before.
+        start_after: Option<(NodeId, EpochEventId)>,
+        /// Page size: 50 by default, at most 100.
+        limit: Option<u32>,
+    },
+    /// The seconds for which epochs have been ending, without the time in which the chain was halted.
+    #[returns(u64)]
+    GetUptime {},
 }

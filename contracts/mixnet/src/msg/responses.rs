@@ -1,14 +1,14 @@
 //! Answers of the contract. Field names and order are the wire's; nothing may be added.
 
 use cosmwasm_schema::cw_serde;
-use cosmwasm_std::{Addr, Coin, Decimal};
+use cosmwasm_std::{Addr, Binary, Coin, Decimal};
 use nym_contracts_common::IdentityKey;
 
 use crate::types::{
-    Delegation, DelegationKey, EpochEventId, EpochId, GatewayBond, HistoricalNymNodeVersionEntry, Interval,
-    IntervalEventId, KeyRotationId, MixNodeBond, MixNodeDetails, NodeId, NodeRewarding, NymNodeBond, NymNodeDetails,
-    PendingEpochEvent, PendingEpochEventData, PendingIntervalEvent, PendingIntervalEventData, PreassignedGatewayId,
-    RewardedSetMetadata, Role, UnbondedMixNode, UnbondedNymNode,
+    BlockHeight, Delegation, DelegationKey, EpochEventId, EpochId, GatewayBond, HistoricalNymNodeVersionEntry,
+    Interval, IntervalEventId, KeyRotationId, MixNodeBond, MixNodeDetails, NodeId, NodeRewarding, NymNodeBond,
+    NymNodeDetails, PendingEpochEvent, PendingEpochEventData, PendingIntervalEvent, PendingIntervalEventData,
+    PreassignedGatewayId, RewardedSetMetadata, Role, UnbondedMixNode, UnbondedNymNode,
 };
 
 /// The current release of the node software.
@@ -469,4 +469,78 @@ pub struct EstimatedNodeRewardResponse {
     pub operator: Decimal,
     /// For its delegators together.
     pub delegates: Decimal,
+}
+
+/// The state of the approvals for the current epoch.
+#[cw_serde]
+#[non_exhaustive]
+pub struct EpochApprovals {
+    /// Whether the end of this epoch needs approvals.
+    pub required: bool,
+    /// How many: two thirds of the rewarders, rounded up.
+    pub threshold: u32,
+    /// Block time in Unix seconds from which `advance_epoch` goes on without the missing approvals.
+    pub deadline: u64,
+    /// Epochs that ended without approvals, and whose rewards the next approved one pays.
+    pub unpaid_epochs: u32,
+    /// In the order of the rewarders' turns.
+    pub proposals: Vec<EpochProposal>,
+}
+
+/// One rewarder's proposal.
+#[cw_serde]
+#[non_exhaustive]
+pub struct EpochProposal {
+    /// The epoch that ends.
+    pub epoch: EpochId,
+    /// Who made it.
+    pub proposer: Addr,
+    /// SHA-256 of the reward inputs, in hex.
+    pub sheet: String,
+    /// The block after which those inputs were read.
+    pub height: u64,
+    /// As in `propose_epoch`.
+    pub performances: Binary,
+    /// Who has approved it, the proposer first.
+    pub approvals: Vec<Addr>,
+}
+
+/// A queued undelegation, pledge reduction or unbonding.
+#[cw_serde]
+#[non_exhaustive]
+pub struct QueuedExit {
+    /// Its ID in `get_pending_epoch_events` or `get_pending_moves`.
+    pub event_id: EpochEventId,
+    /// The block time of the request, in Unix seconds.
+    pub requested_at: u64,
+    /// The block time from which `complete_exit` executes it.
+    pub deadline: u64,
+}
+
+/// A queued partial undelegation or redelegation.
+#[cw_serde]
+#[non_exhaustive]
+pub struct PendingMove {
+    /// Its place in the epoch queue.
+    pub event_id: EpochEventId,
+    /// The block of the request.
+    pub created_at: BlockHeight,
+    /// The delegator.
+    pub owner: Addr,
+    /// The node that has the stake.
+    pub node_id: NodeId,
+    /// The node that gets it; absent if it returns to the owner.
+    pub to_node_id: Option<NodeId>,
+    /// What is taken from the delegated amount; absent if the whole delegation moves with its rewards.
+    pub amount: Option<Coin>,
+}
+
+/// A page of queued moves.
+#[cw_serde]
+#[non_exhaustive]
+pub struct PendingMovesResponse {
+    /// The moves.
+    pub moves: Vec<PendingMove>,
+    /// Where the next page begins; absent if this page is empty.
+    pub start_next_after: Option<(NodeId, EpochEventId)>,
 }

@@ -8,7 +8,7 @@ use std::{fmt, slice};
 use serde::de::{self, DeserializeSeed, EnumAccess, MapAccess, SeqAccess, VariantAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{AnyExecuteMsg, AnyQueryMsg, ExecuteMsg, QueryMsg};
+use super::{ExecuteMsg, QueryMsg};
 
 /// With `#[serde(remote)]` the derived code is a function of the type itself, which these call.
 macro_rules! through_a_tree {
@@ -28,30 +28,6 @@ macro_rules! through_a_tree {
 }
 
 through_a_tree!(ExecuteMsg, QueryMsg);
-
-/// Chooses the enum by the message's name, so that errors still say what is wrong with a malformed message.
-macro_rules! by_name {
-    ($($any:ident: $base:ident or $approvals:pat, or $stakes:pat),*) => {$(
-        impl<'de> Deserialize<'de> for $any {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                let tree = Tree::deserialize(deserializer)?;
-                let message = match tree.name() {
-                    $approvals => Deserialize::deserialize(&tree).map(Self::Approval),
-                    $stakes => Deserialize::deserialize(&tree).map(Self::Stake),
-                    _ => $base::deserialize(&tree).map(Self::Base),
-                };
-                message.map_err(de::Error::custom)
-            }
-        }
-    )*};
-}
-
-by_name! {
-    AnyExecuteMsg: ExecuteMsg or
-        "require_epoch_approvals" | "propose_epoch" | "approve_epoch" | "approve_roles" | "advance_epoch" | "approve_descriptions",
-        or "complete_exit" | "undelegate_part" | "redelegate" | "cancel_move" | "update_stake_floors",
-    AnyQueryMsg: QueryMsg or "get_epoch_approvals", or "get_oldest_exit" | "get_pending_moves" | "get_uptime"
-}
 
 /// A `T` that is read through a tree. That takes less code and more gas, so it suits what is seldom read.
 pub(crate) struct ViaTree<T>(pub(crate) T);
@@ -79,14 +55,6 @@ enum Tree {
     List(Vec<Tree>),
     /// Names and values in turn.
     Object(Vec<Tree>),
-}
-
-impl Tree {
-    /// The name of an object's first member.
-    fn name(&self) -> &str {
-        let Self::Object(items) = self else { return "" };
-        if let Some(Self::Text(name)) = items.first() { name } else { "" }
-    }
 }
 
 impl<'de> Deserialize<'de> for Tree {

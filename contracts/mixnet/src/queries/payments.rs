@@ -8,7 +8,7 @@ use super::{after, limit_of};
 use crate::constants::pages;
 use crate::msg::{NodeRoleResponse, PagedUnpaidResponse, QueryMsg, SolvencyResponse, UnpaidResponse};
 use crate::state::{MULTISIG, OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE, TOTALS, UNPAID, UNPAID_VESTED};
-use crate::{key_rotation, rewarders, rewards, roles};
+use crate::{approvals, epochs, exits, key_rotation, moves, rewarders, rewards, roles};
 
 /// Answers a question that the reference does not have (`docs/protocol/mixnet-contract.md` §4.1).
 #[inline(never)]
@@ -54,6 +54,12 @@ pub(super) fn answer_addition(deps: Deps, env: &Env, question: &QueryMsg) -> Std
             let epoch_id = roles::active_metadata(deps.storage)?.epoch_id;
             to_json_binary(&NodeRoleResponse { epoch_id, role: roles::role_of(deps.storage, *node_id)? })
         }
+        QueryMsg::GetEpochApprovals {} => to_json_binary(&approvals::query(deps, env)?),
+        QueryMsg::GetOldestExit {} => to_json_binary(&exits::oldest(deps.storage)?),
+        QueryMsg::GetPendingMoves { owner, start_after, limit } => {
+            to_json_binary(&moves::page(deps, owner.as_deref(), *start_after, *limit)?)
+        }
+        QueryMsg::GetUptime {} => to_json_binary(&epochs::uptime(deps.storage)?),
         _ => Err(StdError::generic_err("this question has no answer")),
     }
 }

@@ -12,14 +12,14 @@ use nym_governance::founding::{
     Addresses, addresses_of, advice, duration, longest_epoch, migrate_message, objection_to_threshold, share,
 };
 use nym_governance::{ContractKind, Message, Scheduled};
-use nym_mixnet_contract::msg::{self as mixnet, StakeMsg};
+use nym_mixnet_contract::msg as mixnet;
 use nym_mixnet_contract::types::{
     ContractStateParamsUpdate, IntervalRewardingParamsUpdate, OperatorsParamsUpdate, RewardedSetParams,
 };
 use nym_multisig_contract::msg::AnyExecuteMsg as MultisigMsg;
 use nyxd_client::dkg::contract::msg::ExecuteMsg as DkgMsg;
 use nyxd_client::dkg::contract::types::EpochState;
-use nyxd_client::ecash::contract::msg::{self as ecash, PayoutMsg, SharedKeyMsg};
+use nyxd_client::ecash::contract::msg as ecash;
 use nyxd_client::group::contract::msg as group;
 use nyxd_client::{AccountId, Code, Config, QueryClient, QuorumContracts};
 use url::Url;
@@ -279,7 +279,7 @@ impl Change {
                 Ok(vec![builder.key_of(&member, &key, None).await?])
             }
             Self::PausePayouts { duration } => {
-                one(PayoutMsg::PausePayouts { duration_secs: duration.as_secs() }.into())
+                one(ecash::ExecuteMsg::PausePayouts { duration_secs: duration.as_secs() }.into())
             }
             Self::RevokeKey { epoch } => one(DkgMsg::EndKeyGeneration { epoch_id: epoch }.into()),
             Self::Endpoints { urls } => {
@@ -311,13 +311,13 @@ impl Change {
             }
             Self::Payouts { to } => {
                 let mixnet = matches!(to, Payees::Bonded).then(|| builder.address(ContractKind::Mixnet)).transpose()?;
-                one(PayoutMsg::RestrictPayouts { mixnet_contract: mixnet.map(ToString::to_string) }.into())
+                one(ecash::ExecuteMsg::RestrictPayouts { mixnet_contract: mixnet.map(ToString::to_string) }.into())
             }
             Self::SharedKey => {
                 if builder.quorum.ecash.is_shared_key_adopted().await? {
                     return Err(CliError::Refused("the shared key is already adopted".to_owned()));
                 }
-                one(SharedKeyMsg::AdoptSharedKey {}.into())
+                one(ecash::ExecuteMsg::AdoptSharedKey {}.into())
             }
             Self::Places(Places { entry_gateways, exit_gateways, mixnodes, standby, immediately }) => {
                 let mixnet = session.mixnet()?;
@@ -337,8 +337,12 @@ impl Change {
             }
             Self::Floors { layer, entry, exit } => {
                 let units = |amount: Amount| session.stake(&amount).map(cosmwasm_std::Uint128::new);
-                one(StakeMsg::UpdateStakeFloors { layer: units(layer)?, entry: units(entry)?, exit: units(exit)? }
-                    .into())
+                one(mixnet::ExecuteMsg::UpdateStakeFloors {
+                    layer: units(layer)?,
+                    entry: units(entry)?,
+                    exit: units(exit)?,
+                }
+                .into())
             }
             Self::NodeVersion { version } => {
                 one(mixnet::ExecuteMsg::UpdateCurrentNymNodeSemver { current_version: version.to_string() }.into())

@@ -13,7 +13,7 @@ use nym_contract_scenarios::quorum::{PRICE, QuorumDeployment, proposal_in};
 use nym_contract_scenarios::vesting::Vesting;
 use nym_contract_scenarios::{Contract, Engine, Refusal, samples};
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
-use nyxd_client::mixnet::contract::msg::{ExecuteMsg, StakeMsg};
+use nyxd_client::mixnet::contract::msg::ExecuteMsg;
 use nyxd_client::vesting::contract::msg::ExecuteMsg as VestingMsg;
 use serde_json::{Map, Value, json};
 
@@ -388,12 +388,12 @@ fn record_queues(wasm: &Path) -> Value {
     let admin = mixnet.admin.clone();
     let floors = |tokens: [u128; 3]| {
         let [layer, entry, exit] = tokens.map(|tokens| (tokens * 1_000_000).into());
-        StakeMsg::UpdateStakeFloors { layer, entry, exit }
+        ExecuteMsg::UpdateStakeFloors { layer, entry, exit }
     };
-    mixnet.execute_stake(&admin, &floors([1, 2, 3])).unwrap();
+    mixnet.execute(&admin, &floors([1, 2, 3]), &[]).unwrap();
     mixnet.begin();
     mixnet.reconcile();
-    mixnet.execute_stake(&admin, &floors([4, 5, 6])).unwrap();
+    mixnet.execute(&admin, &floors([4, 5, 6]), &[]).unwrap();
 
     let contracts = snapshots(&mut engine, &addresses, &user);
     json!({"time": engine.block_time(), "height": engine.block_height(), "payouts": [first, second], "contracts": contracts})
@@ -403,9 +403,9 @@ fn queue_moves(mixnet: &mut Mixnet<'_, OnChain<Local>>) {
     let (operator, node_id) = mixnet.bond(3, STAKE, usual_costs());
     let mover = mixnet.delegate("mover", node_id, STAKE);
     mixnet.turn(&[1]);
-    let redelegation = StakeMsg::Redelegate { node_id, to_node_id: 1, amount: Some(nym(STAKE / 2)) };
-    for message in [redelegation, StakeMsg::UndelegatePart { node_id, amount: nym(STAKE / 4) }] {
-        mixnet.execute_stake(&mover, &message).unwrap();
+    let redelegation = ExecuteMsg::Redelegate { node_id, to_node_id: 1, amount: Some(nym(STAKE / 2)) };
+    for message in [redelegation, ExecuteMsg::UndelegatePart { node_id, amount: nym(STAKE / 4) }] {
+        mixnet.execute(&mover, &message, &[]).unwrap();
     }
     mixnet.takes(&operator, &ExecuteMsg::DecreasePledge { decrease_by: nym(STAKE / 5) }, &[]);
 }

@@ -1,30 +1,22 @@
 //! Partial undelegations and redelegations (`docs/protocol/mixnet-contract.md` §3.8).
 
-use cosmwasm_std::{Addr, coin, from_json, to_json_string};
-use nym_mixnet_contract::msg::{ExecuteMsg, NodeDelegationResponse, PendingMovesResponse, QueryMsg, StakeMsg};
+use cosmwasm_std::{Addr, coin, from_json};
+use nym_mixnet_contract::msg::{ExecuteMsg, NodeDelegationResponse, PendingMovesResponse, QueryMsg};
 use nym_mixnet_contract::types::{ContractStateParamsUpdate, DelegationsParams, EpochEventId, NodeId};
 
 use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
-use crate::{Engine, Executed, HOUR, Refusal};
+use crate::{Engine, HOUR};
 
 const STAKE: u128 = 1_000_000_000;
 
 impl<E: Engine> Mixnet<'_, E> {
-    /// Sends a [`StakeMsg`].
-    ///
-    /// # Errors
-    /// When it is refused.
-    pub fn execute_stake(&mut self, sender: &Addr, message: &StakeMsg) -> Result<Executed, Refusal> {
-        self.execute_json(sender, &to_json_string(message).expect("messages have a JSON form"), &[])
-    }
-
-    fn moves(&mut self, sender: &Addr, message: &StakeMsg) -> EpochEventId {
-        let executed = self.execute_stake(sender, message).expect("the move is possible");
+    fn moves(&mut self, sender: &Addr, message: &ExecuteMsg) -> EpochEventId {
+        let executed = self.execute(sender, message, &[]).expect("the move is possible");
         attributes_of(&executed, "v2_pending_move")[0].1.parse().expect("the first attribute is the ID")
     }
 
-    fn refuses_move(&mut self, sender: &Addr, message: &StakeMsg, words: &str) {
-        let refusal = self.execute_stake(sender, message).expect_err(words);
+    fn refuses_move(&mut self, sender: &Addr, message: &ExecuteMsg, words: &str) {
+        let refusal = self.execute(sender, message, &[]).expect_err(words);
         assert!(refusal.contains(words), "{refusal}");
     }
 
@@ -66,12 +58,12 @@ fn rewarded_epoch<E: Engine>(mixnet: &mut Mixnet<E>, delegator: &Addr) -> [u128;
     earned
 }
 
-fn part(amount: u128) -> StakeMsg {
-    StakeMsg::UndelegatePart { node_id: 1, amount: nym(amount) }
+fn part(amount: u128) -> ExecuteMsg {
+    ExecuteMsg::UndelegatePart { node_id: 1, amount: nym(amount) }
 }
 
-fn to_second(amount: Option<u128>) -> StakeMsg {
-    StakeMsg::Redelegate { node_id: 1, to_node_id: 2, amount: amount.map(nym) }
+fn to_second(amount: Option<u128>) -> ExecuteMsg {
+    ExecuteMsg::Redelegate { node_id: 1, to_node_id: 2, amount: amount.map(nym) }
 }
 
 pub(super) fn stake_moves_without_spare_coins_or_a_lost_epoch<E: Engine>(engine: &mut E) {
@@ -97,7 +89,7 @@ pub(super) fn impossible_moves_are_refused<E: Engine>(engine: &mut E) {
     let delegations_params = Some(DelegationsParams { minimum_delegation: Some(nym(10)) });
     let update = ContractStateParamsUpdate { delegations_params, operators_params: None, config_score_params: None };
     mixnet.takes(&mixnet.admin.clone(), &ExecuteMsg::UpdateContractStateParams { update }, &[]);
-    let to = |to_node_id| StakeMsg::Redelegate { node_id: 1, to_node_id, amount: None };
+    let to = |to_node_id| ExecuteMsg::Redelegate { node_id: 1, to_node_id, amount: None };
     mixnet.moves(&alice, &part(STAKE - 100));
     for (message, words) in [
         (part(0), "from 1 to 100 base units"),
@@ -105,21 +97,21 @@ pub(super) fn impossible_moves_are_refused<E: Engine>(engine: &mut E) {
         (part(91), "the minimum delegation is 10unym, not 9unym"),
         (part(9), "the minimum delegation is 10unym, not 9unym"),
         (to_second(Some(9)), "the minimum delegation is 10unym, not 9unym"),
-        (StakeMsg::UndelegatePart { node_id: 1, amount: coin(1, "unyx") }, "expected coins of 'unym'"),
+        (ExecuteMsg::UndelegatePart { node_id: 1, amount: coin(1, "unyx") }, "expected coins of 'unym'"),
         (to(1), "already on that node"),
         (to(3), "no node 3 is bonded"),
     ] {
         mixnet.refuses_move(&alice, &message, words);
     }
-    mixnet.execute_stake(&operator, &part(1)).expect_err("it has no delegation");
+    mixnet.execute(&operator, &part(1), &[]).expect_err("it has no delegation");
     mixnet.moves(&alice, &part(10));
     let event_id = mixnet.moves(&alice, &to(2));
     mixnet.refuses_move(&alice, &part(1), &format!("epoch event {event_id}"));
-    mixnet.refuses_move(&operator, &StakeMsg::CancelMove { event_id }, "no such request");
-    mixnet.execute_stake(&alice, &StakeMsg::CancelMove { event_id }).expect("it is her request");
+    mixnet.refuses_move(&operator, &ExecuteMsg::CancelMove { event_id }, "no such request");
+    mixnet.execute(&alice, &ExecuteMsg::CancelMove { event_id }, &[]).expect("it is her request");
     let event_id = mixnet.moves(&alice, &part(90));
     mixnet.begin();
-    for message in [to(2), StakeMsg::CancelMove { event_id }] {
+    for message in [to(2), ExecuteMsg::CancelMove { event_id }] {
         mixnet.refuses_move(&alice, &message, "the next epoch is being prepared");
     }
     mixnet.reward(2, "0", "0");
@@ -177,7 +169,7 @@ pub(super) fn pages_of_moves<E: Engine>(engine: &mut E) {
     let (mut mixnet, _, alice) = staked(engine);
     let [_, bob] = ["alice", "bob"].map(|name| mixnet.delegate(name, 2, 9));
     mixnet.turn(&[]);
-    let from_second = StakeMsg::UndelegatePart { node_id: 2, amount: nym(9) };
+    let from_second = ExecuteMsg::UndelegatePart { node_id: 2, amount: nym(9) };
     let [a, b, c] = [(&alice, &from_second), (&bob, &from_second), (&alice, &part(STAKE))]
         .map(|(owner, message)| mixnet.moves(owner, message));
     for (filter, expected) in [(String::new(), vec![a, b, c]), (format!(r#""owner":"{alice}","#), vec![c, a])] {

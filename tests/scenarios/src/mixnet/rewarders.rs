@@ -1,13 +1,13 @@
 //! Several rewarders (`docs/protocol/epochs.md` §1, §2).
 
-use cosmwasm_std::{Addr, from_json, to_json_string};
-use nym_mixnet_contract::msg::{ApprovalMsg, ExecuteMsg, QueryMsg};
+use cosmwasm_std::{Addr, from_json};
+use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::types::{
     EpochRecord, EpochState, EpochTransition, NodeId, NodeRewardingParameters, Rewarders, Role, RoleAssignment,
 };
 
 use super::deployment::{Mixnet, attributes_of, dec, percent, usual_costs};
-use crate::{Contract, Engine, Executed, HOUR, Refusal};
+use crate::{Contract, Engine, HOUR};
 
 const ACTIVE: &str = "0.0087719298245614";
 const STANDBY: &str = "0.00087719298245614";
@@ -36,11 +36,7 @@ impl<E: Engine> Mixnet<'_, E> {
 
     /// The admin says whether epochs need a threshold of approvals.
     pub fn require_approvals(&mut self, required: bool) {
-        self.approves(&self.admin.clone(), &ApprovalMsg::RequireEpochApprovals { required }).expect("the admin may");
-    }
-
-    fn approves(&mut self, sender: &Addr, message: &ApprovalMsg) -> Result<Executed, Refusal> {
-        self.execute_json(sender, &to_json_string(message).expect("messages have a JSON form"), &[])
+        self.execute(&self.admin.clone(), &ExecuteMsg::RequireEpochApprovals { required }, &[]).expect("the admin may");
     }
 
     fn transition(&mut self) -> EpochTransition {
@@ -188,57 +184,57 @@ pub(super) fn an_absurd_set_holds_no_epoch<E: Engine>(engine: &mut E) {
 pub(super) fn a_new_contract_needs_three_of_four<E: Engine>(engine: &mut E) {
     let mut mixnet = with_roles(engine, &[(Role::EntryGateway, &[1, 2])]);
     let (members, outsider) = (mixnet.appoint(4, waits()), mixnet.account("observer", 1));
-    let refused = |mixnet: &mut Mixnet<E>, sender: &Addr, message: &ApprovalMsg, words: &str| {
-        let refusal = mixnet.approves(sender, message).expect_err(words);
+    let refused = |mixnet: &mut Mixnet<E>, sender: &Addr, message: &ExecuteMsg, words: &str| {
+        let refusal = mixnet.execute(sender, message, &[]).expect_err(words);
         assert!(refusal.contains(words), "{refusal}");
     };
-    let propose = |performances: &[u8]| ApprovalMsg::ProposeEpoch {
+    let propose = |performances: &[u8]| ExecuteMsg::ProposeEpoch {
         epoch: 1,
         sheet: "5e".repeat(32),
         height: 1,
         performances: performances.into(),
     };
-    let approve = ApprovalMsg::ApproveEpoch { epoch: 1, proposer: members[1].clone() };
-    let advance = ApprovalMsg::AdvanceEpoch { epoch: 1, limit: 10 };
+    let approve = ExecuteMsg::ApproveEpoch { epoch: 1, proposer: members[1].clone() };
+    let advance = ExecuteMsg::AdvanceEpoch { epoch: 1, limit: 10 };
     let roles = |nodes: &[NodeId]| {
         let list = |role| RoleAssignment { role, nodes: if role == Role::Layer1 { nodes.to_vec() } else { vec![] } };
-        ApprovalMsg::ApproveRoles {
+        ExecuteMsg::ApproveRoles {
             epoch: 1,
             roles: Role::IN_ORDER_OF_ASSIGNMENT.map(list).into(),
             scores: [1, 90].into(),
         }
     };
-    refused(&mut mixnet, &members[1], &ApprovalMsg::RequireEpochApprovals { required: false }, "not admin");
+    refused(&mut mixnet, &members[1], &ExecuteMsg::RequireEpochApprovals { required: false }, "not admin");
     refused(&mut mixnet, &members[1], &propose(&[100, 0]), NOT_YET);
     mixnet.wait(1);
     mixnet.refuses(&members[1], &take(1), &[], "need a threshold of approvals");
     for wrong in [&[100][..], &[100, 101]] {
         refused(&mut mixnet, &members[1], &propose(wrong), "one byte from 0 to 100");
     }
-    mixnet.approves(&members[1], &propose(&[100, 0])).expect("it is its turn");
+    mixnet.execute(&members[1], &propose(&[100, 0]), &[]).expect("it is its turn");
     refused(&mut mixnet, &members[1], &propose(&[0, 0]), "already made a proposal");
     refused(&mut mixnet, &outsider, &approve, "only a rewarder");
     for member in [1, 2, 2] {
-        mixnet.approves(&members[member], &approve).expect("it is a member");
+        mixnet.execute(&members[member], &approve, &[]).expect("it is a member");
     }
     refused(&mut mixnet, &outsider, &advance, "still have time");
 
     let before = [1, 2].map(|node_id| mixnet.rewarding(node_id).operator);
-    mixnet.approves(&members[3], &approve).expect("it is a member");
+    mixnet.execute(&members[3], &approve, &[]).expect("it is a member");
     let holder = mixnet.transition().holder.expect("the third approval begins the transition");
     mixnet.refuses(&members[1], &reward(1, ACTIVE), &[], NOT_ITS);
     // The block that seeds the draw stays, whoever comes later.
     mixnet.wait(1);
-    assert!(mixnet.approves(&members[0], &approve).is_err() && mixnet.execute(&members[2], &take(1), &[]).is_err());
+    assert!(mixnet.execute(&members[0], &approve, &[]).is_err() && mixnet.execute(&members[2], &take(1), &[]).is_err());
     for _ in 0..2 {
-        mixnet.approves(&outsider, &advance).expect("anyone pays and reconciles");
+        mixnet.execute(&outsider, &advance, &[]).expect("anyone pays and reconciles");
     }
     assert!(mixnet.rewarding(1).operator > before[0] && mixnet.rewarding(2).operator == before[1]);
     for (member, nodes) in [(1, [3]), (0, [1]), (2, [1]), (2, [1])] {
-        mixnet.approves(&members[member], &roles(&nodes)).expect("it is a member");
+        mixnet.execute(&members[member], &roles(&nodes), &[]).expect("it is a member");
     }
     assert_eq!(mixnet.transition().holder, Some(holder));
-    mixnet.approves(&members[3], &roles(&[1])).expect("it is a member");
+    mixnet.execute(&members[3], &roles(&[1]), &[]).expect("it is a member");
     let layer = mixnet.ask_json(r#"{"get_role_assignment":{"role":"l1"}}"#);
     assert_eq!(layer, r#"{"epoch_id":2,"nodes":[1]}"#);
 }
@@ -247,15 +243,15 @@ pub(super) fn a_new_contract_needs_three_of_four<E: Engine>(engine: &mut E) {
 pub(super) fn a_group_that_holds_the_transition_keeps_nobody<E: Engine>(engine: &mut E) {
     let mut mixnet = Mixnet::deploy(engine);
     let (operator, node_id) = mixnet.bond(1, 100_000_000, usual_costs());
-    let (member, advance) = (mixnet.appoint(1, waits()).remove(0), ApprovalMsg::AdvanceEpoch { epoch: 0, limit: 10 });
+    let (member, advance) = (mixnet.appoint(1, waits()).remove(0), ExecuteMsg::AdvanceEpoch { epoch: 0, limit: 10 });
     mixnet.wait(1);
-    let propose = ApprovalMsg::ProposeEpoch { epoch: 0, sheet: "5e".repeat(32), height: 1, performances: [].into() };
+    let propose = ExecuteMsg::ProposeEpoch { epoch: 0, sheet: "5e".repeat(32), height: 1, performances: [].into() };
     for message in [&propose, &advance] {
-        mixnet.approves(&member, message).expect("it is the whole group");
+        mixnet.execute(&member, message, &[]).expect("it is the whole group");
     }
     mixnet.appoint(40, waits());
     mixnet.takes(&operator, &ExecuteMsg::UnbondNymNode {}, &[]);
     mixnet.complete_exits_after(2 * HOUR);
-    assert!(mixnet.approves(&operator, &advance).is_err_and(|refusal| refusal.contains("still have time")));
+    assert!(mixnet.execute(&operator, &advance, &[]).is_err_and(|refusal| refusal.contains("still have time")));
     assert_eq!((mixnet.details(node_id), mixnet.balance(&operator)), (None, 100_000_000));
 }

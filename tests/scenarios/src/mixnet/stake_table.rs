@@ -2,7 +2,7 @@
 
 use cosmwasm_std::{Uint128, from_json};
 use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment, STAKES_KEY};
-use nym_mixnet_contract::msg::{ExecuteMsg, MigrateMsg, StakeMsg};
+use nym_mixnet_contract::msg::{ExecuteMsg, MigrateMsg};
 
 use super::{Mixnet, usual_costs};
 use crate::Engine;
@@ -21,10 +21,10 @@ pub fn each_epoch_commits_to_stakes_and_floors<E: Engine>(engine: &mut E) {
     mixnet.delegate("alice", small, 200 * NYM);
     mixnet.delegate("bob", leaving, NYM);
     let floors =
-        StakeMsg::UpdateStakeFloors { layer: Uint128::new(NYM + 1), entry: Uint128::MAX, exit: Uint128::zero() };
+        ExecuteMsg::UpdateStakeFloors { layer: Uint128::new(NYM + 1), entry: Uint128::MAX, exit: Uint128::zero() };
     let (admin, validator) = (mixnet.admin.clone(), mixnet.validator.clone());
-    assert!(mixnet.execute_stake(&validator, &floors).is_err_and(|refusal| refusal.contains("not admin")));
-    mixnet.execute_stake(&admin, &floors).expect("the admin may");
+    assert!(mixnet.execute(&validator, &floors, &[]).is_err_and(|refusal| refusal.contains("not admin")));
+    mixnet.execute(&admin, &floors, &[]).expect("the admin may");
     mixnet.migrate(&MigrateMsg::default()).expect("it is the same code");
     assert_eq!(table(&mut mixnet), empty, "nothing changes within an epoch");
 

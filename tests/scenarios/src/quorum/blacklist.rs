@@ -6,7 +6,7 @@ use nym_ecash_contract::constants::{MAX_SPENDING_RECORD_LENGTH, SHARED_PUBLIC_KE
 use nym_ecash_contract::msg::{
     BlacklistProposalResponse, BlacklistProposalsResponse, BlacklistedAccountResponse, ExecuteMsg as EcashMsg,
     ForfeitProposalResponse, ForfeitedDepositResponse, IssuanceStandingResponse, PagedBlacklistedAccountResponse,
-    PagedForfeitedDepositsResponse, Pardon, QueryMsg as EcashQuery, SharedKeyMsg, SharedKeyQuery, SharedKeyResponse,
+    PagedForfeitedDepositsResponse, Pardon, QueryMsg as EcashQuery, SharedKeyResponse,
 };
 use nym_ecash_contract::types::{Blacklisting, DoubleSpendEvidence, ForfeitEvidence};
 
@@ -391,7 +391,7 @@ pub(super) fn the_adopted_shared_key_cannot_be_blacklisted<E: Engine>(engine: &m
     let withholding = proposal_in(&quorum.ecash_takes(&signer, &forfeiture, &[]));
     quorum.vote(withholding, Vote::Yes);
 
-    let (adoption, query) = (SharedKeyMsg::AdoptSharedKey {}, SharedKeyQuery::GetSharedKey {});
+    let (adoption, query) = (EcashMsg::AdoptSharedKey {}, EcashQuery::GetSharedKey {});
     let before: SharedKeyResponse = quorum.ask(&ecash, &query);
     assert_eq!((before.public_key, before.adopted_at_height), (key(), None));
     quorum.refuses(&signer, &ecash, &adoption, &[], "admin");

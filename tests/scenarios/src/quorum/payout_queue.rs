@@ -2,7 +2,7 @@
 
 use cosmwasm_std::Addr;
 use cw3::{Status, Vote};
-use nym_ecash_contract::msg::{ExecuteMsg as EcashMsg, PayoutMsg};
+use nym_ecash_contract::msg::ExecuteMsg as EcashMsg;
 use nym_multisig_contract::msg::AnyExecuteMsg as MultisigMsg;
 
 use super::deployment::{PRICE, QuorumDeployment, proposal_in};
@@ -42,7 +42,7 @@ fn cannot_advance<E: Engine>(quorum: &mut QuorumDeployment<E>) {
 }
 
 fn pause<E: Engine>(quorum: &mut QuorumDeployment<E>, duration_secs: u64) {
-    quorum.takes(&quorum.admin.clone(), &quorum.ecash.clone(), &PayoutMsg::PausePayouts { duration_secs }, &[]);
+    quorum.takes(&quorum.admin.clone(), &quorum.ecash.clone(), &EcashMsg::PausePayouts { duration_secs }, &[]);
 }
 
 pub(super) fn payouts_are_paid_in_the_order_of_passing<E: Engine>(engine: &mut E) {

@@ -3,7 +3,7 @@
 use cosmwasm_std::{Addr, Timestamp};
 use cw3::{Status, Vote};
 use nym_ecash_contract::constants::{MAX_RECENT_FALLS, TICKET_LIFE_SECS};
-use nym_ecash_contract::msg::{ExecuteMsg as EcashMsg, PayeeMsg, PayoutMsg};
+use nym_ecash_contract::msg::ExecuteMsg as EcashMsg;
 use nym_multisig_contract::msg::ExecuteMsg as MultisigMsg;
 
 use super::deployment::{PRICE, QuorumDeployment, proposal_in};
@@ -15,8 +15,8 @@ use crate::{Engine, HOUR};
 const DAY: u64 = 24 * HOUR;
 
 /// A request for one ticketbook.
-fn dated(number: u8, payee: Option<&Addr>, served_by: u64) -> PayoutMsg {
-    PayoutMsg::RequestDatedPayout {
+fn dated(number: u8, payee: Option<&Addr>, served_by: u64) -> EcashMsg {
+    EcashMsg::RequestDatedPayout {
         commitment_bs58: commitment(number),
         number_of_tickets: 50,
         payee: payee.map(Addr::to_string),
@@ -45,7 +45,7 @@ pub(super) fn served_tickets_keep_their_worth<E: Engine>(engine: &mut E) {
         quorum.ecash_takes(&buyer, &deposit_for(number), &[nym(PRICE / 4)]);
     }
     let [gateway, cold] = ["gateway", "cold"].map(|name| quorum.engine.account(name, &[]));
-    let pay = PayoutMsg::PayForDatedTickets {
+    let pay = EcashMsg::PayForDatedTickets {
         n: 50,
         gw: buyer.to_string(),
         commitment_bs58: commitment(1),
@@ -157,7 +157,7 @@ pub(super) fn only_owners_of_nodes_are_paid<E: Engine>(engine: &mut E) {
     buy(&mut quorum, 3);
     let [admin, ecash, group] = [&quorum.admin, &quorum.ecash, &quorum.group].map(Addr::clone);
     let gateway = quorum.engine.account("gateway", &[]);
-    let restrict = |mixnet: Option<&Addr>| PayoutMsg::RestrictPayouts { mixnet_contract: mixnet.map(Addr::to_string) };
+    let restrict = |mixnet: Option<&Addr>| EcashMsg::RestrictPayouts { mixnet_contract: mixnet.map(Addr::to_string) };
     quorum.refuses(&gateway, &ecash, &restrict(Some(&bonds)), &[], "not admin");
     for wrong in [&group, &gateway] {
         quorum.refuses(&admin, &ecash, &restrict(Some(wrong)), &[], "is not a mixnet contract");
@@ -166,7 +166,7 @@ pub(super) fn only_owners_of_nodes_are_paid<E: Engine>(engine: &mut E) {
     quorum.engine.execute(&admin, &ecash, message.as_bytes(), &[]).expect("the admin may");
     assert_eq!(quorum.engine.query_raw(&ecash, b"payout_restriction"), Some(format!(r#""{bonds}""#).into_bytes()));
 
-    let request_to = |payee: &Addr| PayeeMsg::RequestPayoutTo {
+    let request_to = |payee: &Addr| EcashMsg::RequestPayoutTo {
         commitment_bs58: commitment(1),
         number_of_tickets: 50,
         payee: payee.to_string(),

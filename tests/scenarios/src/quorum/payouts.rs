@@ -3,7 +3,7 @@
 use cosmwasm_std::Addr;
 use cw3::Vote;
 use nym_ecash_contract::msg::{
-    ExecuteMsg as EcashMsg, PagedOpenProposalsResponse, PayeeMsg, PayoutResponse, PoolResponse, QueryMsg as EcashQuery,
+    ExecuteMsg as EcashMsg, PagedOpenProposalsResponse, PayoutResponse, PoolResponse, QueryMsg as EcashQuery,
 };
 use nym_ecash_contract::types::{DoubleSpendEvidence, ProposalKind};
 
@@ -65,7 +65,7 @@ pub(super) fn paying_a_payee<E: Engine>(engine: &mut E) {
     buy(&mut quorum, 2);
     let [gateway, cold, stranger] = ["gateway", "cold", "stranger"].map(|name| quorum.engine.account(name, &[nym(1)]));
     let ecash = quorum.ecash.clone();
-    let request_to = |payee: &str, number_of_tickets| PayeeMsg::RequestPayoutTo {
+    let request_to = |payee: &str, number_of_tickets| EcashMsg::RequestPayoutTo {
         commitment_bs58: commitment(1),
         number_of_tickets,
         payee: payee.into(),
@@ -79,7 +79,7 @@ pub(super) fn paying_a_payee<E: Engine>(engine: &mut E) {
     // Asking again does not change who is paid.
     assert_eq!(proposal_in(&quorum.ecash_takes(&gateway, &request(1, 33), &[])), proposal_id);
     let (gw, payee) = (gateway.to_string(), stranger.to_string());
-    let pay = PayeeMsg::PayForTicketsTo { n: 33, gw, commitment_bs58: commitment(1), payee };
+    let pay = EcashMsg::PayForTicketsTo { n: 33, gw, commitment_bs58: commitment(1), payee };
     quorum.refuses(&stranger, &ecash, &pay, &[], "not admin");
 
     quorum.pass(proposal_id);

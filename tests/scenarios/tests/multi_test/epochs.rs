@@ -10,7 +10,7 @@ use nym_contract_scenarios::{Engine, Executed, MultiTest};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::msg::{
     EpochAssignmentResponse, ExecuteMsg, NumberOfPendingEventsResponse, PagedNymNodeDetailsResponse,
-    PagedUnpaidResponse, PendingEpochEventsResponse, PendingIntervalEventsResponse, QueryMsg, StakeMsg,
+    PagedUnpaidResponse, PendingEpochEventsResponse, PendingIntervalEventsResponse, QueryMsg,
 };
 use nym_mixnet_contract::rewards::work_factors;
 use nym_mixnet_contract::types::{
@@ -46,7 +46,7 @@ pub enum Step {
     /// A partial undelegation, a redelegation, or the cancellation of one.
     Move {
         actor: u8,
-        message: StakeMsg,
+        message: ExecuteMsg,
     },
     /// A node gets another identity, which may be taken.
     Identity {
@@ -111,13 +111,13 @@ fn of_users() -> impl Strategy<Value = (ExecuteMsg, u128)> {
     ]
 }
 
-pub fn moves() -> impl Strategy<Value = StakeMsg> {
+pub fn moves() -> impl Strategy<Value = ExecuteMsg> {
     let (node, amount) = (1..4u32, prop_oneof![1..100u128, 1..2_000_000u128, Just(1_000_000)].prop_map(nym));
     prop_oneof![
-        2 => (node.clone(), amount.clone()).prop_map(|(node_id, amount)| StakeMsg::UndelegatePart { node_id, amount }),
+        2 => (node.clone(), amount.clone()).prop_map(|(node_id, amount)| ExecuteMsg::UndelegatePart { node_id, amount }),
         3 => (node.clone(), node, prop::option::of(amount))
-            .prop_map(|(node_id, to_node_id, amount)| StakeMsg::Redelegate { node_id, to_node_id, amount }),
-        1 => (1..12u32).prop_map(|event_id| StakeMsg::CancelMove { event_id }),
+            .prop_map(|(node_id, to_node_id, amount)| ExecuteMsg::Redelegate { node_id, to_node_id, amount }),
+        1 => (1..12u32).prop_map(|event_id| ExecuteMsg::CancelMove { event_id }),
     ]
 }
 
@@ -258,7 +258,7 @@ impl<'e> World<'e> {
                 let _ = self.mixnet.execute(&sender, message, &funds);
             }
             Step::Move { actor, message } => {
-                drop(self.mixnet.execute_stake(&self.actors[usize::from(*actor)], message));
+                drop(self.mixnet.execute(&self.actors[usize::from(*actor)], message, &[]));
             }
             Step::Admin { message } => {
                 let admin = self.mixnet.admin.clone();

@@ -11,7 +11,6 @@ use nym_contracts_common::Percent;
 use nym_mixnet_contract::constants::TOKEN_SUPPLY;
 use nym_mixnet_contract::msg::{
     ExecuteMsg, PagedAllDelegationsResponse, PagedNymNodeDetailsResponse, PendingEpochEventsResponse, QueryMsg,
-    StakeMsg,
 };
 use nym_mixnet_contract::types::{
     Delegation, IntervalRewardingParamsUpdate, NodeCostParams, NodeId, NodeRewarding, NymNodeDetails,
@@ -65,7 +64,7 @@ enum Step {
     },
     Move {
         actor: u8,
-        message: StakeMsg,
+        message: ExecuteMsg,
     },
     Cancel {
         actor: u8,
@@ -202,7 +201,7 @@ impl<'e> World<'e> {
                 self.send(*actor, ExecuteMsg::WithdrawDelegatorReward { node_id: *node }, 0);
             }
             Step::Move { actor, message } => {
-                let sent = self.mixnet.execute_stake(&self.actor(*actor), message);
+                let sent = self.mixnet.execute(&self.actor(*actor), message, &[]);
                 self.read_events(sent);
             }
             Step::Cancel { actor, request } => self.send(*actor, ExecuteMsg::CancelRequest { request: *request }, 0),

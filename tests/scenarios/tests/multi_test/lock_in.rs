@@ -5,7 +5,7 @@ use cosmwasm_std::{Addr, WasmMsg, to_json_string};
 use nym_contract_scenarios::mixnet::{Mixnet, usual_costs};
 use nym_contract_scenarios::quorum::QuorumDeployment;
 use nym_contract_scenarios::{Engine, HOUR, MultiTest};
-use nym_mixnet_contract::msg::{ApprovalMsg, ExecuteMsg, StakeMsg};
+use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{Rewarders, Role, RoleAssignment};
 use proptest::prelude::*;
 
@@ -82,9 +82,9 @@ impl World<'_, '_> {
         let epoch = self.mixnet.interval().interval.current_epoch_absolute_id();
         let roles = Role::IN_ORDER_OF_ASSIGNMENT.map(|role| RoleAssignment { role, nodes: vec![] }).into();
         let _ = [
-            ApprovalMsg::ProposeEpoch { epoch, sheet: "5e".repeat(32), height: 1, performances: [].into() },
-            ApprovalMsg::ApproveRoles { epoch, roles, scores: [].into() },
-            ApprovalMsg::AdvanceEpoch { epoch, limit: 1 },
+            ExecuteMsg::ProposeEpoch { epoch, sheet: "5e".repeat(32), height: 1, performances: [].into() },
+            ExecuteMsg::ApproveRoles { epoch, roles, scores: [].into() },
+            ExecuteMsg::AdvanceEpoch { epoch, limit: 1 },
         ]
         .iter()
         .any(|message| self.mixnet.execute_json(member, &to_json_string(message).unwrap(), &[]).is_ok());
@@ -114,7 +114,7 @@ proptest! {
         let mut world = World { mixnet, quorum };
         [Step::Members(0), Step::Waits(20)].iter().chain(&before).for_each(|step| world.take(step));
         // A queued redelegation must not carry the stake away from the undelegation.
-        let _ = world.mixnet.execute_stake(&delegator, &StakeMsg::Redelegate { node_id, to_node_id, amount: None });
+        let _ = world.mixnet.execute(&delegator, &ExecuteMsg::Redelegate { node_id, to_node_id, amount: None }, &[]);
         if begins && world.mixnet.interval().is_current_epoch_over {
             world.advance(&world.quorum.signers[0].clone());
         }

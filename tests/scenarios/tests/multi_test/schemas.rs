@@ -3,14 +3,19 @@
 
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+use std::fmt::Debug;
 use std::fs;
 use std::path::Path;
 
 use cosmwasm_schema::schemars::r#gen::SchemaGenerator;
-use cosmwasm_schema::schemars::schema::{RootSchema, SchemaObject};
+use cosmwasm_schema::schemars::schema::SchemaObject;
 use cosmwasm_schema::schemars::visit::{Visitor, visit_schema_object};
-use cosmwasm_schema::{Api, QueryResponses, generate_api, schema_for};
+use cosmwasm_schema::{Api, generate_api, schema_for};
+use cosmwasm_std::{Addr, from_json};
+use nym_contract_scenarios::samples;
 use nym_dkg_contract::types::{ChunkSubmissionStatus, DealingStatus, SubmittedChunk};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 /// Name of a folder under `schema/`, and the contract's interface as one JSON document.
 fn interfaces() -> Vec<(&'static str, String)> {
@@ -41,25 +46,6 @@ fn interfaces() -> Vec<(&'static str, String)> {
 fn render(version: &str, mut api: Api) -> String {
     api.contract_version = version.to_owned();
     let answers = api.responses.as_mut().unwrap();
-    if api.contract_name == "nym-ecash-contract" {
-        use nym_ecash_contract::msg::{PayeeMsg, PayoutMsg, PayoutQuery, SharedKeyMsg, SharedKeyQuery};
-        extend(&mut api.execute, schema_for!(PayeeMsg));
-        extend(&mut api.execute, schema_for!(PayoutMsg));
-        extend(&mut api.query, schema_for!(PayoutQuery));
-        answers.extend(PayoutQuery::response_schemas().unwrap());
-        extend(&mut api.execute, schema_for!(SharedKeyMsg));
-        extend(&mut api.query, schema_for!(SharedKeyQuery));
-        answers.extend(SharedKeyQuery::response_schemas().unwrap());
-    }
-    if api.contract_name == "nym-mixnet-contract" {
-        use nym_mixnet_contract::msg::{ApprovalMsg, ApprovalQuery, EpochApprovals, StakeMsg, StakeQuery};
-        extend(&mut api.execute, schema_for!(ApprovalMsg));
-        extend(&mut api.query, schema_for!(ApprovalQuery));
-        answers.insert("get_epoch_approvals".to_owned(), schema_for!(EpochApprovals));
-        extend(&mut api.execute, schema_for!(StakeMsg));
-        extend(&mut api.query, schema_for!(StakeQuery));
-        answers.extend(StakeQuery::response_schemas().unwrap());
-    }
     if api.contract_name == "nym-multisig-contract" {
         // The queries are the stock contract's, but this answer has two members more.
         answers.insert("config".to_owned(), schema_for!(nym_multisig_contract::state::Config));
@@ -71,13 +57,6 @@ fn render(version: &str, mut api: Api) -> String {
         Maps.visit_root_schema(answer);
     }
     api.render().to_string().unwrap()
-}
-
-/// For an entry point that takes the messages of several enums.
-fn extend(all: &mut Option<RootSchema>, more: RootSchema) {
-    let all = all.as_mut().unwrap();
-    all.schema.subschemas().one_of.as_mut().unwrap().extend(more.schema.subschemas.unwrap().one_of.unwrap());
-    all.definitions.extend(more.definitions);
 }
 
 /// Gives maps their values back. `cosmwasm-schema` forbids unknown members in every object, which allows only empty maps.
@@ -119,4 +98,22 @@ fn the_committed_schemas_are_those_of_the_code() {
         }
     }
     assert!(stale.is_empty(), "schema/ is stale for {stale:?}: run this test with NYM_WRITE_SCHEMAS=1");
+}
+
+/// Clients tell by the words `unknown variant` that a contract lacks a message.
+#[test]
+fn one_enum_reads_every_message_and_ignores_unknown_fields() {
+    fn assert_read<Message: DeserializeOwned + PartialEq + Debug>(folder: &str, entry_point: &str) {
+        for sample in samples(folder, entry_point, &Addr::unchecked("account")) {
+            let mut extended: Value = sample.parse().unwrap();
+            extended.as_object_mut().unwrap().values_mut().for_each(|fields| fields["later"] = 1.into());
+            assert_eq!(from_json::<Message>(extended.to_string()).unwrap(), from_json::<Message>(&sample).unwrap());
+        }
+        let refusal = from_json::<Message>(r#"{"later":{}}"#).unwrap_err().to_string();
+        assert!(refusal.contains("unknown variant `later`"), "{refusal}");
+    }
+    assert_read::<nym_ecash_contract::msg::ExecuteMsg>("ecash", "execute");
+    assert_read::<nym_ecash_contract::msg::QueryMsg>("ecash", "query");
+    assert_read::<nym_mixnet_contract::msg::ExecuteMsg>("mixnet", "execute");
+    assert_read::<nym_mixnet_contract::msg::QueryMsg>("mixnet", "query");
 }

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv6Addr};
 
-use cosmwasm_std::{Addr, Decimal, Uint128, from_json, to_json_string};
+use cosmwasm_std::{Addr, Decimal, Uint128, from_json};
 use ed25519_dalek::SigningKey;
 use nym_api_requests::directory::AnnouncedNode;
 use nym_contract_scenarios::mixnet::{Mixnet, NodeIdentity, nym, usual_costs};
 use nym_contract_scenarios::{Engine as _, MultiTest};
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment, SCORES_KEY, STAKES_KEY, digest, encode_scores};
-use nym_mixnet_contract::msg::{ApprovalMsg, ExecuteMsg, QueryMsg, StakeMsg};
+use nym_mixnet_contract::msg::{ExecuteMsg, QueryMsg};
 use nym_mixnet_contract::selection::{Candidate, select_rewarded_set};
 use nym_mixnet_contract::types::{
     EpochState, EpochTransition, NodeId, NymNode, RewardedSetParams, Rewarders, RoleAssignment,
@@ -172,8 +172,8 @@ impl<'e> Network<'e> {
     pub fn set_floors(&mut self, layer: u64, gateways: u64) {
         self.floors = (layer, gateways);
         let [layer, entry] = [layer, gateways].map(|floor| Uint128::new(u128::from(floor) * NYM));
-        let (admin, message) = (self.mixnet.admin.clone(), StakeMsg::UpdateStakeFloors { layer, entry, exit: entry });
-        self.mixnet.execute_stake(&admin, &message).unwrap();
+        let (admin, message) = (self.mixnet.admin.clone(), ExecuteMsg::UpdateStakeFloors { layer, entry, exit: entry });
+        self.mixnet.execute(&admin, &message, &[]).unwrap();
     }
 
     pub fn floor(&self, service: Service) -> u64 {
@@ -208,23 +208,23 @@ impl<'e> Network<'e> {
         let (epoch, proposer) = (transition.epoch, signers[0].clone());
         let rotation = self.commitment().key_rotation.rotation_id(epoch + 1);
         let list = self.list(approval, rotation);
-        self.send(&signers, &ApprovalMsg::ApproveDescriptions { epoch, hash: list.hash().into() });
+        self.send(&signers, &ExecuteMsg::ApproveDescriptions { epoch, hash: list.hash().into() });
         self.mixnet.engine.advance_to(transition.turns.iter().map(|turn| turn.from).max().unwrap());
         // Nobody is paid, so the stakes stay those of the books.
         let performances =
             vec![0; self.mixnet.ask::<Vec<(NodeId, Decimal)>>(&QueryMsg::GetWorkFactors {}).len()].into();
         let (sheet, height) = ("5e".repeat(32), transition.height);
-        self.send(&signers[..1], &ApprovalMsg::ProposeEpoch { epoch, sheet, height, performances });
-        self.send(&signers[1..], &ApprovalMsg::ApproveEpoch { epoch, proposer });
+        self.send(&signers[..1], &ExecuteMsg::ProposeEpoch { epoch, sheet, height, performances });
+        self.send(&signers[1..], &ExecuteMsg::ApproveEpoch { epoch, proposer });
         while !matches!(self.transition().state, EpochState::RoleAssignment { .. }) {
-            self.send(&signers[..1], &ApprovalMsg::AdvanceEpoch { epoch, limit: 1000 });
+            self.send(&signers[..1], &ExecuteMsg::AdvanceEpoch { epoch, limit: 1000 });
         }
         if keep {
             self.mixnet.wait(1);
-            self.send(&signers[..1], &ApprovalMsg::AdvanceEpoch { epoch, limit: 1 });
+            self.send(&signers[..1], &ExecuteMsg::AdvanceEpoch { epoch, limit: 1 });
         } else {
             let (roles, scores) = (approval.roles.clone(), encode_scores(&approval.scores).into());
-            self.send(&signers, &ApprovalMsg::ApproveRoles { epoch, roles, scores });
+            self.send(&signers, &ExecuteMsg::ApproveRoles { epoch, roles, scores });
         }
 
         let (commitment, bonds, scores) = (self.commitment(), self.bonds(), self.stored(SCORES_KEY));
@@ -270,9 +270,9 @@ impl<'e> Network<'e> {
         self.nodes.iter().map(|(node_id, node)| (*node_id, node.bond())).collect()
     }
 
-    fn send(&mut self, senders: &[Addr], message: &ApprovalMsg) {
+    fn send(&mut self, senders: &[Addr], message: &ExecuteMsg) {
         for sender in senders {
-            self.mixnet.execute_json(sender, &to_json_string(message).unwrap(), &[]).unwrap();
+            self.mixnet.execute(sender, message, &[]).unwrap();
         }
     }
 

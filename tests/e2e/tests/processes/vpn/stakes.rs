@@ -9,9 +9,8 @@ use nym_sdk::mixnet::topology::HopKind;
 use nym_sdk::mixnet::{ExitKind, MixnetClientBuilder};
 use nym_topology::is_development;
 use nym_vpnc::{State, Status};
-use nyxd_client::Contract;
 use nyxd_client::mixnet::contract::directory::COMMITMENT_KEY;
-use nyxd_client::mixnet::contract::msg::{StakeMsg, StakeQuery};
+use nyxd_client::mixnet::contract::msg::ExecuteMsg;
 use serde_json::Value;
 
 use super::person::{Person, soon};
@@ -148,8 +147,7 @@ async fn await_proofs(network: &Localnet) {
 async fn set_floors(network: &Localnet, floors: [u64; 3]) {
     let [layer, entry, exit] = floors.map(|floor| Uint128::from(floor * 1_000_000));
     let admin = network.mixnet_of(network.accounts.admin("mixnet"));
-    let admin = Contract::<(StakeQuery, StakeMsg), _>::new(admin.ledger().clone(), admin.address().clone());
-    admin.execute(&StakeMsg::UpdateStakeFloors { layer, entry, exit }, Vec::new(), "").await.unwrap();
+    admin.execute(&ExecuteMsg::UpdateStakeFloors { layer, entry, exit }, Vec::new(), "").await.unwrap();
     localnet::next_epoch(network).await.unwrap();
     if !is_development(&network.details().unwrap()) {
         await_proofs(network).await;

@@ -105,14 +105,14 @@ impl Network {
         }
         for contract in &CONTRACTS {
             match contract.name {
-                "mixnet" => code!(nym_mixnet_contract, execute_any, query_any, reply),
+                "mixnet" => code!(nym_mixnet_contract, execute, query, reply),
                 "vesting" => code!(nym_vesting_contract, execute, query),
                 "monitors" => code!(nym_network_monitors_contract, execute, query),
                 "names" => code!(nym_name_service, execute, query),
                 "services" => code!(nym_service_provider_directory, execute, query),
                 "group" => code!(nym_group_contract, execute, query),
                 "multisig" => code!(nym_multisig_contract, execute_any, query, reply),
-                "ecash" => code!(nym_ecash_contract, execute_any, query_any, reply),
+                "ecash" => code!(nym_ecash_contract, execute, query, reply),
                 "dkg" => code!(nym_dkg_contract, execute, query, reply),
                 other => panic!("the contract {other} is missing here"),
             };
