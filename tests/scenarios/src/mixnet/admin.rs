@@ -356,9 +356,9 @@ pub(super) fn migration<E: Engine>(engine: &mut E) {
 
     assert_eq!(
         mixnet.ask_json(r#"{"get_cw2_contract_version":{}}"#),
-        r#"{"contract":"crate:nym-mixnet-contract","version":"1.8.0"}"#
+        r#"{"contract":"crate:nym-mixnet-contract","version":"1.8.1"}"#
     );
     let build: ContractBuildInformation = mixnet.ask(&QueryMsg::GetContractVersion {});
     assert_eq!(build.contract_name, "nym-mixnet-contract");
-    assert_eq!(build.build_version, "1.8.0");
+    assert_eq!(build.build_version, "1.8.1");
 }

@@ -71,7 +71,7 @@ fn items<E: Engine>(mixnet: &mut Mixnet<E>) {
     let (admin, validator) = (mixnet.admin.clone(), mixnet.validator.clone());
     for (name, value) in [
         ("admin", format!(r#""{admin}""#)),
-        ("contract_info", r#"{"contract":"crate:nym-mixnet-contract","version":"1.8.0"}"#.to_owned()),
+        ("contract_info", r#"{"contract":"crate:nym-mixnet-contract","version":"1.8.1"}"#.to_owned()),
         ("ces", format!(r#"{{"being_advanced_by":"{validator}","state":"in_progress"}}"#)),
         ("eic", "1".to_owned()),
         ("iic", "0".to_owned()),

@@ -42,7 +42,7 @@ pub(super) fn answers<E: Engine>(engine: &mut E) {
         (r#"{"get_offered_admin":{}}"#.to_owned(), r#"{"admin":null}"#.to_owned()),
         (
             r#"{"get_cw2_contract_version":{}}"#.to_owned(),
-            r#"{"contract":"crate:nym-vesting-contract","version":"1.4.5"}"#.to_owned(),
+            r#"{"contract":"crate:nym-vesting-contract","version":"1.4.6"}"#.to_owned(),
         ),
         (
             r#"{"get_accounts_paged":{"limit":1}}"#.to_owned(),
