@@ -2,8 +2,8 @@
 
 use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_mixnet_contract::msg::ExecuteMsg;
+use nym_mixnet_contract::stake_table;
 use nym_mixnet_contract::types::RewardedSetParams;
-use nym_topology::StakeTable;
 use nyxd_client::Ledger as _;
 
 use crate::error::LocalnetError;
@@ -15,8 +15,8 @@ use crate::steps::Outcome;
 /// without floors.
 pub async fn set(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let mixnet = &network.mixnet;
-    let table = StakeTable::new(mixnet.ledger().stored(mixnet.address(), STAKES_KEY).await?);
-    let Some((_, stakes)) = table.and_then(|table| table.decode()) else {
+    let table = mixnet.ledger().stored(mixnet.address(), STAKES_KEY).await?;
+    let Some((_, stakes)) = stake_table::decode(&table) else {
         return Ok(((), Outcome::held("none: this mixnet contract has no table of stakes")));
     };
     let own = network.nodes.iter().filter_map(|node| stakes.get(&node.id?).copied());

@@ -1,8 +1,6 @@
 //! What a proposal changes, from the value that it replaces. Proposer and voters see the same, because it is derived from the
 //! messages.
 
-use std::collections::BTreeMap;
-
 use cosmwasm_std::{Coin, CosmosMsg, Decimal, Uint128, WasmMsg, coin};
 use cw_utils::{Threshold, ThresholdResponse};
 use futures::TryStreamExt;
@@ -15,6 +13,7 @@ use nyxd_client::group::contract::msg as group;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::directory::STAKES_KEY;
 use nyxd_client::mixnet::contract::msg::ExecuteMsg;
+use nyxd_client::mixnet::contract::stake_table;
 use nyxd_client::mixnet::contract::types::{
     Interval, IntervalRewardingParamsUpdate, NodeId, PendingIntervalEventKind, RewardedSetParams, RewardingParams,
 };
@@ -32,10 +31,6 @@ pub const TOKEN: u128 = 1_000_000;
 const LARGE_FACTOR: u128 = 10;
 /// A change by this factor confuses whole tokens with base units.
 const UNIT_FACTOR: u128 = 100_000;
-
-/// Turns the mixnet contract's table of stakes into the floors of a layer, the entries and the exits, and each node's stake, all in
-/// NYM. The format belongs to `nym-topology`, which is in a higher layer.
-pub type StakeDecoder = fn(Vec<u8>) -> Option<([u64; 3], BTreeMap<NodeId, u64>)>;
 
 /// The mixnet contract's parameters, and the changes to them that are queued for the next interval.
 pub struct Scheduled {
@@ -82,7 +77,6 @@ impl Scheduled {
 /// Old and new values, and warnings.
 pub struct Effects<'a> {
     governance: &'a Governance,
-    decode: StakeDecoder,
     changes: Vec<String>,
     doubts: Vec<String>,
     /// Values that are certainly mistakes.
@@ -91,8 +85,8 @@ pub struct Effects<'a> {
 
 impl Governance {
     /// Compares what these messages would set with the chain's state.
-    pub async fn effects(&self, messages: &[CosmosMsg], decode: StakeDecoder) -> Result<Effects<'_>> {
-        let mut effects = Effects { governance: self, decode, changes: vec![], doubts: vec![], harms: vec![] };
+    pub async fn effects(&self, messages: &[CosmosMsg]) -> Result<Effects<'_>> {
+        let mut effects = Effects { governance: self, changes: vec![], doubts: vec![], harms: vec![] };
         for message in messages {
             if let CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, msg, .. }) = message {
                 effects.on_migration(contract_addr, &parsed(msg).unwrap_or_default());
@@ -208,7 +202,7 @@ impl Effects<'_> {
 
     async fn on_floors(&mut self, mixnet: &Mixnet, [layer, entry, exit]: [Uint128; 3]) -> Result<()> {
         let table = mixnet.ledger().stored(mixnet.address(), STAKES_KEY).await?;
-        let Some((now, stakes)) = (self.decode)(table) else {
+        let Some((now, stakes)) = stake_table::decode(&table) else {
             self.doubts.push("the mixnet contract has no floors until it is migrated".to_owned());
             return Ok(());
         };

@@ -15,7 +15,7 @@ use serde::Serialize;
 use crate::members::labelled;
 use crate::quorum::window;
 use crate::units::{moment, period, with_dates};
-use crate::{Governance, Result, StakeDecoder, Tally};
+use crate::{Governance, Result, Tally};
 
 /// What `nym-cli quorum show` prints.
 #[derive(Serialize)]
@@ -38,7 +38,7 @@ pub struct Explanation {
 
 impl Governance {
     /// Reads all that a voter needs to know of a proposal.
-    pub async fn explain(&self, proposal: Proposal, decode: StakeDecoder) -> Result<Explanation> {
+    pub async fn explain(&self, proposal: Proposal) -> Result<Explanation> {
         let multisig = self.multisig()?;
         let (schedule, now) = (multisig.schedule(proposal.id).await?, self.chain.latest_block().await?.time);
         let window = schedule.as_ref().and_then(|schedule| window(&proposal, schedule));
@@ -52,7 +52,7 @@ impl Governance {
             tally.yet_to_vote.clear();
         }
         Ok(Explanation {
-            effects: self.effects(messages, decode).await?.lines(),
+            effects: self.effects(messages).await?.lines(),
             refusal: if is_due { self.refusal(multisig.address(), &proposal).await? } else { None },
             standing: standing(&proposal, schedule.as_ref(), now),
             names: members.0.into_iter().filter_map(|member| Some((member.address, member.name?))).collect(),

@@ -1,6 +1,5 @@
 //! The stakes by which clients choose their hops (`docs/protocol/hops.md` §1).
 
-use std::collections::BTreeMap;
 use std::io::{Read as _, Write as _};
 
 use cosmwasm_std::Binary;
@@ -10,7 +9,8 @@ use flate2::write::GzEncoder;
 use nym_api_requests::{ClientError, NymApiClient};
 use nym_client_core::{Floors, NodeStake, Stakes};
 use nyxd_client::mixnet::contract::directory::Hash;
-use nyxd_client::mixnet::contract::types::{NodeId, NymNodeDetails, RewardingParams};
+use nyxd_client::mixnet::contract::stake_table;
+use nyxd_client::mixnet::contract::types::{NymNodeDetails, RewardingParams};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -38,23 +38,7 @@ pub struct ReportedStakes {
 impl StakeTable {
     /// The value of the contract's key. `None` if it is absent or malformed.
     pub fn new(bytes: Vec<u8>) -> Option<Self> {
-        Some(Self(bytes.into())).filter(|table| table.decode().is_some())
-    }
-
-    /// The floors, and each node's stake in NYM.
-    pub fn decode(&self) -> Option<(Floors, BTreeMap<NodeId, u64>)> {
-        let number = |digits: &[u8]| {
-            let is_whole = digits.len() <= 5 && digits.last().is_some_and(|last| *last < 0x80);
-            is_whole.then(|| digits.iter().rev().fold(0, |number: u64, digit| number << 7 | u64::from(digit & 0x7f)))
-        };
-        let numbers: Vec<u64> = self.0.split_inclusive(|byte| *byte < 0x80).map(number).collect::<Option<_>>()?;
-        let (&[layer, entry, exit], nodes) = numbers.split_first_chunk()?;
-        let (mut node_id, mut stakes): (NodeId, _) = (0, BTreeMap::new());
-        for pair in nodes.chunks(2) {
-            node_id = node_id.checked_add(pair[0].try_into().ok()?)?;
-            stakes.insert(node_id, *pair.get(1)?);
-        }
-        Some((Floors { layer, entry, exit }, stakes))
+        stake_table::decode(&bytes).map(|_| Self(bytes.into()))
     }
 
     pub(crate) fn hash(&self) -> Hash {
@@ -74,7 +58,7 @@ impl StakeTable {
 
     /// The stakes of these nodes, which `descriptions` has described. A node that was bonded during the epoch has none yet.
     pub(crate) fn stakes(&self, nodes: &[Node], descriptions: &Descriptions) -> Stakes {
-        let Some((floors, amounts)) = self.decode() else { return Stakes::default() };
+        let Some(([layer, entry, exit], amounts)) = stake_table::decode(&self.0) else { return Stakes::default() };
         let stake = |node: &Node| {
             let roles = descriptions.confirmed_roles(node);
             let is_exit = !node.exits.is_empty() || node.vpn.as_ref().is_some_and(|vpn| vpn.is_exit);
@@ -86,7 +70,7 @@ impl StakeTable {
             };
             (node.identity, stake)
         };
-        Stakes::committed(floors, nodes.iter().map(stake))
+        Stakes::committed(Floors { layer, entry, exit }, nodes.iter().map(stake))
     }
 }
 
@@ -122,24 +106,4 @@ pub async fn reported_stakes(api: &NymApiClient) -> Result<Stakes, ClientError> 
         Some((identity(&bond.node.identity_key)?, (amount.to_uint_floor().u128() / TOKEN).try_into().ok()?))
     };
     Ok(Stakes::reported(api.bonded_nodes().await?.into_iter().filter_map(stake)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_table_is_three_floors_and_pairs_of_distance_and_stake() {
-        let decoded = |bytes: &[u8]| StakeTable::new(bytes.to_vec()).and_then(|table| table.decode());
-        let floors = Floors { layer: 0, entry: 300, exit: 5 };
-        assert_eq!(
-            decoded(&[0, 0xac, 2, 5, 1, 100, 0xab, 2, 0xff, 0xff, 0xff, 0xff, 0x0f]),
-            Some((floors, BTreeMap::from([(1, 100), (300, u32::MAX.into())])))
-        );
-        let too_long = [0, 0, 0x80, 0x80, 0x80, 0x80, 0x80, 0];
-        let beyond_the_ids = [0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0x0f, 1, 1, 1];
-        for malformed in [&[][..], &[0, 0], &[0, 0, 0, 1], &[0, 0, 0, 1, 0x80], &too_long, &beyond_the_ids] {
-            assert_eq!(decoded(malformed), None, "{malformed:?}");
-        }
-    }
 }

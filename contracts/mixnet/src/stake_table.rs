@@ -1,11 +1,14 @@
 //! The table by which clients weigh their hops: the floors, and each bonded node's stake (`docs/protocol/hops.md` §1).
 
+use std::collections::BTreeMap;
+
 use cosmwasm_std::{DepsMut, MessageInfo, Order, Response, StdResult, Storage, Uint128};
 use cw_storage_plus::Bound;
 
 use crate::directory;
 use crate::error::ContractError;
 use crate::state::{ADMIN, REWARDING, REWARDING_PARAMS};
+use crate::types::NodeId;
 
 /// The floors as the next table begins with them. Absent until they are set.
 const FLOORS_KEY: &[u8] = b"stake_floors";
@@ -80,6 +83,25 @@ fn push(table: &mut Vec<u8>, number: u128) {
     table.push(rest.to_le_bytes()[0]);
 }
 
+/// Reads a table: the floors of a layer, of the entries and of the exits, and each node's stake, all in NYM. `None` if the
+/// table is empty or malformed.
+#[must_use]
+pub fn decode(table: &[u8]) -> Option<([u64; 3], BTreeMap<NodeId, u64>)> {
+    let number = |digits: &[u8]| {
+        let is_whole = digits.len() <= 5 && digits.last().is_some_and(|last| *last < 0x80);
+        is_whole.then(|| digits.iter().rev().fold(0, |number: u64, digit| number << 7 | u64::from(digit & 0x7f)))
+    };
+    let numbers: Vec<u64> = table.split_inclusive(|byte| *byte < 0x80).map(number).collect::<Option<_>>()?;
+    let (floors, nodes) = numbers.split_first_chunk()?;
+    let mut node_id: NodeId = 0;
+    let mut stakes = BTreeMap::new();
+    for pair in nodes.chunks(2) {
+        node_id = node_id.checked_add(pair[0].try_into().ok()?)?;
+        stakes.insert(node_id, *pair.get(1)?);
+    }
+    Some((*floors, stakes))
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
@@ -95,7 +117,7 @@ mod tests {
     use super::*;
     use crate::directory::{COMMITMENT_KEY, Commitment};
     use crate::state::{INTERVAL, KEY_ROTATION};
-    use crate::types::{Interval, KeyRotationState, NodeCostParams, NodeId, NodeRewarding};
+    use crate::types::{Interval, KeyRotationState, NodeCostParams, NodeRewarding};
 
     /// Counts the records that are read, which is what a table's gas follows.
     struct Counting(MockStorage, Cell<usize>);
@@ -145,7 +167,20 @@ mod tests {
             }
         }
         let table = build(&storage).unwrap();
-        (table.iter().filter(|byte| **byte == 100).count(), storage.1.get())
+        (decode(&table).unwrap().1.values().filter(|stake| **stake == 100).count(), storage.1.get())
+    }
+
+    #[test]
+    fn a_table_is_three_floors_and_pairs_of_distance_and_stake() {
+        assert_eq!(
+            decode(&[0, 0xac, 2, 5, 1, 100, 0xab, 2, 0xff, 0xff, 0xff, 0xff, 0x0f]),
+            Some(([0, 300, 5], BTreeMap::from([(1, 100), (300, u32::MAX.into())])))
+        );
+        let too_long = [0, 0, 0x80, 0x80, 0x80, 0x80, 0x80, 0];
+        let beyond_the_ids = [0, 0, 0, 0xff, 0xff, 0xff, 0xff, 0x0f, 1, 1, 1];
+        for malformed in [&[][..], &[0, 0], &[0, 0, 0, 1], &[0, 0, 0, 1, 0x80], &too_long, &beyond_the_ids] {
+            assert_eq!(decode(malformed), None, "{malformed:?}");
+        }
     }
 
     #[test]

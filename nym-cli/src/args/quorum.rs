@@ -5,13 +5,9 @@ mod governance;
 mod listing;
 pub(super) mod refusals;
 
-use std::collections::BTreeMap;
-
 use clap::{Subcommand, ValueEnum};
 use cw3::{Status, Vote};
 use nym_governance::{Governance, standing};
-use nym_mixnet_contract::types::NodeId;
-use nym_topology::StakeTable;
 use nyxd_client::ecash::contract::msg::Pardon;
 use nyxd_client::multisig::{Multisig, Proposal};
 use nyxd_client::{ClientError, Ledger, QuorumContracts, SigningClient};
@@ -125,7 +121,7 @@ impl Command {
             Self::Proposals { limit, .. } => return listing::latest(session, limit).await,
             Self::Show { proposal } => {
                 let proposal = known(&reading()?.multisig, proposal).await?;
-                return Output::of(&governance_of(session)?.explain(proposal, decode_stakes).await?);
+                return Output::of(&governance_of(session)?.explain(proposal).await?);
             }
             Self::GovernanceKey { account, yes } => return governance::name_key(session, &account, yes).await,
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
@@ -158,7 +154,7 @@ async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ba
     for action in reader.actions(&messages).await? {
         progress(&format!("voting on: {action}"));
     }
-    reader.effects(&messages, decode_stakes).await?.lines().iter().for_each(|line| progress(line));
+    reader.effects(&messages).await?.lines().iter().for_each(|line| progress(line));
     let sent = match multisig.vote(id, if matches!(ballot, Ballot::Yes) { Vote::Yes } else { Vote::No }).await {
         Err(error) if refusals::is_about_sender(&error) => {
             return Err(refusals::with_advice(error, refusals::on_vote(multisig, id).await).into());
@@ -229,9 +225,4 @@ impl Matter {
 
 fn contracts<L: Ledger + Clone>(session: &Session, ledger: L) -> Result<QuorumContracts<L>, CliError> {
     Ok(QuorumContracts::of(&session.network()?, ledger)?)
-}
-
-fn decode_stakes(table: Vec<u8>) -> Option<([u64; 3], BTreeMap<NodeId, u64>)> {
-    let (floors, stakes) = StakeTable::new(table)?.decode()?;
-    Some(([floors.layer, floors.entry, floors.exit], stakes))
 }

@@ -25,7 +25,7 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
     let messages = change.messages(session).await?;
     let governance = governance_of(session)?;
     simulate(session, &governance, multisig.address(), &messages).await?;
-    let effects = governance.effects(&messages, super::decode_stakes).await?;
+    let effects = governance.effects(&messages).await?;
     if let Some(harm) = effects.harms.first().filter(|_| !is_raw) {
         return Err(CliError::Refused(format!("{harm}; if that is intended, use `quorum propose message`")));
     }
