@@ -29,10 +29,11 @@ pub use nym_credentials::{
 };
 use nym_ecash::SecretKeyUser;
 pub use nym_ecash::TicketType;
+use nym_net::Route;
 use nym_network::{Network, NymNetworkDetails};
 use nym_ticketbooks::{Buyer, HttpApis};
 pub use nym_ticketbooks::{CredentialProxy, ProxyError};
-use nyxd_client::{AccountKey, QueryClient, QuorumContracts, Relay, SigningClient};
+use nyxd_client::{AccountKey, QueryClient, QuorumContracts, SigningClient};
 
 use crate::{Error, Result};
 
@@ -71,7 +72,7 @@ pub(crate) struct Acquirer {
     user: Arc<SecretKeyUser>,
     ticket_type: TicketType,
     wallet: Arc<AccountKey>,
-    relay: Relay,
+    route: Route,
 }
 
 impl<St> BandwidthAcquireClient<St> {
@@ -88,15 +89,16 @@ impl<St> BandwidthAcquireClient<St> {
     /// # Errors
     /// The URL cannot be used.
     pub fn proxy(&self, url: &str) -> Result<CredentialProxy, ProxyError> {
-        self.0.relay.bind(|| CredentialProxy::new(url, self.0.wallet.clone()))
+        CredentialProxy::via(url, self.0.wallet.clone(), &self.0.route)
     }
 
-    /// Gets one ticketbook for the account's credit, or finishes an interrupted order. Nothing is sent to the chain.
+    /// Gets one ticketbook for the account's credit, or finishes an interrupted order. Nothing is sent to the chain. The
+    /// requests take the client's route, however `proxy` was made.
     ///
     /// # Errors
     /// Call it again after any of them: no credit is taken twice. A custom store is refused, because it cannot keep an order.
     pub async fn acquire_from(&self, proxy: &CredentialProxy) -> Result<(), ProxyError> {
-        self.0.order(proxy.clone()).await
+        self.0.order(proxy.with_route(&self.0.route)?).await
     }
 }
 
@@ -107,18 +109,18 @@ impl Acquirer {
         user: SecretKeyUser,
         ticket_type: TicketType,
         purse: Purse,
-        relay: Relay,
+        route: Route,
     ) -> Result<Self> {
         let network = Network::from(network);
         let unusable = |error| Error::BadValidatorDetails(Box::new(error));
-        let queries = relay.bind(|| QueryClient::from_network(&network)).map_err(unusable)?;
+        let queries = QueryClient::from_network_via(&network, &route).map_err(unusable)?;
         let invalid = |_| nym_files::mnemonic(mnemonic).err().map_or(bip39::Error::InvalidChecksum, Into::into);
         let wallet = Arc::new(AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?);
         let chain = SigningClient::new(queries, wallet.clone());
         let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&network, chain).map_err(unusable)?;
-        let apis = relay.bind(|| HttpApis::new(PATIENCE)).map_err(|error| Error::new_unsupported(error.to_string()))?;
+        let apis = HttpApis::new(PATIENCE, &route).map_err(|error| Error::new_unsupported(error.to_string()))?;
         let buyer = Buyer::new(purse.store().await.map_err(stored)?.clone(), ecash, dkg, apis);
-        Ok(Self { purse, buyer: Arc::new(buyer), user: Arc::new(user), ticket_type, wallet, relay })
+        Ok(Self { purse, buyer: Arc::new(buyer), user: Arc::new(user), ticket_type, wallet, route })
     }
 
     fn order(&self, proxy: CredentialProxy) -> BoxFuture<'_, Result<(), ProxyError>> {

@@ -18,6 +18,7 @@ use nym_io::health::Live;
 use nym_io::net::TcpListener;
 use nym_io::open_files;
 use nym_io::supervisor::{Supervisor, idle};
+use nym_net::Route;
 use nym_network::Network;
 use nym_program::Exit;
 use nym_ticketbooks::{Buyer, HttpApis, Store};
@@ -221,7 +222,7 @@ impl Proxy {
             folder: folder.to_owned(),
             health: Live::default(),
             database,
-            buyer: Buyer::new(store, ecash, dkg, HttpApis::new(PATIENCE).map_err(no_http)?),
+            buyer: Buyer::new(store, ecash, dkg, HttpApis::new(PATIENCE, &Route::direct()).map_err(no_http)?),
             chain,
             endpoints,
             address,
@@ -229,7 +230,7 @@ impl Proxy {
             is_own_chain: AtomicBool::new(false),
             denom,
             unit,
-            http: http_client(PATIENCE).map_err(no_http)?,
+            http: http_client(PATIENCE, &Route::direct()).map_err(no_http)?,
             keys: Mutex::default(),
             spending: Mutex::default(),
             wanted: Notify::new(),

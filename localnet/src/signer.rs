@@ -11,6 +11,7 @@ use nym_api::config::HistorySettings;
 use nym_api::{Config, Handle, Secret, Service, identity, instance};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::scores::{MonitorId, Report, ReportBody};
+use nym_net::Route;
 use tokio::time::Instant;
 use url::Url;
 
@@ -87,7 +88,7 @@ pub fn prepare(
         Ok(LocalSigner {
             account: account.clone(),
             home,
-            api: NymApiClient::new(url.clone())?,
+            api: NymApiClient::new(url.clone(), &Route::direct())?,
             url,
             identity,
             env_file: env_file.to_owned(),

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
+use nym_net::Route;
 use nym_ticketbooks::{Buyer, HttpApis, Store, TicketbookError};
 use nyxd_client::{SigningClient, chain_time};
 use rand::rngs::OsRng;
@@ -27,7 +28,7 @@ impl User {
     /// A new person every time: one that was blacklisted in an earlier run buys nothing.
     pub(crate) async fn open(network: &Localnet, account: &Account, file: &Path) -> Result<Self, LocalnetError> {
         let quorum = network.quorum_of(account);
-        let (store, apis) = (Store::open(file).await?, HttpApis::new(REQUEST_PATIENCE)?);
+        let (store, apis) = (Store::open(file).await?, HttpApis::new(REQUEST_PATIENCE, &Route::direct())?);
         Ok(Self { key: SecretKeyUser::random(&mut OsRng), buyer: Buyer::new(store, quorum.ecash, quorum.dkg, apis) })
     }
 

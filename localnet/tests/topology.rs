@@ -21,6 +21,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use localnet::{Localnet, Setup};
 use nym_contracts_common::Percent;
+use nym_net::Route;
 use nym_topology::{ChainSource, Confirmation, Follower, Settings, Sources, Topology, TopologyError};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -104,7 +105,7 @@ fn sources(network: &Localnet, nym_apis: &[&Url], endpoints: &[&Url]) -> Sources
 
 fn follower(sources: Sources, file: Option<&Path>) -> Follower {
     let settings = Settings { file: file.map(Path::to_owned), ..Settings::default() };
-    Follower::new(sources, settings).unwrap()
+    Follower::new(sources, settings, &Route::direct()).unwrap()
 }
 
 async fn read(sources: Sources) -> Result<Arc<Topology>, TopologyError> {

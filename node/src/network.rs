@@ -10,6 +10,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
 use nym_io::clock;
 use nym_io::supervisor::idle;
+use nym_net::Route;
 use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources, StakedTopology};
 use nyxd_client::{Changes, QueryClient, Watcher, machine_time};
 use rand::rngs::OsRng;
@@ -72,14 +73,15 @@ impl NetworkListener {
     /// already starts without an answer.
     pub(crate) async fn begin(self, config: &Config) -> Result<Following, NodeError> {
         let sources = Sources { nym_apis: config.nym_apis.clone(), chain: config.chain.clone() };
-        let apis: Vec<_> = sources.nym_apis.iter().cloned().map(NymApiClient::new).collect::<Result<_, _>>()?;
+        let apis = sources.nym_apis.iter().map(|url| NymApiClient::new(url.clone(), &Route::direct()));
+        let apis: Vec<_> = apis.collect::<Result<_, _>>()?;
         let (look, file, local) = (config.look, config.topology_file.clone(), config.local);
         let (refresh, with_vpn) = (Settings::default().refresh.min(DESCRIPTIONS_EVERY * look), config.vpn.is_some());
         let settings = Settings { look, refresh, file, local, with_vpn, asks_nodes: true, ..Settings::default() };
         let agents = config.chain.as_ref().map_or(Ok(None), |chain| Agents::new(chain, &settings))?;
         let (watcher, nodes, monitors) =
             config.chain.as_ref().and_then(|chain| changes(chain, look)).unwrap_or_default();
-        let mut follower = Follower::new(sources, settings)?.woken_by(nodes);
+        let mut follower = Follower::new(sources, settings, &Route::direct())?.woken_by(nodes);
         if config.mode.has_clients() {
             follower = follower.serving(self.cache.clone());
         }

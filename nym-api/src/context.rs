@@ -11,6 +11,7 @@ use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ClientError, ErrorCode, NymApiClient};
 use nym_ecash::EcashDay;
 use nym_io::health::Cause;
+use nym_net::Route;
 use url::Url;
 
 use crate::Clock;
@@ -48,7 +49,15 @@ impl Context {
         fence: Fence,
         health: Health,
     ) -> Result<Self, ClientError> {
-        Ok(Self { identity, generations, is_enabled, fence, health, clock, http: http_client(PEER_TIMEOUT)? })
+        Ok(Self {
+            identity,
+            generations,
+            is_enabled,
+            fence,
+            health,
+            clock,
+            http: http_client(PEER_TIMEOUT, &Route::direct())?,
+        })
     }
 
     /// Unix seconds.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_files::{failed, write_public};
+use nym_net::Route;
 use nyxd_client::{ClientError, Ledger, QuorumContracts, UpstreamLedger};
 
 use crate::config::{Config, ConfigError};
@@ -111,7 +112,8 @@ impl QuorumKind {
             matches!(tokio::join!(contracts.dkg.is_upstream(), contracts.ecash.is_upstream()), (Ok(false), Ok(false)));
         let signers =
             KeyGeneration::in_service(&contracts.dkg).await.ok().flatten().map(|keys| keys.signers).unwrap_or_default();
-        let is_ours = async |api: &url::Url| Some(NymApiClient::new(api.clone()).ok()?.memory().await.is_ok());
+        let is_ours =
+            async |api: &url::Url| Some(NymApiClient::new(api.clone(), &Route::direct()).ok()?.memory().await.is_ok());
         let answers = join_all(signers.iter().map(|signer| is_ours(&signer.api))).await;
         let ours = answers.iter().filter(|answer| **answer == Some(true)).count();
         let detail = if is_migrated && ours > 0 && ours == signers.len() {

@@ -252,7 +252,7 @@ fn print(text: &str) {
 }
 
 async fn execute(cli: Cli, format: Format) -> Result<(), CliError> {
-    let session = cli.global.session()?;
+    let mut session = cli.global.session()?;
     session.log_single_variables();
     if cli.command.is_a_stakers() {
         crate::status::notice::warn_staker(&session).await;
@@ -262,7 +262,7 @@ async fn execute(cli: Cli, format: Format) -> Result<(), CliError> {
         Command::Account(command) => command.run(&session).await,
         Command::Keys(command) => command.run(&session),
         Command::Signature(command) => command.run(&session).await,
-        Command::Ecash(command) => command.run(&session).await,
+        Command::Ecash(command) => command.run(&mut session).await,
         Command::Quorum(command) => command.run(&session).await,
         Command::Network(command) => command.run(&session).await,
         Command::Block(command) => command.run(&session).await,

@@ -4,6 +4,7 @@
 use std::sync::{Arc, OnceLock};
 
 use cosmwasm_std::Coin;
+use nym_net::Route;
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
@@ -45,6 +46,8 @@ pub struct Session {
     pub network: NetworkChoice,
     /// What was said about the account.
     pub secret: SecretSource,
+    /// The way of its requests to the chain and the signers. It is direct unless the command sets another.
+    pub route: Route,
     pub mode: Mode,
     pub unused: Unused,
     /// `--gas-prices`.
@@ -62,12 +65,13 @@ impl Session {
         gas_price: Option<String>,
         unused: Unused,
     ) -> Self {
-        Self { network, secret, mode, unused, gas_price, journal: OnceLock::new(), previews: Arc::default() }
+        let route = Route::direct();
+        Self { network, secret, route, mode, unused, gas_price, journal: OnceLock::new(), previews: Arc::default() }
     }
 
     /// A client of a network's endpoints, with the price of `--gas-prices`.
     pub fn connect(&self, network: &Network) -> Result<QueryClient, CliError> {
-        let chain = QueryClient::from_network(network)?;
+        let chain = QueryClient::from_network_via(network, &self.route)?;
         let Some(text) = &self.gas_price else {
             return Ok(chain);
         };
@@ -75,7 +79,7 @@ impl Session {
         config.gas.price =
             chain.parse_gas_price(text).map_err(|reason| CliError::value("the gas price", text, reason))?;
         let urls = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
-        Ok(QueryClient::connect_with_fallbacks(config, urls)?.with_fixed_gas_price())
+        Ok(QueryClient::connect_via(config, urls, &self.route)?.with_fixed_gas_price())
     }
 
     /// The journal, opened on first use.

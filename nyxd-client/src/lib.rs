@@ -7,6 +7,8 @@
 //! a [`LightClient`] verifies the answer, or a trust anchor makes it compare two. It reads results from events.
 //! A failure's log is searched only where its code does not give the cause, as in simulations and queries.
 //!
+//! The node sees this machine's IP address, unless the client is given a relayed [`Route`].
+//!
 //! ```no_run
 //! use nyxd_client::{AccountKey, Config, QueryClient, SigningClient};
 //!
@@ -33,7 +35,6 @@ pub mod dkg;
 pub mod ecash;
 mod error;
 mod failure;
-pub mod fronting;
 pub mod group;
 pub mod leases;
 mod ledger;
@@ -43,11 +44,9 @@ pub mod network_monitors;
 mod paging;
 mod proofs;
 mod quorum;
-mod relay;
 mod rpc;
 mod signer;
 mod time_bounds;
-mod transport;
 mod upstream;
 mod upstream_ledger;
 pub mod vesting;
@@ -63,13 +62,13 @@ pub use cosmrs::{AccountId, Any};
 pub use error::ClientError;
 pub use failure::{ChainFailure, Stage};
 pub use ledger::{Block, Execution, Ledger, Terms};
+pub use nym_net::{Proxy, RelayOptions, Route, fronting, innermost, redacted};
 pub use proofs::{LightClient, ProofError, ProvedState, Proven};
 pub use quorum::QuorumContracts;
 pub use rpc::*;
 pub use signer::{AccountKey, verify_signature};
 pub use tendermint::Hash;
 pub use tendermint_rpc::endpoint::block::Response as BlockResponse;
-pub use transport::{Proxy, http_builder, innermost, redacted, system_trust};
 
 // For this project's programs alone.
 #[doc(hidden)]
@@ -78,10 +77,12 @@ pub use self::{
     amounts::display_amount,
     chain_proposals::ChainProposal,
     proofs::light::{genesis_anchor, relayed::RelayedProof},
-    relay::{
-        MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions, SocketHook, is_local_network, listed_servers,
-    },
     time_bounds::{MAX_CLOCK_SKEW, TimeBounds},
     upstream_ledger::UpstreamLedger,
     watcher::{Changes, Watcher},
 };
+
+/// The start of an HTTP client whose requests go direct. See [`Route::http`].
+pub fn http_builder() -> reqwest::ClientBuilder {
+    Route::direct().http()
+}

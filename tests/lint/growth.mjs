@@ -1,10 +1,15 @@
 // Compares the direct uses of clocks and sockets with a committed list: `growth.mjs check`, or `growth.mjs record` to rewrite it.
-// It reads the source text, and therefore misses what macros generate.
+// It also refuses a client without a route in code that runs for a user. It reads the source text, and therefore misses what macros generate.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /** `nym-io` itself, tests, and the browser's client, which has no sockets. */
 const IGNORED = /^(base\/io|tests|client\/typescript)\/|\/(tests|benches|examples|fuzz)\/|\/(tests|build)\.rs$/;
+
+/** Code that runs for a user, whose IP address a direct request would show. */
+const FOR_USERS = /^(client|common\/(api-requests|topology))\//;
+/** The constructors that take no `Route`, and go direct. */
+const UNROUTED = /\b(QueryClient::(connect|connect_with_fallbacks|from_network)|HttpClient::new|CredentialProxy::new|http_builder|http::builder)\b/g;
 
 /**
  * What `nym_io` replaces. Names that are imported count where they are used.
@@ -31,11 +36,20 @@ export function directUses(source) {
   });
 }
 
+/** @type {(file: string, source: string) => string[]} */
+export const unroutedClients = (file, source) => (FOR_USERS.test(file) && withoutTests(source).match(UNROUTED)) || [];
+
 if (process.argv[1] === import.meta.filename) {
   const path = "tests/lint/direct-io.txt";
   const listed = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard", "*.rs"], { encoding: "utf8" });
   const files = listed.split("\n").filter((file) => existsSync(file) && !IGNORED.test(file)).sort();
   const text = files.flatMap((file) => directUses(readFileSync(file, "utf8")).map(([kind, count]) => `${file} ${kind} ${count}\n`)).join("");
+  for (const file of files) {
+    for (const name of unroutedClients(file, readFileSync(file, "utf8"))) {
+      console.error(`error: ${file} calls ${name}, whose requests go direct: build the client from a Route`);
+      process.exitCode = 1;
+    }
+  }
   if (process.argv[2] === "record") {
     writeFileSync(path, text);
   } else if (text !== readFileSync(path, "utf8")) {

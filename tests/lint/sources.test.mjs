@@ -2,7 +2,7 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { select } from "./changed.mjs";
-import { directUses } from "./growth.mjs";
+import { directUses, unroutedClients } from "./growth.mjs";
 
 const packages = [
   { name: "nym-node", folder: "node" },
@@ -32,4 +32,10 @@ test("only the system's clocks and sockets count, and not in tests", () => {
 test("our own wall clock is no direct use", () => {
   deepEqual(directUses("nym_io::clock::now_utc(); clock::now_utc(); now_utc();"), []);
   deepEqual(directUses("time::OffsetDateTime::now_utc(); UtcDateTime::now(); SystemTime::now();"), [["wall-clock", 3]]);
+});
+
+test("only code that runs for a user must name a chain client's route", () => {
+  const source = "QueryClient::from_network(a); QueryClient::from_network_via(a, b);";
+  deepEqual(unroutedClients("client/src/a.rs", source), ["QueryClient::from_network"]);
+  deepEqual(unroutedClients("node/src/a.rs", source), []);
 });

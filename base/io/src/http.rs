@@ -1,4 +1,4 @@
-//! HTTP requests with limited responses. `nyxd_client::fronting` adds domain fronting to them.
+//! HTTP requests with limited responses. `nym_net` adds the relay and domain fronting to them.
 
 #[cfg(feature = "server")]
 mod server;

@@ -1,6 +1,7 @@
-//! What all outgoing HTTP and WebSocket connections share: trusted roots, proxies, and URLs that are safe to print.
+//! What all outgoing HTTP and WebSocket connections share: proxies, and URLs that are safe to print.
 
 use std::io;
+use std::sync::Arc;
 
 use http::header::USER_AGENT;
 use http::{HeaderValue, Uri};
@@ -9,26 +10,15 @@ use hyper_util::client::proxy::matcher::{Intercept, Matcher};
 use hyper_util::rt::TokioIo;
 use nym_io::http::tls;
 use nym_io::net;
-use rustls::ClientConfig;
 use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use tokio_tungstenite::tungstenite::handshake::client::Request;
+use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
 use tower::{Service as _, service_fn};
 use url::Url;
 
-/// The start of every HTTP client: it trusts what [`system_trust`] does, and obeys `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and
-/// `NO_PROXY`.
-pub fn http_builder() -> reqwest::ClientBuilder {
-    crate::relay::Relay::bound().prepare(crate::fronting::prepare(nym_io::http::builder()))
-}
-
-/// TLS settings that trust the system's roots, or those in `SSL_CERT_FILE`. A system without any gets the bundled ones.
-///
-/// # Errors
-/// None at present.
-pub fn system_trust() -> Result<ClientConfig, tendermint_rpc::Error> {
-    Ok(tls())
-}
+/// An open WebSocket to a server or a gateway.
+pub type WebSocket = WebSocketStream<MaybeTlsStream<net::TcpStream>>;
 
 /// A URL without the parts that can hold a password or an API key: user, path, query and fragment.
 pub fn redacted(url: &Url) -> String {
@@ -43,7 +33,10 @@ pub fn innermost(error: &dyn std::error::Error) -> String {
 }
 
 /// Refuses a malformed proxy variable that applies to `url`. HTTP clients would ignore it, and connect directly.
-pub(crate) fn check_proxy(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Result<(), String> {
+///
+/// # Errors
+/// What to write instead.
+pub fn check_proxy(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Result<(), String> {
     let read = |name: &'static str| {
         let value = variable(name).or_else(|| variable(&name.to_lowercase()));
         value.filter(|value| !value.is_empty()).map(|value| (name, value))
@@ -76,7 +69,8 @@ impl Proxy {
         Some(Self { proxy: Matcher::from_env().intercept(&destination)?, destination })
     }
 
-    pub(crate) fn for_url(url: &Url) -> Option<Self> {
+    /// The same for a URL's host.
+    pub fn for_url(url: &Url) -> Option<Self> {
         Self::for_destination(&host_and_port(url)?, matches!(url.scheme(), "https" | "wss"))
     }
 
@@ -125,8 +119,15 @@ pub(crate) fn websocket_request(url: &str) -> Result<Request, String> {
     Ok(request)
 }
 
+pub(crate) async fn websocket(url: &Url) -> Result<WebSocket, String> {
+    let stream = dial(url).await.map_err(|error| error.to_string())?;
+    let connector = Some(Connector::Rustls(Arc::new(tls())));
+    let opened = client_async_tls_with_config(websocket_request(url.as_str())?, stream, None, connector).await;
+    Ok(opened.map_err(|error| error.to_string())?.0)
+}
+
 /// A TCP connection to a URL's host, through its proxy if it has one.
-pub(crate) async fn dial(url: &Url) -> io::Result<net::TcpStream> {
+async fn dial(url: &Url) -> io::Result<net::TcpStream> {
     if crate::fronting::is_in_use(url) {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "WebSockets are not fronted"));
     }

@@ -136,7 +136,7 @@ impl Diagnosis {
 
     fn follower(&self, sources: Sources) -> Result<Follower, nym_topology::TopologyError> {
         let settings = Settings { request_timeout: self.patience, ..Settings::for_client(&sources) };
-        self.setup.relay().bind(|| Follower::new(sources, settings))
+        Follower::new(sources, settings, &self.setup.route())
     }
 }
 

@@ -8,10 +8,10 @@ use std::time::Duration;
 use clap::Args;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use nym_net::{RelayOptions, Route};
 use nym_network::{ApiUrl, NetworkChoice, NetworkError, NymNetworkDetails, ValidatorDetails};
 use nym_sdk::mixnet::{AddressBook, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient};
 use nym_topology::{Follower, HardcodedTopologyProvider, Node, Pool, Service, Settings, Sources, StakedTopology};
-use nyxd_client::{Relay, RelayOptions};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use url::Url;
@@ -151,29 +151,29 @@ impl Setup {
     }
 
     pub fn address_book(&self) -> AddressBook {
-        self.relay().bind(|| AddressBook::new(self.network.clone()))
+        AddressBook::via(self.network.clone(), &self.route())
     }
 
     /// The way of this program's own requests.
-    pub fn relay(&self) -> Relay {
-        self.relay_in(self.storage.as_ref().map(OnDiskPersistent::registrations_file))
+    pub fn route(&self) -> Route {
+        self.route_in(self.storage.as_ref().map(OnDiskPersistent::registrations_file))
     }
 
     /// The same through the entry of the client that has this file of `registrations`.
-    pub fn relay_in(&self, registrations: Option<&Path>) -> Relay {
+    pub fn route_in(&self, registrations: Option<&Path>) -> Route {
         let (folder, client) = (registrations.and_then(Path::parent).map(Path::to_owned), &self.config.client);
-        let relay = Relay::new(
+        let route = Route::for_client(
             &self.network,
             RelayOptions { folder, preferred: client.gateway.clone(), ..RelayOptions::default() },
         );
-        relay.restrict(client.force_tls, BTreeSet::new());
-        relay
+        route.restrict(client.force_tls, BTreeSet::new());
+        route
     }
 
     pub async fn topology(&self) -> Result<StakedTopology> {
         let sources = Sources::of(&self.network)?;
         let settings = Settings::for_client(&sources);
-        Ok(self.relay().bind(|| Follower::new(sources, settings))?.read_staked().await?)
+        Ok(Follower::new(sources, settings, &self.route())?.read_staked().await?)
     }
 
     /// The gateways that this client may use, with their websockets.

@@ -8,6 +8,7 @@ use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EcashDay, EpochVerificationKey,
     ImportableTicketBook, IssuedTicketBook, Stored,
 };
+use nym_net::Route;
 use nym_network::Network;
 use nym_ticketbooks::{ALL_TICKETS, Buyer, CredentialProxy, Encoded, HttpApis, Store, TicketbookError, check_tickets};
 use nyxd_client::{AccountKey, QueryClient, QuorumContracts, chain_time, machine_time};
@@ -99,20 +100,20 @@ impl Command {
         };
         let network = async || {
             let setup = Connection::default().setup(global, config.clone(), None).await?;
-            Result::<_>::Ok((setup.relay_in(Some(&paths.gateway_registrations)), Network::from(setup.network)))
+            Result::<_>::Ok((setup.route_in(Some(&paths.gateway_registrations)), Network::from(setup.network)))
         };
         let epoch = match self {
             Self::OrderTicketBook { proxy, voucher, mnemonic, .. } => {
                 warn_unless_it_pays();
-                let (relay, network) = network().await?;
+                let (route, network) = network().await?;
                 let key = AccountKey::from_mnemonic(
                     mnemonic.expose(),
                     0,
                     &network.details.chain_details.bech32_account_prefix,
                 );
                 let key = key.map_err(|error| Error::value("the mnemonic", error))?;
-                let proxy = relay.bind(|| CredentialProxy::new(&proxy, key))?;
-                let buyer = relay.bind(|| buyer(&store, &network)).ok_or(NO_QUORUM)?;
+                let proxy = CredentialProxy::via(&proxy, key, &route)?;
+                let buyer = buyer(&store, &network, &route).ok_or(NO_QUORUM)?;
                 if let Some(code) = voucher {
                     proxy.redeem_voucher(&code).await?;
                 }
@@ -121,17 +122,17 @@ impl Command {
             }
             Self::ShowTicketBooks(_) => return show(&store).await,
             Self::CheckTickets(_) => {
-                let (relay, network) = network().await?;
-                let buyer = relay.bind(|| buyer(&store, &network)).ok_or(NO_QUORUM)?;
-                let today = EcashDay::containing(relay.scope(now(&network)).await).map_err(TicketbookError::from)?;
+                let (route, network) = network().await?;
+                let buyer = buyer(&store, &network, &route).ok_or(NO_QUORUM)?;
+                let today = EcashDay::containing(now(&network, &route).await).map_err(TicketbookError::from)?;
                 let (check, text) = Box::pin(check_tickets(&buyer, today)).await?;
                 return Ok((text, json!({"skipped": check.skipped, "is_complete": check.is_complete})));
             }
             Self::ImportTicketBook { import, standalone, .. } => {
                 let data = import.encoded()?.read()?;
                 warn_unless_it_pays();
-                let (relay, network) = network().await?;
-                let today = EcashDay::containing(relay.scope(now(&network)).await).map_err(TicketbookError::from)?;
+                let (route, network) = network().await?;
+                let today = EcashDay::containing(now(&network, &route).await).map_err(TicketbookError::from)?;
                 let insert = async || {
                     if standalone {
                         store.import_ticketbook(&data, import.revision::<IssuedTicketBook>(), ALL_TICKETS, today).await
@@ -139,7 +140,7 @@ impl Command {
                         store.import_bundle(&data, import.revision::<ImportableTicketBook>(), ALL_TICKETS, today).await
                     }
                 };
-                let (mut imported, buyer) = (insert().await, relay.bind(|| buyer(&store, &network)));
+                let (mut imported, buyer) = (insert().await, buyer(&store, &network, &route));
                 if let (Err(TicketbookError::Missing { .. }), Some(buyer)) = (&imported, &buyer) {
                     buyer.fetch_public_data_for_import(&data).await?;
                     imported = insert().await;
@@ -179,15 +180,15 @@ impl Import {
 }
 
 /// `None` if the network names no quorum.
-fn buyer(store: &Store, network: &Network) -> Option<Buyer<QueryClient, HttpApis>> {
-    let chain = QueryClient::from_network(network).ok()?;
+fn buyer(store: &Store, network: &Network, route: &Route) -> Option<Buyer<QueryClient, HttpApis>> {
+    let chain = QueryClient::from_network_via(network, route).ok()?;
     let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(network, chain).ok()?;
-    Some(Buyer::new(store.clone(), ecash, dkg, HttpApis::new(SIGNER_TIMEOUT).ok()?))
+    Some(Buyer::new(store.clone(), ecash, dkg, HttpApis::new(SIGNER_TIMEOUT, route).ok()?))
 }
 
 /// Tickets are dated by the chain's clock, which on a local network may be far ahead of the machine's.
-async fn now(network: &Network) -> i64 {
-    let Ok(chain) = QueryClient::from_network(network) else { return machine_time() };
+async fn now(network: &Network, route: &Route) -> i64 {
+    let Ok(chain) = QueryClient::from_network_via(network, route) else { return machine_time() };
     tokio::time::timeout(PATIENCE, chain_time(&chain)).await.ok().and_then(Result::ok).unwrap_or_else(machine_time)
 }
 

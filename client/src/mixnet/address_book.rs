@@ -4,12 +4,12 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use nym_net::{RelayOptions, Route};
 use nym_network::NymNetworkDetails;
-use nyxd_client::Relay;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::{Recipient, resolve_recipient};
+use super::{Recipient, names};
 use crate::Result;
 
 /// How long a name may still lead to an address that its owner has replaced.
@@ -20,17 +20,21 @@ const KEPT_FOR: Duration = Duration::from_secs(10 * 60);
 #[derive(Debug)]
 pub struct AddressBook {
     network: NymNetworkDetails,
-    relay: Relay,
+    route: Route,
     names: Mutex<HashMap<String, (Recipient, Instant)>>,
 }
-
-// The relay's socket hook would take this away from a released type. A panic leaves at worst a name that is not remembered.
-impl std::panic::UnwindSafe for AddressBook {}
 
 impl AddressBook {
     /// For the names of this network.
     pub fn new(network: NymNetworkDetails) -> Self {
-        Self { relay: Relay::bound_or_new(&network), network, names: Mutex::default() }
+        let route = Route::for_client(&network, RelayOptions::default());
+        Self::via(network, &route)
+    }
+
+    /// The same on the route of a program's other requests.
+    #[doc(hidden)]
+    pub fn via(network: NymNetworkDetails, route: &Route) -> Self {
+        Self { network, route: route.clone(), names: Mutex::default() }
     }
 
     /// The address that a text is or names.
@@ -42,7 +46,7 @@ impl AddressBook {
             if let Some(address) = address_or_name.parse().ok().or_else(|| self.remembered(address_or_name)) {
                 return Ok(address);
             }
-            let address = self.relay.scope(resolve_recipient(address_or_name, &self.network)).await?;
+            let address = names::resolve(address_or_name, &self.network, &self.route).await?;
             self.names.lock().insert(address_or_name.to_owned(), (address, Instant::now()));
             Ok(address)
         })

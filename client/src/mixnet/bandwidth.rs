@@ -190,7 +190,7 @@ mod tests {
         let keys = ClientKeys::generate_new(&mut OsRng).identity_keypair();
         let gateway = Gateway { identity: *keys.public_key(), addresses: Vec::new(), tls: None };
         let account = Account::new(keys, gateway, None, Access::default());
-        Arc::new(Wallet::new(purse, &account, nym_network::NymNetworkDetails::new("test")))
+        Arc::new(Wallet::new(purse, &account, nym_network::NymNetworkDetails::new("test"), &nym_net::Route::direct()))
     }
 
     fn sent(remaining_bandwidth: i64) -> GatewayMessage {

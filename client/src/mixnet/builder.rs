@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_credential_storage::{Purse, ReadyStorage};
+use nym_net::Route;
 use nym_network_defaults::NymNetworkDetails;
-use nyxd_client::Relay;
 use parking_lot::Mutex;
 
 use super::directory::Provider;
@@ -44,7 +44,7 @@ pub(super) struct Settings {
     pub(super) pays: bool,
     pub(super) goes_direct: bool,
     /// That of a program which has chosen the gateway itself.
-    pub(super) relay: Option<Relay>,
+    pub(super) route: Option<Route>,
     tickets: Option<Purse>,
     pub(super) socks5: Option<super::Socks5>,
     pub(super) is_optimistic: bool,
@@ -174,6 +174,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     }
 
     /// Nodes of the program's choice, the gateway among them. No network has to be named then, unless tickets are bought.
+    /// No gateway relays the provider's own requests.
     #[must_use]
     pub fn custom_topology_provider(mut self, provider: Box<dyn TopologyProvider + Send + Sync>) -> Self {
         self.settings.provider = Some(Provider::Asked(Arc::new(provider.into())));
@@ -227,11 +228,11 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self.enable_credentials_mode()
     }
 
-    /// The client's requests take this relay instead of one of its own. For this project's programs alone.
+    /// The client's requests take this route instead of one of its own. For this project's programs alone.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_shared_relay(mut self, relay: Relay) -> Self {
-        self.settings.relay = Some(relay);
+    pub fn with_route(mut self, route: Route) -> Self {
+        self.settings.route = Some(route);
         self
     }
 

@@ -46,7 +46,7 @@ pub struct MixnetClient {
     pub(super) has_listener: bool,
     pub(super) listings: Arc<Listings>,
     pub(super) nym_apis: Vec<url::Url>,
-    pub(super) relay: nyxd_client::Relay,
+    pub(super) route: nym_net::Route,
     /// What was last shown of them.
     pub(super) shown: Box<RwLock<NymRouteProvider>>,
     pub(super) connection: Arc<Mutex<GatewayConnection>>,

@@ -12,9 +12,9 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use nym_credential_storage::Purse;
 use nym_ecash::SecretKeyUser;
+use nym_net::Route;
 use nym_network::{Network, NetworkError, NymNetworkDetails};
 use nym_topology::EntryGateway;
-use nyxd_client::Relay;
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
 use tokio::sync::OnceCell;
@@ -24,7 +24,7 @@ use zeroize::Zeroizing;
 
 use super::bandwidth::top_up;
 use super::builder::Settings;
-use super::directory::{Directory, Listing, Listings};
+use super::directory::{Directory, Listing, Listings, Provider};
 use super::driver::Driver;
 use super::engine::Engine;
 use super::gateway::{Access, Account, Connection};
@@ -57,7 +57,7 @@ pub(super) struct Plan {
     gateway: Option<NodeIdentity>,
     store: Arc<dyn Store>,
     access: Access,
-    relay: Relay,
+    route: Route,
     purse: Purse,
     stakes: Arc<StakeReports>,
     /// A store that keeps nothing would give others each time.
@@ -162,7 +162,7 @@ impl Plan {
         };
         let network = if settings.goes_direct { network.with_gateways(&[]) } else { network };
         Ok(Self {
-            relay: relay::of(&settings, &network, store.topology_file())?,
+            route: relay::of(&settings, &network, store.topology_file())?,
             stakes: Arc::new(StakeReports::new(settings.requires_floors)),
             settings,
             network,
@@ -182,7 +182,7 @@ impl Plan {
             }
             let seed = Zeroizing::new(self.keys().await?.identity_keypair().private_key().to_bytes());
             let user = SecretKeyUser::from_seed(&seed[..]);
-            Acquirer::new(self.network.clone(), &mnemonic, user, ticket_type, self.purse.clone(), self.relay.clone())
+            Acquirer::new(self.network.clone(), &mnemonic, user, ticket_type, self.purse.clone(), self.route.clone())
                 .await
         })
     }
@@ -234,11 +234,11 @@ impl Plan {
         }
         let (listing, mut account, mut connection) = self.find_gateway(&mut directory, listing).await?;
         let gateway = account.gateway.identity;
-        self.relay.set_entry(&relay::addresses(&account.gateway, &self.access));
+        self.route.set_entry(&relay::addresses(&account.gateway, &self.access));
         directory.set_gateway(account.gateway.http(&self.access));
         // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
-        let wallet = || Arc::new(Wallet::new(self.purse.clone(), &account, self.network.clone()));
-        let wallet = self.settings.pays.then(|| self.relay.bind(wallet));
+        let wallet = || Arc::new(Wallet::new(self.purse.clone(), &account, self.network.clone(), &self.route));
+        let wallet = self.settings.pays.then(wallet);
         if let Some(wallet) = &wallet {
             let mut paid = top_up(&account, connection, Some(wallet), true).await;
             // A gateway closes the connection after an error, and also when it is silent.
@@ -259,17 +259,22 @@ impl Plan {
         let (settings, agent) =
             (self.settings.config.topology, self.settings.user_agent.as_ref().map(ToString::to_string));
         if let Some(provider) = self.settings.provider.clone() {
+            if matches!(provider, Provider::Asked(_)) && self.route.is_relayed() {
+                tracing::warn!(
+                    "no gateway relays a topology provider's requests: a server that it asks sees this machine's IP address"
+                );
+            }
             return Ok(Directory::of_program(provider, settings));
         }
         let file = self.store.topology_file();
-        let mut directory = self.relay.bind(|| Directory::new(&self.network, settings, file.clone(), agent))?;
+        let mut directory = Directory::new(&self.network, settings, file.clone(), agent, &self.route)?;
         if self.settings.transceiver.is_none() {
             let own = if file.is_some() { self.gateway.or(self.store.registrations().await?.active) } else { None };
             let own = own.and_then(|own| directory.stored_gateway(own));
-            own.iter().for_each(|own| self.relay.set_entry(&relay::addresses(own, &self.access)));
+            own.iter().for_each(|own| self.route.set_entry(&relay::addresses(own, &self.access)));
             directory.set_gateway(match own {
                 Some(own) => own.http(&self.access),
-                None if self.access.on_socket.is_none() => EntryGateway::of_relay(&self.relay),
+                None if self.access.on_socket.is_none() => EntryGateway::of_relay(&self.route),
                 None => None,
             });
         }
@@ -415,7 +420,7 @@ impl Plan {
             has_listener: false,
             listings,
             nym_apis: sources.map(|sources| sources.nym_apis).unwrap_or_default(),
-            relay: self.relay.clone(),
+            route: self.route.clone(),
             shown: Box::default(),
             connection,
             ended,

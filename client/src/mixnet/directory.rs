@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_client_core::gateways::GatewayListeners;
+use nym_net::Route;
 use nym_network::NymNetworkDetails;
 use nym_topology::{
     Confirmation, EntryGateway, ExitPorts, Follower, HopKind, NymTopology, Pool, RoutingNode, Service, Settings,
@@ -90,13 +91,14 @@ impl Directory {
         settings: config::Topology,
         file: Option<PathBuf>,
         user_agent: Option<String>,
+        route: &Route,
     ) -> Result<Self> {
         let sources = Sources::of(network)?;
         let refresh = settings.topology_refresh_rate.max(SHORTEST_LOOK);
         let request_timeout = settings.topology_resolution_timeout;
         let settings_of_follower =
             Settings { look: refresh, refresh, request_timeout, file, user_agent, ..Settings::for_client(&sources) };
-        let follower = Follower::new(sources, settings_of_follower)?.with_stakes();
+        let follower = Follower::new(sources, settings_of_follower, route)?.with_stakes();
         Ok(Self { source: Source::Network(Box::new(follower)), settings })
     }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures::future::{BoxFuture, FutureExt};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{DescribedNode, NodeRole};
+use nym_net::Route;
 use nym_node_requests::Exits;
 use nym_topology::{ExitPorts, HopKind, Node, Pool};
 use url::Url;
@@ -47,7 +48,7 @@ impl MixnetClient {
 impl ExitDirectory {
     pub(super) async fn of(client: &MixnetClient) -> Self {
         let is_needed = client.network_nodes().is_some_and(|network| network.nodes.iter().any(is_unsigned_exit));
-        let hearsay = if is_needed { client.relay.scope(hearsay(&client.nym_apis)).await } else { HashMap::new() };
+        let hearsay = if is_needed { hearsay(&client.nym_apis, &client.route).await } else { HashMap::new() };
         let minimum_performance = client.config.topology.minimum_gateway_performance;
         Self { listings: client.listings.clone(), hearsay, minimum_performance }
     }
@@ -93,7 +94,7 @@ fn is_unsigned_exit(Node { exits, role, supported_roles, .. }: &Node) -> bool {
     exits.is_empty() && (*role == NodeRole::ExitGateway || supported_roles.exit_nr || supported_roles.exit_ipr)
 }
 
-async fn hearsay(nym_apis: &[Url]) -> HashMap<[u8; 32], Exits> {
+async fn hearsay(nym_apis: &[Url], route: &Route) -> HashMap<[u8; 32], Exits> {
     let exits = |DescribedNode { description: said, .. }| {
         let exits = Exits {
             network_requester: said.network_requester.map(|exit| exit.address),
@@ -103,7 +104,7 @@ async fn hearsay(nym_apis: &[Url]) -> HashMap<[u8; 32], Exits> {
         (said.host_information.keys.ed25519, exits)
     };
     for url in nym_apis {
-        match async { NymApiClient::new(url.clone())?.described_nodes().await }.await {
+        match async { NymApiClient::new(url.clone(), route)?.described_nodes().await }.await {
             Ok(nodes) => return nodes.into_iter().map(exits).collect(),
             Err(error) => tracing::warn!(%error, "cannot fetch the list of exits from a nym-api"),
         }

@@ -263,7 +263,7 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
         .max_message_size(Some(LONGEST_MESSAGE))
         .max_frame_size(Some(LONGEST_MESSAGE));
     let opening = async {
-        let stream = match nyxd_client::Proxy::for_destination(&address, access.force_tls) {
+        let stream = match nym_net::Proxy::for_destination(&address, access.force_tls) {
             Some(proxy) => proxy.tunnel(access.dial(&proxy.address()).await?.into_system()?).await?.into(),
             None => access.dial(&address).await?,
         };

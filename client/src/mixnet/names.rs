@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use nym_net::{RelayOptions, Route};
 use nym_network::NymNetworkDetails;
-use nyxd_client::Relay;
 use nyxd_client::leases::names::types::outline;
 
 use super::Recipient;
@@ -19,6 +19,10 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// # Errors
 /// [`crate::ClientCoreError::UnknownRecipient`].
 pub async fn resolve_recipient(address_or_name: &str, network: &NymNetworkDetails) -> Result<Recipient> {
+    resolve(address_or_name, network, &Route::for_client(network, RelayOptions::default())).await
+}
+
+pub(super) async fn resolve(address_or_name: &str, network: &NymNetworkDetails, route: &Route) -> Result<Recipient> {
     let unknown =
         |reason: String| Error::from(ClientCoreError::UnknownRecipient { text: address_or_name.to_owned(), reason });
     let read = |address: &str| address.parse::<Recipient>().map_err(|error| unknown(error.to_string()));
@@ -27,7 +31,7 @@ pub async fn resolve_recipient(address_or_name: &str, network: &NymNetworkDetail
     }
     outline(address_or_name)
         .map_err(|error| unknown(format!("expected IDENTITY.ENCRYPTION@GATEWAY or a name: {error}")))?;
-    match Relay::bound_or_new(network).scope(nym_topology::address_of(address_or_name, network, PATIENCE)).await {
+    match nym_topology::address_of(address_or_name, network, PATIENCE, route).await {
         Ok(Some(address)) => read(&address),
         Ok(None) => Err(unknown("nobody has registered this name, or it has expired".to_owned())),
         Err(error) => Err(unknown(format!("names cannot be looked up: {error}"))),

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures::{SinkExt, StreamExt};
 use nym_credential_storage::{Purse, ReadyStorage};
+use nym_net::Route;
 use nym_network::NymNetworkDetails;
 use nym_packets::{
     ForwardForm, ForwardRequest, FragmentId, Fragments, Hop, KeyRotation, Message, OutgoingPacket, PacketSize,
@@ -104,7 +105,9 @@ impl Probe {
         let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
         let access = Access { read_buffer: Some(READ_BUFFER), ..Access::new(PATIENCE) };
         let account = Account::new(identity, gateway, None, access);
-        let wallet = tickets.map(|Tickets(store, network)| Arc::new(Wallet::new(store, &account, network).for_probe()));
+        let wallet = tickets.map(|Tickets(store, network)| {
+            Arc::new(Wallet::new(store, &account, network, &Route::direct()).for_probe())
+        });
         Self { account, format, wallet, payments: Allowance::default() }
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::NodeRole;
+use nym_net::Route;
 use nym_topology::provider_trait::async_trait;
 use nym_topology::{
     Follower, NymTopology, ReportedStakes, Settings, Sources, StakedTopology, TopologyError, TopologyProvider,
@@ -14,6 +15,7 @@ use super::topology::percent;
 use crate::config;
 
 /// The nodes as nym-apis list them. **Nothing is verified**, whereas a client without a provider asks the chain.
+/// Its requests go direct, so the nym-apis see this machine's IP address.
 #[derive(Debug)]
 pub struct NymApiTopologyProvider {
     config: NymApiTopologyProviderConfig,
@@ -51,8 +53,10 @@ impl NymApiTopologyProvider {
     async fn read(&mut self) -> Result<NymTopology, TopologyError> {
         let (sources, config) = (Sources { nym_apis: self.nym_apis.clone(), chain: None }, self.config);
         let settings = Settings::for_client(&sources);
-        let mut network = Arc::unwrap_or_clone(Follower::new(sources, settings)?.read().await?);
-        let apis: Vec<NymApiClient> = self.nym_apis.iter().cloned().map(NymApiClient::new).collect::<Result<_, _>>()?;
+        let route = Route::direct();
+        let mut network = Arc::unwrap_or_clone(Follower::new(sources, settings, &route)?.read().await?);
+        let apis: Vec<NymApiClient> =
+            self.nym_apis.iter().map(|url| NymApiClient::new(url.clone(), &route)).collect::<Result<_, _>>()?;
         self.stakes.refresh(&apis, network.status.epoch).await;
         network.nodes.retain(|node| match node.role {
             NodeRole::Mixnode { .. } => node.performance >= percent(config.min_mixnode_performance),

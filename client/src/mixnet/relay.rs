@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use nym_net::{RelayOptions, Route, SocketHook};
 use nym_network::{ListedGateway, NymNetworkDetails};
-use nyxd_client::{Relay, RelayOptions, SocketHook};
 
 use super::builder::Settings;
 use super::directory::Gateway;
@@ -13,8 +13,8 @@ use super::gateway::{Access, SocketCallback};
 use crate::{Error, Result};
 
 /// The entry is remembered beside the `topology_file`.
-pub(super) fn of(settings: &Settings, network: &NymNetworkDetails, topology_file: Option<PathBuf>) -> Result<Relay> {
-    if let Some(shared) = &settings.relay {
+pub(super) fn of(settings: &Settings, network: &NymNetworkDetails, topology_file: Option<PathBuf>) -> Result<Route> {
+    if let Some(shared) = &settings.route {
         return Ok(shared.clone());
     }
     let tls = super::tls::client_config().map_err(|error| Error::new_unsupported(error.to_string()))?;
@@ -24,9 +24,9 @@ pub(super) fn of(settings: &Settings, network: &NymNetworkDetails, topology_file
         on_socket: settings.on_socket.clone().map(hook),
         tls: Some(Arc::new(tls)),
     };
-    let relay = Relay::new(network, options);
-    relay.restrict(settings.choice.force_tls, BTreeSet::new());
-    Ok(relay)
+    let route = Route::for_client(network, options);
+    route.restrict(settings.choice.force_tls, BTreeSet::new());
+    Ok(route)
 }
 
 /// Where the client's WebSocket goes.

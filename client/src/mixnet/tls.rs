@@ -21,7 +21,7 @@ pub fn use_bundled_tls_roots() {
 pub(super) fn client_config() -> GatewayResult<ClientConfig> {
     let failed = |reason: String| GatewayClientError::Connection { stage: "setting up TLS", reason };
     if !USES_BUNDLED.load(Ordering::Relaxed) {
-        return nyxd_client::system_trust().map_err(|error| failed(error.to_string()));
+        return Ok(nym_io::http::tls());
     }
     let versions =
         ClientConfig::builder_with_provider(Arc::new(ring::default_provider())).with_safe_default_protocol_versions();

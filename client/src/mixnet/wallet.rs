@@ -7,6 +7,7 @@ use std::time::Duration;
 use nym_credential_storage::Purse;
 use nym_credential_storage::error::StorageError;
 use nym_ecash::EcashDay;
+use nym_net::Route;
 use nym_network::{Network, NymNetworkDetails};
 use nym_node_requests::GatewayMessage;
 use nym_ticketbooks::{Answer, Buyer, Fate, HttpApis, Payer, PaymentError, Stop, barred_gateways, ticket_limit};
@@ -41,16 +42,15 @@ pub(super) struct Wallet {
 }
 
 impl Wallet {
-    /// Its requests take the relay that is bound.
-    pub(super) fn new(purse: Purse, account: &Account, network: NymNetworkDetails) -> Self {
+    pub(super) fn new(purse: Purse, account: &Account, network: NymNetworkDetails, route: &Route) -> Self {
         let network = Network::from(network);
-        let chain = QueryClient::from_network(&network).ok();
+        let chain = QueryClient::from_network_via(&network, route).ok();
         let quorum = chain.clone().and_then(|chain| QuorumContracts::of(&network, chain).ok());
         Self {
             purse,
             payer: Mutex::new(Payer::new(TYPE, account.gateway.identity.to_bytes(), account.client_key())),
             chain: chain.filter(|_| is_development(&network.details)),
-            quorum: quorum.zip(HttpApis::new(PATIENCE).ok()),
+            quorum: quorum.zip(HttpApis::new(PATIENCE, route).ok()),
             may_retry: AtomicBool::new(false),
             sent: AtomicU64::new(0),
             began: machine_time(),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use futures::StreamExt;
 use mixnet_rig::{TestMixnet, quiet};
+use nym_net::Route;
 use nym_sdk::mixnet::MixnetMessageSender;
 use nym_sdk::{ClientCoreError, Error};
 use tokio::net::{TcpListener, TcpStream};
@@ -53,7 +54,7 @@ async fn with_certificate(folder: &Path) {
     assert_eq!(client.next().await.unwrap().message, b"inside");
 
     // The gateway's HTTP routes are behind the same proxy, which drops a connection that resumes a session.
-    let http = nyxd_client::http_builder().no_proxy().pool_max_idle_per_host(0).build().unwrap();
+    let http = Route::direct().http().no_proxy().pool_max_idle_per_host(0).build().unwrap();
     for _ in 0..2 {
         let response = http.get(format!("https://localhost:{port}/api/v1/topology/proof")).send().await.unwrap();
         assert_eq!(response.status(), 404, "this network has no chain");

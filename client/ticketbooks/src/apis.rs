@@ -9,6 +9,7 @@ use nym_api_requests::filter::{ShardKind, SpentTicketsStatus};
 use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::{ErrorCode, NymApiClient};
 use nym_ecash::{BlindedSignature, CoinIndexSignature, EcashDay, ExpirationDateSignature};
+use nym_net::Route;
 use url::Url;
 
 /// A signer's chain node may be a block or two behind the buyer's, and not know the deposit yet.
@@ -72,8 +73,8 @@ impl HttpApis {
     ///
     /// # Errors
     /// When no HTTP client can be made on this machine.
-    pub fn new(timeout: Duration) -> Result<Self, ClientError> {
-        Ok(Self { http: http_client(timeout)? })
+    pub fn new(timeout: Duration, route: &Route) -> Result<Self, ClientError> {
+        Ok(Self { http: http_client(timeout, route)? })
     }
 
     fn api(&self, address: &Url) -> NymApiClient {

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD as BASE64, Engine};
 use nym_api_requests::client::http_client;
-use nyxd_client::{AccountKey, fronting, innermost, machine_time};
+use nym_net::{Route, fronting};
+use nyxd_client::{AccountKey, innermost, machine_time};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -23,6 +24,7 @@ const LONGEST_MESSAGE: usize = 300;
 /// An account at a credential proxy, which pays the deposits. The wallet only signs requests, and needs no tokens.
 #[derive(Clone, Debug)]
 pub struct CredentialProxy {
+    url: Url,
     /// The account's URL.
     pub(crate) account: String,
     key: Arc<AccountKey>,
@@ -69,15 +71,34 @@ struct Balance {
 }
 
 impl CredentialProxy {
-    /// Asks nobody yet.
+    /// Asks nobody yet. Its own requests go direct, so the proxy sees this machine's IP address. A client's `proxy` returns one on
+    /// the client's route.
     ///
     /// # Errors
     /// The URL is none, or would send vouchers over a network without TLS.
     pub fn new(url: &str, key: impl Into<Arc<AccountKey>>) -> Result<Self, ProxyError> {
-        let (url, key) = (Self::check_url(url)?, key.into());
-        nyxd_client::Relay::bound().add_own_server(&url);
+        Self::via(url, key, &Route::direct())
+    }
+
+    /// As [`Self::new`], on this route.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn via(url: &str, key: impl Into<Arc<AccountKey>>, route: &Route) -> Result<Self, ProxyError> {
+        let url = Self::check_url(url)?;
+        let key = key.into();
+        route.add_own_server(&url);
         let account = format!("{}/api/public/v1/account/{}", url.as_str().trim_end_matches('/'), key.address());
-        Ok(Self { account, key, http: http_client(PATIENCE).map_err(|error| ProxyError::Unusable(error.to_string()))? })
+        let http = http_client(PATIENCE, route).map_err(|error| ProxyError::Unusable(error.to_string()))?;
+        Ok(Self { url, account, key, http })
+    }
+
+    /// The same account on another route.
+    ///
+    /// # Errors
+    /// No HTTP client can be made on this machine.
+    pub fn with_route(&self, route: &Route) -> Result<Self, ProxyError> {
+        Self::via(self.url.as_str(), self.key.clone(), route)
     }
 
     /// Parses a proxy's URL.

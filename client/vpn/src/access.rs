@@ -12,10 +12,10 @@ use std::time::Duration;
 use futures::future::select_ok;
 use nym_api_requests::client::http_client;
 use nym_files::{read, write_private};
+use nym_net::fronting::{self, Policy};
+use nym_net::{RelayOptions, Route};
 use nym_netstack::dns::{Family, Question};
 use nym_network::{Network, NymNetworkDetails};
-use nyxd_client::fronting::{self, Policy};
-use nyxd_client::{Relay, RelayOptions};
 use rand::seq::IteratorRandom;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use tokio::time::timeout;
@@ -72,28 +72,28 @@ pub(crate) fn has_route(address: IpAddr) -> bool {
 pub(crate) fn configure(home: &Home, network: &Network, options: &Options) -> Result<()> {
     let resolver = Resolver { encrypted: encrypted_dns(network, options)?, file: home.path(ADDRESSES) };
     // Gateways relay to the network's servers only, and not to their fronts.
-    let is_relayed = relay(home, &network.details)?.is_active();
+    let is_relayed = route(home, &network.details)?.is_relayed();
     fronting::configure(if is_relayed { Policy::Off } else { options.fronting }, fronts(network)?, Arc::new(resolver));
     Ok(())
 }
 
 /// The way of this folder's requests to the chain, the nym-apis and credential proxies. It never takes an exit.
-pub(crate) fn relay(home: &Home, network: &NymNetworkDetails) -> Result<Relay> {
-    relay_for(home.settings()?.gateways, home, network)
+pub(crate) fn route(home: &Home, network: &NymNetworkDetails) -> Result<Route> {
+    route_for(home.settings()?.gateways, home, network)
 }
 
 /// The same with a choice of gateways that is not stored yet.
-pub(crate) fn relay_for(choice: Choice, home: &Home, network: &NymNetworkDetails) -> Result<Relay> {
+pub(crate) fn route_for(choice: Choice, home: &Home, network: &NymNetworkDetails) -> Result<Route> {
     let options = home.options()?;
     let named = |wish: Wish| if let Wish::Id(identity) = wish { Some(identity) } else { None };
     let network = if options.goes_direct() { network.clone().with_gateways(&[]) } else { network.clone() };
     let (preferred, mut exits) = (named(choice.entry), Sessions::load(home).unwrap_or_default().exits());
     exits.retain(|exit| Some(exit) != preferred.as_ref());
     exits.extend(named(choice.exit));
-    let relay =
-        Relay::new(&network, RelayOptions { folder: Some(home.path("")), preferred, ..RelayOptions::default() });
-    relay.restrict(options.route().uses_bridge, exits);
-    Ok(relay)
+    let route =
+        Route::for_client(&network, RelayOptions { folder: Some(home.path("")), preferred, ..RelayOptions::default() });
+    route.restrict(options.route().uses_bridge, exits);
+    Ok(route)
 }
 
 /// The servers that are asked when the system's resolver fails. Unless blocking is expected, no third party has to learn of that.
@@ -123,9 +123,10 @@ pub(crate) fn fronts(network: &Network) -> Result<BTreeMap<String, Vec<String>>>
 }
 
 /// The status with which a nym-api says that it runs.
-pub(crate) async fn health(api: &Url) -> Result<u16, String> {
+pub(crate) async fn health(api: &Url, route: &Route) -> Result<u16, String> {
     let url = format!("{}/v1/api-status/health", api.as_str().trim_end_matches('/'));
-    let response = fronting::send(http_client(HEALTH_PATIENCE).map_err(|error| error.to_string())?.get(url)).await;
+    let response =
+        fronting::send(http_client(HEALTH_PATIENCE, route).map_err(|error| error.to_string())?.get(url)).await;
     let response = response.and_then(reqwest::Response::error_for_status);
     response.map(|response| response.status().as_u16()).map_err(|error| nyxd_client::innermost(&error.without_url()))
 }
@@ -146,7 +147,7 @@ fn in_hosts(hosts: &str, name: &str) -> io::Result<Vec<IpAddr>> {
 
 /// DNS over HTTPS (RFC 8484). The server's URL has an address, so that it needs no resolver itself.
 pub(crate) async fn by_https(server: &Url, name: &str) -> io::Result<Vec<IpAddr>> {
-    let http = Relay::default().bind(nyxd_client::http_builder).timeout(PATIENCE).build().map_err(io::Error::other)?;
+    let http = Route::direct().http().timeout(PATIENCE).build().map_err(io::Error::other)?;
     let ask = async |family| {
         let question = Question::new(0, name, family)?;
         let request = http.post(server.clone()).header("content-type", "application/dns-message");

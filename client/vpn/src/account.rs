@@ -8,6 +8,7 @@ use futures::future::{FutureExt, LocalBoxFuture, join_all};
 use nym_api_requests::KeyGeneration;
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_files::{ED25519, read_text, wipe, write_private};
+use nym_net::Route;
 use nym_network::Network;
 use nym_program::Exit;
 use nym_ticketbooks::store::HeldTicketbook;
@@ -17,7 +18,7 @@ use nym_ticketbooks::{
 };
 use nym_topology::is_development;
 use nyxd_client::{
-    AccountId, AccountKey, QueryClient, QuorumContracts, Relay, SigningClient, chain_time, machine_time, redacted,
+    AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time, redacted,
 };
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
@@ -41,7 +42,7 @@ pub struct Account {
     pub(crate) home: Home,
     pub(crate) network: Network,
     pub(crate) store: Store,
-    pub(crate) relay: Relay,
+    pub(crate) route: Route,
     /// Tells the date of a local network, which may have moved it. Another chain is not asked: it would learn who is about to
     /// show a ticket.
     calendar: Option<QueryClient>,
@@ -60,14 +61,14 @@ impl Account {
         // Boxed: so it is compiled here, and not once more in every program.
         async move {
             let store = Store::open(&home.path(TICKETS)).await?;
-            let relay = access::relay(&home, &network.details)?;
-            let chain = || relay.bind(|| QueryClient::from_network(&network)).ok();
+            let route = access::route(&home, &network.details)?;
+            let chain = || QueryClient::from_network_via(&network, &route).ok();
             let calendar = is_development(&network.details).then(chain).flatten();
             Ok(Self {
                 home,
                 network,
                 store,
-                relay,
+                route,
                 calendar,
                 checker: OnceLock::new(),
                 paying: Arc::default(),
@@ -155,7 +156,7 @@ impl Account {
 
     fn proxy_at(&self, url: &str, words: &str) -> Result<CredentialProxy> {
         let key = self.signer(words)?;
-        Ok(self.relay.bind(|| CredentialProxy::new(url, key))?)
+        Ok(CredentialProxy::via(url, key, &self.route)?)
     }
 
     /// Buys a ticketbook, or finishes a purchase of this type that was interrupted.
@@ -181,11 +182,11 @@ impl Account {
                 return Ok(());
             }
             // Behind a censor, signers without a front would stay out of reach until the deposit has lapsed.
-            if !self.relay.is_active()
+            if !self.route.is_relayed()
                 && !access::fronts(&self.network)?.is_empty()
                 && !self.unfinished().await?.contains(&kind)
             {
-                check_signers(&buyer.generation().await?).await?;
+                check_signers(&buyer.generation().await?, &self.route).await?;
             }
             buyer.issue_with_new_key(&self.user()?, kind, progress).await?;
             Ok(())
@@ -323,11 +324,11 @@ impl Account {
     }
 
     fn queries(&self) -> Result<QueryClient> {
-        Ok(self.relay.bind(|| QueryClient::from_network(&self.network))?)
+        Ok(QueryClient::from_network_via(&self.network, &self.route)?)
     }
 
     fn apis(&self) -> Result<HttpApis> {
-        Ok(self.relay.bind(|| HttpApis::new(PATIENCE)).map_err(std::io::Error::other)?)
+        Ok(HttpApis::new(PATIENCE, &self.route).map_err(std::io::Error::other)?)
     }
 
     /// The folder's key, by which it recognises its purchases.
@@ -353,8 +354,8 @@ pub fn ticket_type(kind: Kind) -> TicketType {
     }
 }
 
-async fn check_signers(generation: &KeyGeneration) -> Result<()> {
-    let answers = join_all(generation.signers.iter().map(|signer| access::health(&signer.api))).await;
+async fn check_signers(generation: &KeyGeneration, route: &Route) -> Result<()> {
+    let answers = join_all(generation.signers.iter().map(|signer| access::health(&signer.api, route))).await;
     let silent = generation.signers.iter().zip(answers).filter(|(_, answer)| answer.is_err());
     let silent: Vec<_> = silent.map(|(signer, _)| redacted(&signer.api)).collect();
     if generation.signers.len() - silent.len() >= generation.threshold {

@@ -9,9 +9,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub(crate) use listing::Listed;
+use nym_net::Route;
 use nym_network::NymNetworkDetails;
 use nym_topology::{Follower, HopKind, Node, Pool, Sources, StakedTopology, Stakes};
-use nyxd_client::Relay;
 use rand::Rng;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -87,7 +87,7 @@ impl Standing {
 pub struct Directory {
     follower: Follower,
     apis: Vec<Url>,
-    relay: Relay,
+    route: Route,
     /// Keeps the last list of features.
     features: PathBuf,
     /// As last read. A way into the mixnet takes it, instead of asking nodes for one of its own.
@@ -100,15 +100,15 @@ impl Directory {
     /// # Errors
     /// The network names nobody to ask.
     pub fn new(home: &Home, network: &NymNetworkDetails) -> Result<Self> {
-        Self::through(access::relay(home, network)?, home, network)
+        Self::through(access::route(home, network)?, home, network)
     }
 
-    pub(crate) fn through(relay: Relay, home: &Home, network: &NymNetworkDetails) -> Result<Self> {
+    pub(crate) fn through(route: Route, home: &Home, network: &NymNetworkDetails) -> Result<Self> {
         let (sources, file) = (Sources::of(network)?, Some(home.path("nodes.json")));
         let settings = nym_topology::Settings { with_vpn: true, file, ..nym_topology::Settings::for_client(&sources) };
         let (apis, features) = (sources.nym_apis.clone(), home.path("features.json"));
-        let follower = relay.bind(|| Follower::new(sources, settings))?.with_stakes();
-        Ok(Self { follower, relay, apis, features, topology: watch::Sender::default() })
+        let follower = Follower::new(sources, settings, &route)?.with_stakes();
+        Ok(Self { follower, route, apis, features, topology: watch::Sender::default() })
     }
 
     /// Those that there are now, or that were last verified.

@@ -120,7 +120,7 @@ pub(crate) async fn enter(
         // A hostname would be resolved through the tunnel.
         let builder = builder.no_hostname(true).debug_config(config).follow_staked_topology(client.topology.clone());
         let builder = if pays { builder.with_shared_ticket_store(account.store.clone()) } else { builder };
-        let builder = builder.with_shared_relay(account.relay.clone()).require_stake_floors(requires_floors);
+        let builder = builder.with_route(account.route.clone()).require_stake_floors(requires_floors);
         builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
     };
     let late = ClientCoreError::Deadline { stage: "connecting to the gateway", limit: PATIENCE };

@@ -4,8 +4,8 @@ use std::net::IpAddr;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use nym_net::fronting::Policy;
 use nym_sdk::DebugConfig;
-use nyxd_client::fronting::Policy;
 use serde::{Deserialize, Serialize};
 use url::Url;
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use nym_ecash::{BlindedSignature, EcashDay, VerificationKeyAuth};
 use nym_io::http::{BodyError, read_body};
+use nym_net::Route;
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -113,16 +114,16 @@ impl NymApiClient {
     ///
     /// # Errors
     /// [`ClientError::Build`].
-    pub fn new(base: Url) -> Result<Self> {
-        Self::with_timeout(base, Duration::from_secs(10))
+    pub fn new(base: Url, route: &Route) -> Result<Self> {
+        Self::with_timeout(base, Duration::from_secs(10), route)
     }
 
     /// With a deadline of one's own.
     ///
     /// # Errors
     /// [`ClientError::Build`].
-    pub fn with_timeout(base: Url, timeout: Duration) -> Result<Self> {
-        let http = http_client(timeout)?;
+    pub fn with_timeout(base: Url, timeout: Duration, route: &Route) -> Result<Self> {
+        let http = http_client(timeout, route)?;
         Ok(Self::over(http, base))
     }
 
@@ -424,7 +425,7 @@ impl NymApiClient {
     }
 
     async fn transmit(&self, request: RequestBuilder) -> Result<Response> {
-        nyxd_client::fronting::send(request).await.map_err(|error| {
+        nym_net::fronting::send(request).await.map_err(|error| {
             let url = shown(&self.base, error.url().unwrap_or(&self.base));
             transport(url, error)
         })
@@ -463,22 +464,22 @@ pub(crate) fn decode<T: DeserializeOwned>(url: String, bytes: &[u8]) -> Result<T
 ///
 /// # Errors
 /// [`ClientError::Build`].
-pub fn http_client(timeout: Duration) -> Result<reqwest::Client> {
-    http_client_as(timeout, USER_AGENT)
+pub fn http_client(timeout: Duration, route: &Route) -> Result<reqwest::Client> {
+    http_client_as(timeout, USER_AGENT, route)
 }
 
 /// The same for a program that tells APIs who it is.
 ///
 /// # Errors
 /// [`ClientError::Build`].
-pub fn http_client_as(timeout: Duration, user_agent: &str) -> Result<reqwest::Client> {
-    let (mut builder, relay) = (nyxd_client::http_builder(), nyxd_client::Relay::bound());
+pub fn http_client_as(timeout: Duration, user_agent: &str, route: &Route) -> Result<reqwest::Client> {
+    let mut builder = route.http();
     // A relay has its own timeouts for a connection, and tries another gateway after them.
-    if !relay.is_active() {
+    if !route.is_relayed() {
         builder = builder.connect_timeout(timeout.min(Duration::from_secs(5)));
     }
     builder
-        .timeout(relay.timeout(timeout))
+        .timeout(route.timeout(timeout))
         .redirect(reqwest::redirect::Policy::none())
         .user_agent(user_agent)
         .build()

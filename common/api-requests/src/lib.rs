@@ -9,7 +9,7 @@
 //! use nym_api_requests::{ClientError, NymApiClient};
 //!
 //! # async fn example() -> Result<(), ClientError> {
-//! let api = NymApiClient::new("http://127.0.0.1:8000/".parse().expect("a URL"))?;
+//! let api = NymApiClient::new("http://127.0.0.1:8000/".parse().expect("a URL"), &nym_net::Route::direct())?;
 //! let key = api.master_verification_key(None).await?;
 //! println!("{}", key.to_base58());
 //! # Ok(())

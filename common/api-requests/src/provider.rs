@@ -10,6 +10,7 @@ use std::time::Duration;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use futures::future::join_all;
 use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
+use nym_net::Route;
 use nyxd_client::ecash::contract::types::Payment;
 use nyxd_client::{QuorumContracts, SigningClient};
 use parking_lot::Mutex;
@@ -63,7 +64,12 @@ impl ProviderClient {
     /// # Errors
     /// [`ClientError::Build`].
     pub fn new(identity: SigningKey, quorum: QuorumContracts<SigningClient>) -> Result<Self, ClientError> {
-        Ok(Self { identity, quorum, http: http_client(PATIENCE)?, payee: Mutex::new(Payee::Own(None)) })
+        Ok(Self {
+            identity,
+            quorum,
+            http: http_client(PATIENCE, &Route::direct())?,
+            payee: Mutex::new(Payee::Own(None)),
+        })
     }
 
     /// The key that payments to the provider name.

@@ -13,6 +13,7 @@ use nym_api_requests::client::http_client;
 use nym_api_requests::scores::{Explanation, Monitors, Scores};
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId};
+use nym_net::Route;
 use nym_network::{Network, variable};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{ClientError, Ledger, QueryClient, QuorumContracts, parse_address};
@@ -64,7 +65,7 @@ impl Published {
             let generations = KeyGeneration::accepted(&dkg).await?;
             let in_service = generations.iter().filter(|generation| generation.usable_until.is_none());
             urls.extend(in_service.flat_map(|generation| &generation.signers).map(|signer| signer.api.clone()));
-            let http = http_client(PATIENCE)?;
+            let http = http_client(PATIENCE, &Route::direct())?;
             let apis = urls.into_iter().map(|url| NymApiClient::over(http.clone(), url)).collect();
             Ok(Self { monitors: Monitors::of(&generations, mixnet.address().as_ref()), mixnet, dkg, apis })
         })

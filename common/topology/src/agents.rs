@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 
 use nym_api_requests::directory::NoiseKey;
 use nym_api_requests::quorum::key_of_base58;
+use nym_net::Route;
 use nyxd_client::network_monitors::NetworkMonitors;
 use nyxd_client::network_monitors::contract::msg::QueryMsg;
 use nyxd_client::{AccountId, ClientError, Policy};
@@ -60,7 +61,7 @@ impl Agents {
     pub fn new(source: &ChainSource, settings: &Settings) -> Result<Option<Self>, TopologyError> {
         let Some(contract) = source.monitors.clone() else { return Ok(None) };
         Ok(Some(Self {
-            chain: Chain::new(source.clone(), settings.request_timeout, None)?,
+            chain: Chain::new(source.clone(), settings.request_timeout, None, &Route::direct())?,
             contract,
             local: settings.local,
         }))

@@ -8,6 +8,7 @@ use futures::future::select_ok;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo};
 use nym_contracts_common::Percent;
+use nym_net::Route;
 use nym_node_requests::SignedDescription;
 use nyxd_client::mixnet::contract::directory::Hash;
 use nyxd_client::mixnet::contract::types::{Interval, KeyRotationState, NodeId, NymNode, RoleAssignment};
@@ -73,9 +74,11 @@ impl DescriptionList {
     }
 
     /// Downloads the list with this hash from whichever nym-api has it first.
-    pub async fn fetch(apis: &[NymApiClient], hash: &Hash) -> Option<Self> {
-        let http =
-            Mirror::client(FETCH_TIMEOUT, nym_api_requests::client::USER_AGENT).timeout(FETCH_TIMEOUT).build().ok()?;
+    pub async fn fetch(apis: &[NymApiClient], hash: &Hash, route: &Route) -> Option<Self> {
+        let http = Mirror::client(FETCH_TIMEOUT, nym_api_requests::client::USER_AGENT, route)
+            .timeout(FETCH_TIMEOUT)
+            .build()
+            .ok()?;
         let mirrors: Vec<_> = apis.iter().map(|api| Mirror::new(http.clone(), api.base())).collect();
         mirrors.first()?;
         let downloads: Vec<_> = mirrors.iter().map(|mirror| Box::pin(mirror.list(hash, None))).collect();

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use nym_files::is_private;
 use nym_io::http::{BodyError, read_body, send};
+use nym_net::Route;
 use nym_node_requests::{Announcement, Signed, SignedDescription, SignedHostInformation};
 use nyxd_client::innermost;
 use nyxd_client::mixnet::contract::types::NymNode;
@@ -76,7 +77,8 @@ impl Asker {
     /// `program` is what nodes read in their logs. Nodes at addresses that are not of the public internet are asked, and believed,
     /// only in a network that is `local`.
     pub fn new(program: &str, is_local: bool) -> Self {
-        let http = nyxd_client::http_builder()
+        let http = Route::direct()
+            .http()
             .timeout(ANSWER_PATIENCE)
             .connect_timeout(CONNECTION_PATIENCE)
             .redirect(reqwest::redirect::Policy::none())
@@ -118,9 +120,9 @@ impl Asker {
     /// A gateway as a server of the topology. Unlike questions between nodes, downloads go through the user's proxy.
     pub(crate) fn mirror(&self, node: &NymNode, request_timeout: Duration) -> Option<Mirror> {
         let place = places(node, self.is_local).into_iter().next()?;
-        let mut http = Mirror::client(request_timeout, nym_api_requests::client::USER_AGENT);
+        let mut http = Mirror::client(request_timeout, nym_api_requests::client::USER_AGENT, &Route::direct());
         // The resolver would refuse a proxy on this machine.
-        if nyxd_client::Proxy::for_destination(place.authority(), false).is_none() {
+        if nym_net::Proxy::for_destination(place.authority(), false).is_none() {
             http = http.dns_resolver(std::sync::Arc::new(Resolver { is_local: self.is_local }));
         }
         Some(Mirror::new(http.build().ok()?, &place.join("api/").ok()?))
@@ -268,7 +270,7 @@ impl Resolve for Resolver {
         let is_local = self.is_local;
         Box::pin(async move {
             // The port is that of the URL.
-            let found = nyxd_client::fronting::lookup(name.as_str(), 0).await?.into_iter();
+            let found = nym_net::fronting::lookup(name.as_str(), 0).await?.into_iter();
             let allowed: Vec<SocketAddr> = found.filter(|found| is_allowed(found.ip(), is_local)).collect();
             if allowed.is_empty() {
                 return Err("the hostname has no public IP address".into());

@@ -7,6 +7,7 @@ use std::time::Duration;
 use cosmwasm_std::HexBinary;
 use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
+use nym_net::Route;
 use nym_network::TrustAnchor;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::directory::{COMMITMENT_KEY, Commitment, Hash, SCORES_KEY, STAKES_KEY};
@@ -103,7 +104,12 @@ impl Registry {
 
 impl Chain {
     /// With a trust anchor, the latest verified block is kept in `trust_file`.
-    pub(crate) fn new(source: ChainSource, request_timeout: Duration, trust_file: Option<PathBuf>) -> Read<Self> {
+    pub(crate) fn new(
+        source: ChainSource,
+        request_timeout: Duration,
+        trust_file: Option<PathBuf>,
+        route: &Route,
+    ) -> Read<Self> {
         let (mut endpoints, mut anchor) = (Vec::new(), None);
         for url in source.endpoints.into_iter().take(MAX_ENDPOINTS) {
             let invalid = |error: nym_network::InvalidTrustAnchor| ClientError::Endpoint {
@@ -111,7 +117,8 @@ impl Chain {
                 reason: error.to_string(),
             };
             anchor = anchor.or(TrustAnchor::of(&url).map_err(invalid)?);
-            endpoints.push(QueryClient::connect(Config { request_timeout, ..Config::new(url) })?.cacheable());
+            endpoints
+                .push(QueryClient::connect_via(Config { request_timeout, ..Config::new(url) }, [], route)?.cacheable());
         }
         // So that clients spread over the endpoints.
         let mut order: Vec<_> = (0..endpoints.len()).collect();

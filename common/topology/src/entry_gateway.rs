@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use nym_api_requests::client::USER_AGENT;
+use nym_net::Route;
 use nym_network::ListedGateway;
-use nyxd_client::Relay;
 use url::{Host, Url};
 
 use crate::mirror::Mirror;
@@ -40,13 +40,13 @@ impl EntryGateway {
     }
 
     /// The gateway that relays a client's requests until it has chosen an entry.
-    pub fn of_relay(relay: &Relay) -> Option<Self> {
-        let gateway = relay.gateway()?;
-        relay.note_contact(&gateway.identity);
+    pub fn of_relay(route: &Route) -> Option<Self> {
+        let gateway = route.gateway()?;
+        route.note_contact(&gateway.identity);
         Self::new(gateway.identity, vec![gateway])
     }
 
-    /// For [`Relay::set_entry`].
+    /// For [`Route::set_entry`].
     pub fn addresses(&self) -> &[ListedGateway] {
         &self.addresses
     }
@@ -64,7 +64,7 @@ impl EntryGateway {
 
     fn new(identity: [u8; 32], addresses: Vec<ListedGateway>) -> Option<Self> {
         // A gateway closes a connection that was idle for ten seconds.
-        let http = Relay::default().bind(|| Mirror::client(TIMEOUT, USER_AGENT)).pool_idle_timeout(TIMEOUT);
+        let http = Mirror::client(TIMEOUT, USER_AGENT, &Route::direct()).pool_idle_timeout(TIMEOUT);
         Some(Self { identity, addresses, http: http.http1_only().build().ok()? })
     }
 }

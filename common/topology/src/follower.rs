@@ -15,7 +15,8 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
 use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
 use nym_contracts_common::Percent;
-use nyxd_client::{Changes, Evidence, Relay, machine_time};
+use nym_net::Route;
+use nyxd_client::{Changes, Evidence, machine_time};
 use tokio::time::Instant;
 
 use self::approved::HeldList;
@@ -145,21 +146,24 @@ impl Settings {
 }
 
 impl Follower {
-    /// Remembers what was verified before the last stop, and asks nobody yet.
+    /// Remembers what was verified before the last stop, and asks nobody yet. Requests to the chain and the nym-apis take `route`.
+    /// Those to nodes go direct, because gateways do not relay to them.
     ///
     /// # Errors
     /// [`TopologyError::NoSource`], endpoints that are no URLs of an RPC.
-    pub fn new(sources: Sources, settings: Settings) -> Result<Self, TopologyError> {
+    pub fn new(sources: Sources, settings: Settings, route: &Route) -> Result<Self, TopologyError> {
         if sources.nym_apis.is_empty() && sources.chain.is_none() {
             return Err(TopologyError::NoSource);
         }
         let asker = Asker::new(USER_AGENT, settings.local || sources.are_local());
-        let http = http_client_as(settings.request_timeout, settings.user_agent.as_deref().unwrap_or(USER_AGENT))?;
+        let http =
+            http_client_as(settings.request_timeout, settings.user_agent.as_deref().unwrap_or(USER_AGENT), route)?;
         let trust_file = settings.file.as_ref().map(|file| file.with_extension("trust.json"));
-        let chain = sources.chain.map(|source| Chain::new(source, settings.request_timeout, trust_file).map(Arc::new));
-        let role = Role::new(settings.asks_nodes, Relay::bound().is_active());
+        let chain =
+            sources.chain.map(|source| Chain::new(source, settings.request_timeout, trust_file, route).map(Arc::new));
+        let role = Role::new(settings.asks_nodes, route.is_relayed());
         let mut follower = Self {
-            mirrors: Mirrors::new(&sources.nym_apis, &settings, role.is_anonymous())?,
+            mirrors: Mirrors::new(&sources.nym_apis, &settings, role.is_anonymous(), route)?,
             apis: sources.nym_apis.into_iter().map(|url| NymApiClient::over(http.clone(), url)).collect(),
             source: chain.transpose()?.map_or(Source::NymApis(None), Source::Chain),
             role,

@@ -12,7 +12,8 @@
 //!
 //! # async fn example(details: &nym_network::NymNetworkDetails) -> Result<(), nym_topology::TopologyError> {
 //! let sources = Sources::of(details)?;
-//! let topology = Follower::new(sources, Settings::default())?.read().await?;
+//! let route = nym_net::Route::for_client(details, nym_net::RelayOptions::default());
+//! let topology = Follower::new(sources, Settings::default(), &route)?.read().await?;
 //! println!("{} nodes; {}", topology.nodes.len(), topology.status);
 //! # Ok(())
 //! # }

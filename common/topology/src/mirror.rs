@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_io::http::{BodyError, read_body};
+use nym_net::Route;
 use nyxd_client::mixnet::contract::directory::Hash;
 use nyxd_client::{innermost, redacted};
 use reqwest::StatusCode;
@@ -52,9 +53,9 @@ pub(crate) enum MirrorError {
 
 impl Mirror {
     /// The settings of the HTTP client for [`Self::new`].
-    pub(crate) fn client(request_timeout: Duration, user_agent: &str) -> reqwest::ClientBuilder {
-        let request_timeout = nyxd_client::Relay::bound().timeout(request_timeout);
-        let http = nyxd_client::http_builder().timeout(DOWNLOAD_PATIENCE).redirect(Policy::none());
+    pub(crate) fn client(request_timeout: Duration, user_agent: &str, route: &Route) -> reqwest::ClientBuilder {
+        let request_timeout = route.timeout(request_timeout);
+        let http = route.http().timeout(DOWNLOAD_PATIENCE).redirect(Policy::none());
         http.connect_timeout(request_timeout).read_timeout(request_timeout).user_agent(user_agent)
     }
 
@@ -146,7 +147,7 @@ impl Mirror {
         let url = self.folder.join(path).map_err(|error| MirrorError::Silent(error.to_string()))?;
         let response = match self.is_own_gateway {
             true => nym_io::http::send(self.http.get(url)).await,
-            false => nyxd_client::fronting::send(self.http.get(url)).await,
+            false => nym_net::fronting::send(self.http.get(url)).await,
         };
         let response = response.map_err(silent)?;
         if response.status() == StatusCode::NOT_FOUND {

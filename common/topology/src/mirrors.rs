@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
 use nym_api_requests::{ClientError, NymApiClient};
+use nym_net::Route;
 use nyxd_client::mixnet::contract::directory::{Hash, decode_scores};
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, Role};
 use rand::seq::{IteratorRandom as _, SliceRandom as _};
@@ -52,11 +53,11 @@ pub(crate) enum Search {
 }
 
 impl Mirrors {
-    pub(crate) fn new(urls: &[Url], settings: &Settings, is_client: bool) -> Result<Self, ClientError> {
+    pub(crate) fn new(urls: &[Url], settings: &Settings, is_client: bool, route: &Route) -> Result<Self, ClientError> {
         let (agent, request_timeout) = (settings.user_agent.as_deref().unwrap_or(USER_AGENT), settings.request_timeout);
-        let downloads = Mirror::client(request_timeout, agent).build();
+        let downloads = Mirror::client(request_timeout, agent, route).build();
         let downloads = downloads.map_err(|error| ClientError::Build(error.to_string()))?;
-        let http = http_client_as(request_timeout, agent)?;
+        let http = http_client_as(request_timeout, agent, route)?;
         let apis = urls.iter().map(|url| NymApiClient::over(http.clone(), url.clone()));
         let mut apis: Vec<_> = apis.map(|api| (api.clone(), Mirror::new(downloads.clone(), api.base()))).collect();
         apis.shuffle(&mut rand::thread_rng());

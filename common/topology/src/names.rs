@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use nym_net::Route;
 use nym_network::NymNetworkDetails;
 use nyxd_client::leases::common::{LeaseId, LeasesResponse, Subject};
 use nyxd_client::leases::{Leased, NameDetails, Names};
@@ -26,11 +27,12 @@ pub async fn address_of(
     name: &str,
     network: &NymNetworkDetails,
     request_timeout: Duration,
+    route: &Route,
 ) -> Result<Option<String>, TopologyError> {
     let contract = network.contracts.name_service_contract_address.as_ref();
     let (source, contract) = Sources::of(network)?.chain.zip(contract).ok_or(TopologyError::NoNames)?;
     let contract = parse_address(contract, source.contract.prefix())?;
-    let (chain, contract) = (&Chain::new(source, request_timeout, None)?, &contract);
+    let (chain, contract) = (&Chain::new(source, request_timeout, None, route)?, &contract);
     find(name, PATIENCE, |after| async move {
         let page = chain
             .agreed(Policy::NAMES, &|mixnet| {

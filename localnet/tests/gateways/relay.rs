@@ -5,9 +5,10 @@ use std::sync::atomic::Ordering;
 
 use localnet::{Localnet, Setup, free_port};
 use nym_api_requests::NymApiClient;
+use nym_net::{RelayOptions, Route};
 use nym_network::ListedGateway;
 use nym_node::{Config, GatewayOptions, Mode, Node, NodeKeys};
-use nyxd_client::{QueryClient, Relay, RelayOptions};
+use nyxd_client::QueryClient;
 use rand::rngs::OsRng;
 use test_support::{Interference, eventually};
 use tokio::net::TcpListener;
@@ -35,10 +36,10 @@ async fn gateways_with_and_without_tickets_relay_to_the_chain_and_to_a_new_signe
 
     let mut apis = Vec::new();
     for (_, details, front) in &gateways {
-        let relay = Relay::new(details, RelayOptions::default());
-        let chain = relay.bind(|| QueryClient::from_network(&details.clone().into())).unwrap();
+        let relay = Route::for_client(details, RelayOptions::default());
+        let chain = QueryClient::from_network_via(&details.clone().into(), &relay).unwrap();
         assert!(chain.height().await.unwrap() > 0 && front.bytes().load(Ordering::SeqCst) > 0);
-        let api = relay.bind(|| NymApiClient::new(network.signers[0].url().clone())).unwrap();
+        let api = NymApiClient::new(network.signers[0].url().clone(), &relay).unwrap();
         let refusal = api.time().await.unwrap_err().to_string();
         assert!(refusal.contains("not one of the network's servers"), "{refusal}");
         apis.push(api);

@@ -12,9 +12,9 @@ use localnet::{Localnet, Setup};
 use nym_api_requests::directory::AnnouncedNode;
 use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment, SCORES_KEY};
 use nym_mixnet_contract::types::{NodeId, NymNode, RoleAssignment};
+use nym_net::{RelayOptions, Route};
 use nym_node_requests::{Signed, SignedDescription};
 use nym_topology::{Asker, Cache, DescriptionList, EntryGateway, Sources, Topology};
-use nyxd_client::{Relay, RelayOptions};
 use test_support::eventually;
 use tokio::net::TcpListener;
 use url::Url;
@@ -82,7 +82,7 @@ async fn commitment(network: &Localnet) -> Commitment {
 async fn approved(network: &Localnet) -> DescriptionList {
     let hash = commitment(network).await.descriptions.unwrap().to_array().unwrap();
     let apis: Vec<_> = network.signers.iter().map(|signer| signer.api().clone()).collect();
-    DescriptionList::fetch(&apis, &hash).await.unwrap()
+    DescriptionList::fetch(&apis, &hash, &Route::direct()).await.unwrap()
 }
 
 fn through(network: &Localnet, servers: &[&Url]) -> Sources {
@@ -153,10 +153,11 @@ async fn a_relayed_client_needs_only_its_gateway(network: &Localnet, api: &Accom
     let address = std::net::SocketAddr::new(node.ip_addresses[0], node.entry.as_ref().unwrap().ws_port);
     // With a public name in its list, a relay is active but leaves requests to loopback alone. So that name is never contacted.
     let listed = nym_network::ListedGateway::new([0; 32], url::Host::Domain("gateway.invalid".into()), 9000, false);
-    let relay = Relay::new(&network.details().unwrap().with_gateways(&[listed]), RelayOptions::default());
+    let relay = Route::for_client(&network.details().unwrap().with_gateways(&[listed]), RelayOptions::default());
     let asks_only_its_gateway = async || {
         api.requests.lock().unwrap().clear();
-        let mut client = relay.bind(|| follower(through(network, &[url]), None));
+        let mut client =
+            nym_topology::Follower::new(through(network, &[url]), nym_topology::Settings::default(), &relay).unwrap();
         client.set_gateway(EntryGateway::plain(node.identity, &[address]));
         assert_eq!(keys(&client.read().await.unwrap()), keys(&truth));
         api.requests.lock().unwrap().is_empty()
@@ -179,7 +180,7 @@ async fn keys_rotate_with_the_quorum_and_without_it() {
     let mut client = follower(through(&network, &[network.signers[0].url()]), None);
     let mut newest = {
         let settings = nym_topology::Settings { asks_nodes: true, ..Default::default() };
-        nym_topology::Follower::new(through(&network, &[]), settings).unwrap()
+        nym_topology::Follower::new(through(&network, &[]), settings, &Route::direct()).unwrap()
     };
     for has_quorum in [true, false] {
         localnet::appoint_rewarders(&network, has_quorum).await.unwrap();

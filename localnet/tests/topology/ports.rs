@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use localnet::{Process, Setup};
+use nym_net::Route;
 use nym_topology::{Follower, Ports, Service, Settings, Sources};
 use serde_json::{Value, json};
 use test_support::eventually_within;
@@ -28,7 +29,9 @@ async fn a_changed_policy_reaches_clients_through_the_nym_api_and_through_gatewa
     for server in [&api, &gateway] {
         let sources: Sources = sources(&network, &[server], &[&chain]);
         let has_all = async || {
-            let Ok(told) = Follower::new(sources.clone(), Settings::default()).unwrap().read_staked().await else {
+            let Ok(told) =
+                Follower::new(sources.clone(), Settings::default(), &Route::direct()).unwrap().read_staked().await
+            else {
                 return false;
             };
             let exits = told.default_pool(Service::NetworkRequester);

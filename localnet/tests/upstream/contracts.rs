@@ -7,6 +7,7 @@ use futures::TryStreamExt;
 use localnet::{Localnet, Setup};
 use nym_api_requests::{KeyGeneration, PayeeStatement};
 use nym_ecash::TicketType;
+use nym_net::Route;
 use nym_network::{ApiUrl, Network, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys, Tickets};
 use nym_node_links::{LinkKey, dial};
@@ -131,7 +132,7 @@ async fn a_client_buys_pays_our_gateway_and_asks_no_other_node() {
     bond_at(&network, its_operator, watched.port().unwrap()).await;
     eventually("the nym-api lists the gateway anew, and the others as VPN gateways", async || {
         let settings = Settings { with_vpn: true, ..Settings::default() };
-        let mut follower = Follower::new(Sources::of(&upstream.details).unwrap(), settings).unwrap();
+        let mut follower = Follower::new(Sources::of(&upstream.details).unwrap(), settings, &Route::direct()).unwrap();
         let nodes = &follower.read().await.unwrap().nodes;
         let is_known = |node: &localnet::Node| {
             nodes.iter().filter_map(|known| known.vpn.as_ref()).any(|vpn| vpn.kem_digest == node.vpn().kem_digest)
@@ -237,7 +238,7 @@ async fn what_needs_our_contracts_names_the_migration(upstream: &Network, accoun
         (std::time::Duration::from_secs(1), std::time::Duration::from_secs(1), 2);
     config.base.utility_routes_bearer = Some(nym_api::Secret::new("zebra"));
     let service = nym_api::Service::start(config, upstream).await.unwrap();
-    let api = nym_api_requests::NymApiClient::new(service.url()).unwrap();
+    let api = nym_api_requests::NymApiClient::new(service.url(), &Route::direct()).unwrap();
     eventually("it serves the master key", async || api.master_verification_key(None).await.is_ok()).await;
     eventually("it has measured", async || api.score(1).await.is_ok_and(|said| said.score.is_some())).await;
     let get = async |route: &str, token: &str| {

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use localnet::{Localnet, Setup, free_port};
 use nym_api_requests::scores::Hundredths;
 use nym_exits::{Exit, Policy};
+use nym_net::Route;
 use nym_node::{About, Config, Mode, Node, NodeKeys, Vpn};
 use nym_node_requests::{Signed, SignedHostInformation};
 use nym_packets::SecretKey;
@@ -150,7 +151,8 @@ async fn upstream_nodes_on_their_own_ports_are_measured_and_used() {
     let sources = Sources::of(&details).unwrap();
     let peers = [&layer, &spare, &gateway];
     eventually("nodes and clients know the new ports", async || {
-        let topology = Follower::new(sources.clone(), Settings::default()).unwrap().read().await.unwrap();
+        let topology =
+            Follower::new(sources.clone(), Settings::default(), &Route::direct()).unwrap().read().await.unwrap();
         let lists = |topology: &Topology| {
             let ports: Vec<_> = topology.nodes.iter().map(|node| (node.node_id, node.mix_port)).collect();
             peers.iter().all(|peer| ports.contains(&(peer.id, peer.mix_port)))

@@ -13,6 +13,7 @@ use std::time::Duration;
 use cosmwasm_std::coin;
 use localnet::free_port;
 use nym_api_requests::NymApiClient;
+use nym_net::Route;
 use nym_network::Network;
 use nyxd_client::{AccountId, AccountKey, Config, Instantiation, QueryClient, QuorumContracts, SigningClient};
 use nyxlet::chain::Mining;
@@ -165,7 +166,7 @@ async fn deploy(admin: &SigningClient, members: &[AccountId], network: &mut Netw
 
 impl Signer {
     pub fn api(&self) -> NymApiClient {
-        NymApiClient::new(self.url.clone()).unwrap()
+        NymApiClient::new(self.url.clone(), &Route::direct()).unwrap()
     }
 
     fn command(&self, program: Program) -> Command {

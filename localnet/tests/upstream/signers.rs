@@ -10,6 +10,7 @@ use localnet::{User, free_port};
 use mixnet_rig::gateway::Endpoint;
 use nym_api_requests::ecash::{BlindSignRequestBody, TicketRejection, VerifyEcashTicketBody};
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType, WithdrawalRequest};
+use nym_net::Route;
 use nym_node::{About, Config, Mode, Node, NodeKeys, Tickets};
 use nym_ticketbooks::{Buyer, HttpApis, Store};
 use nym_topology::Sources;
@@ -30,7 +31,7 @@ fn folder(name: &str) -> PathBuf {
 
 async fn user(quorum: &MixedQuorum, account: u32) -> User {
     let (QuorumContracts { ecash, dkg, .. }, store) = (quorum.contracts(account), Store::in_memory().await.unwrap());
-    let buyer = Buyer::new(store, ecash, dkg, HttpApis::new(Duration::from_secs(60)).unwrap());
+    let buyer = Buyer::new(store, ecash, dkg, HttpApis::new(Duration::from_secs(60), &Route::direct()).unwrap());
     User { key: SecretKeyUser::random(&mut OsRng), buyer }
 }
 

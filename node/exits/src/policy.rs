@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime};
 
 use ipnet::IpNet;
 use nym_files::Kind;
+use nym_net::Route;
 pub use nym_service_providers_common::exit_policy::ExitPolicy;
 use parking_lot::RwLock;
 use url::Url;
@@ -158,7 +159,7 @@ pub fn source_addresses() -> impl Iterator<Item = IpAddr> {
 }
 
 async fn fetch(url: &Url) -> Result<ExitPolicy, Box<dyn std::error::Error + Send + Sync>> {
-    let client = nyxd_client::http_builder().timeout(RETRY).build()?;
+    let client = Route::direct().http().timeout(RETRY).build()?;
     let response = nym_io::http::send(client.get(url.clone())).await?.error_for_status()?;
     let text = nym_io::http::read_body(response, Kind::ExitPolicy.limit()).await?;
     Ok(Kind::ExitPolicy.text_from(text.as_slice())?.parse()?)

@@ -4,6 +4,7 @@ use anyhow::{Context, ensure};
 use futures::future::join_all;
 use nym_api_requests::scores::Maintenance;
 use nym_api_requests::{KeyGeneration, NymApiClient, SignedMessage};
+use nym_net::Route;
 use nym_program::Format;
 use nyxd_client::{QueryClient, QuorumContracts, machine_time};
 use serde_json::json;
@@ -28,7 +29,7 @@ pub(super) async fn announce(
 
     let maintenance = Maintenance { maintenance_of: key.verifying_key().to_bytes(), from: machine_time(), minutes };
     let signed = SignedMessage::sign(maintenance, &key);
-    let tell = async |api| NymApiClient::new(api)?.announce_maintenance(&signed).await;
+    let tell = async |api| NymApiClient::new(api, &Route::direct())?.announce_maintenance(&signed).await;
     let answers = join_all(members.iter().map(|member| tell(member.api.clone()))).await;
     answers.iter().filter_map(|answer| answer.as_ref().err()).for_each(|error| tracing::warn!("{error}"));
     let (granted, all) = (answers.iter().flatten().count(), members.len());

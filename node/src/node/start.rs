@@ -9,6 +9,7 @@ use futures::future::OptionFuture;
 use nym_api_requests::{NymApiClient, ProviderClient};
 use nym_io::net::TcpListener;
 use nym_io::{clock, open_files};
+use nym_net::Route;
 use nym_topology::{Cache, StakedTopology};
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
@@ -84,7 +85,8 @@ pub(super) async fn start(config: Config, keys: NodeKeys, options: GatewayOption
     if !config.exits.is_empty() && !config.mode.has_clients() {
         return Err(NodeError::ExitWithoutGateway);
     }
-    let apis = config.nym_apis.iter().cloned().map(NymApiClient::new).collect::<Result<_, _>>()?;
+    let apis =
+        config.nym_apis.iter().map(|url| NymApiClient::new(url.clone(), &Route::direct())).collect::<Result<_, _>>()?;
     let ports = Ports::bind(&config, &options).await?;
     // Only now: upstream's program has stopped if its ports are free.
     if let Some((source, file)) = options.upstream_database.as_ref().zip(clients_file(&config)) {

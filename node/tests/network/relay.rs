@@ -5,10 +5,10 @@ use std::net::{Ipv4Addr, SocketAddr};
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
 use mixnet_rig::directory;
 use nym_admission::MAX_TUNNELS_PER_SERVER;
+use nym_net::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, RelayOptions, Route};
 use nym_network::{ApiUrl, ListedGateway, Network, NymNetworkDetails};
 use nym_node::{Config, GatewayOptions, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
-use nyxd_client::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions};
 use rand::rngs::OsRng;
 use test_support::{eventually, in_time};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -122,7 +122,7 @@ async fn a_refused_tunnel_reaches_no_server() {
     assert_eq!(public.open(address, None).await.err(), Some(403), "loopback, outside a test network");
 
     let client_network = network(&[address]).with_gateways(&[listed(gateway.node.identity(), gateway.address)]);
-    let http = Relay::new(&client_network, RelayOptions::default()).bind(nyxd_client::http_builder).build().unwrap();
+    let http = Route::for_client(&client_network, RelayOptions::default()).http().build().unwrap();
     let error = nyxd_client::innermost(&http.get(format!("http://{unlisted}/")).send().await.unwrap_err());
     assert!(error.contains("not one of the network's servers"), "{error}");
     assert!(server.accept().now_or_never().is_none() && other.accept().now_or_never().is_none());
@@ -135,10 +135,10 @@ async fn a_gateway_that_is_down_or_too_old_is_passed_over() {
     let old = tokio::spawn(async move { accept_async(old.accept().await.unwrap().0).await.is_ok() });
     let gateway = Gateway::start(network(&[address])).await;
     let network = network(&[address]).with_gateways(&[listed(gateway.node.identity(), gateway.address)]);
-    let relay = Relay::new(&network, RelayOptions::default());
+    let relay = Route::for_client(&network, RelayOptions::default());
     relay.set_entry(&[listed([1; 32], down), listed([2; 32], old_address)]);
 
-    let http = relay.bind(nyxd_client::http_builder).build().unwrap();
+    let http = relay.http().build().unwrap();
     assert_eq!(http.get(format!("http://{address}/")).send().await.unwrap().text().await.unwrap(), "answer");
     assert!(in_time(old).await.unwrap());
     assert_eq!(relay.gateway(), Some(listed(gateway.node.identity(), gateway.address)));

@@ -8,6 +8,7 @@ use nym_api::{Config, node};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::scores::{MonitorId, Monitors};
 use nym_epochs::Published;
+use nym_net::Route;
 use nym_network::Network;
 use nym_program::{Exit, Format};
 use nyxd_client::QueryClient;
@@ -42,7 +43,10 @@ pub(super) async fn check(
     network: &Network,
     own: MonitorId,
 ) -> anyhow::Result<String> {
-    let api = NymApiClient::new(config.ecash_signer.announce_address.clone().context("no announce address is set")?)?;
+    let api = NymApiClient::new(
+        config.ecash_signer.announce_address.clone().context("no announce address is set")?,
+        &Route::direct(),
+    )?;
     let epoch = api.scores().await?.epoch;
     let last = api.report_index(epoch).await?.into_iter().rfind(|entry| entry.monitor == own);
     let last = last.filter(|last| epoch.saturating_sub(last.epoch) <= 2);

@@ -8,6 +8,7 @@ use std::time::Duration;
 use nym_api_requests::NymApiClient;
 use nym_files::{FileError, failed, write_private};
 use nym_io::supervisor;
+use nym_net::Route;
 use nym_topology::{DescriptionList, Review, packet_key};
 use nyxd_client::mixnet::contract::directory::{Commitment, Hash};
 use nyxd_client::mixnet::contract::types::{EpochId, NodeId};
@@ -38,7 +39,7 @@ impl Directory {
             DescriptionList::from_bytes(&std::fs::read(self.list_file(hash)).ok()?).filter(|list| list.hash() == *hash)
         };
         match self.held_list(hash).or_else(stored) {
-            None => DescriptionList::fetch(&self.peers(), hash).await,
+            None => DescriptionList::fetch(&self.peers(), hash, &Route::direct()).await,
             found => found,
         }
     }

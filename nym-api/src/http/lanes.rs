@@ -178,7 +178,9 @@ mod tests {
         let access = Access { proxies, priority: Vec::new(), metrics: Metrics::new(), shutdown: Shutdown::new() };
         tokio::spawn(serve(listener, router, access));
 
-        let client = nym_api_requests::client::http_client(std::time::Duration::from_secs(60)).unwrap();
+        let client =
+            nym_api_requests::client::http_client(std::time::Duration::from_secs(60), &nym_net::Route::direct())
+                .unwrap();
         async move |route: &str, [name, value]: [&str; 2]| {
             // The routes with lists need room for a long body and for a long answer.
             let text = "x".repeat(if route == BLIND_SIGN { 1 } else { 2 * MAX_BODY });

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use cosmwasm_std::Coin;
 use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
+use nym_net::Route;
 use nym_network::Network;
 use nym_ticketbooks::{Buyer, Deadlines, HttpApis, Progress, Store, TicketbookError};
 use nyxd_client::ecash::Ecash;
@@ -127,7 +128,7 @@ impl Purchases {
 
     async fn restock(&self) -> Result<(), PurchaseError> {
         let QuorumContracts { ecash, dkg, .. } = self.contracts.clone();
-        let apis = HttpApis::new(Deadlines::default().answer)?;
+        let apis = HttpApis::new(Deadlines::default().answer, &Route::direct())?;
         let buyer = Buyer::new(Store::open(&self.store).await?, ecash, dkg, apis);
         let bought = self.buy(&buyer).await;
         buyer.store.close().await;

@@ -8,6 +8,7 @@ use nym_api_requests::{ClientError, Consumed, ErrorCode};
 use nym_contract_scenarios::quorum::PRICE;
 use nym_dkg_contract::msg::ExecuteMsg as DkgMsg;
 use nym_ecash::{BlindedSignature, SecretKeyUser, TicketType, WithdrawalRequest};
+use nym_net::Route;
 use nyxd_client::ecash::contract::constants::EXCHANGE_SECS;
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
@@ -79,7 +80,7 @@ async fn a_buyer_asks_again_while_the_signer_does_not_know_the_deposit() {
     let (network, user) = (DealtQuorum::start(1).await, SecretKeyUser::random(&mut OsRng));
     let first = network.request(&user, TicketType::V1MixnetEntry).await;
     let early = BlindSignRequestBody { deposit_id: first.body.deposit_id + 1, ..first.body };
-    let (apis, api) = (HttpApis::new(std::time::Duration::from_secs(60)).unwrap(), network.api(1));
+    let (apis, api) = (HttpApis::new(std::time::Duration::from_secs(60), &Route::direct()).unwrap(), network.api(1));
     let deposit = async {
         assert_eq!(refusal(api.blind_sign(&early).await).0, Some(ErrorCode::UnknownDeposit));
         network.request(&user, TicketType::V1MixnetEntry).await

@@ -15,6 +15,7 @@ use nym_ecash::{
     CoinIndexSignature, CredentialSpendingData, DealtKeys, EcashDay, ExpirationDateSignature, PayInfo, PreparedKey,
     RequestInfo, SecretKeyAuth, SecretKeyUser, Share, SignatureSets, Spend, TicketType, Wallet, WithdrawalRequest,
 };
+use nym_net::Route;
 use rand::rngs::OsRng;
 use sqlx::{Connection, SqliteConnection};
 use tempfile::TempDir;
@@ -198,7 +199,7 @@ impl DealtQuorum {
     }
 
     pub fn api(&self, index: usize) -> NymApiClient {
-        NymApiClient::new(self.signer(index).url()).unwrap()
+        NymApiClient::new(self.signer(index).url(), &Route::direct()).unwrap()
     }
 
     pub fn running(&self) -> impl Iterator<Item = usize> + '_ {

@@ -9,6 +9,7 @@ use nym_contract_scenarios::quorum::{PRICE, proposal_in};
 use nym_contract_scenarios::{Engine, MultiTest};
 use nym_curve::{Point, hash_to_g1};
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
+use nym_net::Route;
 use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use rand::rngs::OsRng;
 
@@ -64,7 +65,9 @@ fn other(name: &str) -> String {
 
 pub async fn asked(network: &DealtQuorum, index: usize, body: &BatchRedeemTicketsBody) -> Result<bool, ErrorCode> {
     // A full batch takes seconds in an unoptimised build.
-    let api = NymApiClient::with_timeout(network.signer(index).url(), std::time::Duration::from_secs(120)).unwrap();
+    let api =
+        NymApiClient::with_timeout(network.signer(index).url(), std::time::Duration::from_secs(120), &Route::direct())
+            .unwrap();
     let answer = api.batch_redeem_ecash_tickets(body).await;
     answer.map(|answer| answer.proposal_accepted).map_err(code)
 }

@@ -9,8 +9,8 @@ use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, SecretKeyUser, Stored,
     TICKETBOOK_SIZE, TicketType,
 };
+use nym_net::{RelayOptions, Route};
 use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Store};
-use nyxd_client::{Relay, RelayOptions};
 use stores::{Generate, Import, List};
 use zeroize::Zeroizing;
 
@@ -163,15 +163,15 @@ pub(super) struct ImportKey {
 }
 
 impl Command {
-    pub(super) async fn run(self, session: &Session) -> Ran {
+    pub(super) async fn run(self, session: &mut Session) -> Ran {
         if !matches!(self, Self::TopUpDeposit { .. } | Self::ListTicketBooks(_)) {
             session.refuse_preview("this command changes a ticket store or contacts the signers")?;
         }
         // Only a node's operator has no address to hide from the signers.
         let network = session.network().ok().filter(|_| !matches!(self, Self::StatePayee(_)));
         let options = RelayOptions { folder: self.client_folder(), ..RelayOptions::default() };
-        let relay = network.map(|network| Relay::new(&network.details, options)).unwrap_or_default();
-        relay.scope(self.dispatch(session)).await
+        session.route = network.map_or_else(Route::direct, |network| Route::for_client(&network.details, options));
+        self.dispatch(session).await
     }
 
     /// The folder of the store's client, if that has relayed requests. This command then takes the same gateway.
@@ -187,7 +187,7 @@ impl Command {
             _ => return None,
         };
         let store = store.cloned().or_else(|| Some(ClientFiles::read(config?).ok()?.credentials_database))?;
-        store.parent().filter(|folder| Relay::is_remembered_in(folder)).map(PathBuf::from)
+        store.parent().filter(|folder| Route::is_remembered_in(folder)).map(PathBuf::from)
     }
 
     async fn dispatch(self, session: &Session) -> Ran {
@@ -313,7 +313,8 @@ async fn existing_store(store: Option<PathBuf>, client_config: Option<PathBuf>) 
 }
 
 fn buyer(session: &Session, store: Store, pays: bool) -> Result<QuorumBuyer, CliError> {
-    let apis = HttpApis::new(ANSWER).map_err(|reason| CliError::value("the HTTP client", "", reason))?;
+    let apis =
+        HttpApis::new(ANSWER, &session.route).map_err(|reason| CliError::value("the HTTP client", "", reason))?;
     let (ecash, dkg) = session.quorum(pays)?;
     let mut buyer = Buyer::new(store, ecash, dkg, apis);
     buyer.deadlines.answer = ANSWER;

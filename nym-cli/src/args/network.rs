@@ -15,8 +15,9 @@ use nym_governance::founding::{
 };
 use nym_io::health;
 use nym_io::http::{BodyError, read_body, send};
+use nym_net::Route;
 use nym_network::{Network, ValidatorDetails};
-use nyxd_client::{AccountKey, ClientError, http_builder, innermost, machine_time, redacted};
+use nyxd_client::{AccountKey, ClientError, innermost, machine_time, redacted};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use url::Url;
@@ -362,7 +363,7 @@ async fn fetch(source: &str) -> Result<(Vec<u8>, String), CliError> {
         return Ok((read_file(Path::new(source))?, source.to_owned()));
     };
     let unreachable = |error| ClientError::Rpc { what: "the download", url: redacted(&url), reason: innermost(&error) };
-    let client = http_builder().read_timeout(Duration::from_secs(30)).timeout(Duration::from_secs(900)).build();
+    let client = Route::direct().http().read_timeout(Duration::from_secs(30)).timeout(Duration::from_secs(900)).build();
     let answer = send(client.map_err(unreachable)?.get(url.clone())).await.and_then(|answer| answer.error_for_status());
     let bytes = read_body(answer.map_err(unreachable)?, Kind::Genesis.limit()).await.map_err(|error| match error {
         BodyError::TooLong(_) => CliError::value("the genesis", redacted(&url), "it is larger than 64 MiB"),

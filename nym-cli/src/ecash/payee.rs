@@ -8,6 +8,7 @@ use futures::future::join_all;
 use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, NymApiClient, PayeeStatement};
+use nym_net::Route;
 use nym_ticketbooks::TicketbookError;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountId, Ledger, chain_time};
@@ -74,7 +75,8 @@ pub async fn state_payee(
 ) -> Result<StatedPayee, CliError> {
     let generation = KeyGeneration::in_service(dkg).await.map_err(TicketbookError::from)?;
     let generation = generation.ok_or(TicketbookError::NoKeys)?;
-    let http = http_client(answer).map_err(|reason| CliError::value("the HTTP client", "", reason))?;
+    let http =
+        http_client(answer, &Route::direct()).map_err(|reason| CliError::value("the HTTP client", "", reason))?;
     let ask = async |signer: Signer| {
         let api = signer.api.to_string();
         match NymApiClient::over(http.clone(), signer.api).state_payee(&statement).await {

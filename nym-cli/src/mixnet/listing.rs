@@ -14,6 +14,7 @@ use nym_contracts_common::Percent;
 use nym_history::WINDOWS;
 use nym_mixnet_contract::rewards::work_factors;
 use nym_mixnet_contract::types::{NodeId, NodeRewarding, OperatorsParams, RewardedSetParams, RewardingParams, Role};
+use nym_net::Route;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Ledger, innermost};
 use serde::de::DeserializeOwned;
@@ -329,7 +330,8 @@ pub(super) async fn ask<T: DeserializeOwned>(
 ) -> Result<T, String> {
     let failed = |error: &dyn std::error::Error| format!("{}: {}", nyxd_client::redacted(api), innermost(error));
     let url = format!("{}/{route}", api.as_str().trim_end_matches('/'));
-    let sent = nym_io::http::send(http_client(timeout).map_err(|error| failed(&error))?.get(url)).await;
+    let sent =
+        nym_io::http::send(http_client(timeout, &Route::direct()).map_err(|error| failed(&error))?.get(url)).await;
     let answer = sent.and_then(|answer| answer.error_for_status()).map_err(|error| failed(&error.without_url()))?;
     let bytes = nym_io::http::read_body(answer, LONGEST_ANSWER).await.map_err(|error| failed(&error))?;
     serde_json::from_slice(&bytes).map_err(|_| failed(&std::io::Error::other(format!("the answer is no {what}"))))

@@ -8,6 +8,7 @@ use futures::future::join_all;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_governance::host_name;
+use nym_net::Route;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountId, Ledger, MAX_CLOCK_SKEW, QuorumContracts};
 use serde::Serialize;
@@ -98,7 +99,9 @@ impl Keys {
 }
 
 async fn fault(signer: &Signer, epoch_id: u64, now: u64) -> Option<&'static str> {
-    let answer = async { NymApiClient::with_timeout(signer.api.clone(), SIGNER_TIMEOUT)?.signer_status().await };
+    let answer = async {
+        NymApiClient::with_timeout(signer.api.clone(), SIGNER_TIMEOUT, &Route::direct())?.signer_status().await
+    };
     let Ok(Ok(status)) = tokio::time::timeout(SIGNER_TIMEOUT, answer).await else { return Some("does not answer") };
     let identity = signer.identity.and_then(|identity| VerifyingKey::from_bytes(&identity).ok());
     if identity.is_some_and(|identity| !status.is_signed_by(&identity)) {

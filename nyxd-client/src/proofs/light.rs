@@ -62,10 +62,6 @@ struct Stored {
     trusted: Trusted,
 }
 
-// Released with these auto traits, which its fields do not have.
-impl std::panic::UnwindSafe for LightClient {}
-impl std::panic::RefUnwindSafe for LightClient {}
-
 impl LightClient {
     /// Starts from `anchor`. With a `file` it keeps a recent verified block there, so the anchor does not expire while the
     /// program is run at least once in each trusting period.

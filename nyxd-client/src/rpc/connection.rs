@@ -8,6 +8,7 @@ use cosmrs::AccountId;
 use cosmrs::proto::traits::Message;
 use cosmwasm_std::Decimal;
 use futures::future::BoxFuture;
+use nym_net::Route;
 use nym_network::Network;
 use tendermint::block::Height;
 use tendermint_rpc::client::Client;
@@ -21,7 +22,6 @@ use super::endpoint::CHECK_THE_NODE;
 use super::gas::configured_max_price;
 use super::http::HttpClient;
 use super::inclusion::Inclusions;
-use crate::relay::Relay;
 use crate::{ChainFailure, ClientError, Config, Stage, parse_address, redacted};
 
 /// The queries whose answers can be shared. Those about accounts decide what is signed, so they are always sent.
@@ -44,7 +44,7 @@ pub struct QueryClient {
 struct Shared {
     config: Config,
     chain_id: OnceCell<tendermint::chain::Id>,
-    relay: Relay,
+    route: Route,
 }
 
 impl fmt::Debug for QueryClient {
@@ -54,8 +54,8 @@ impl fmt::Debug for QueryClient {
 }
 
 impl QueryClient {
-    /// A client of the node that the configuration names. Nothing is asked yet, so a wrong address shows with the
-    /// first request.
+    /// A client of the node that the configuration names. Its requests go direct. Nothing is asked yet, so a wrong
+    /// address shows with the first request.
     ///
     /// # Errors
     /// [`ClientError::Endpoint`] for an address that cannot be one of a node.
@@ -63,13 +63,21 @@ impl QueryClient {
         Self::connect_with_fallbacks(config, [])
     }
 
-    /// A client of the network's first endpoint that fails over to its others.
+    /// A client of the network's first endpoint that fails over to its others. Its requests go direct.
     ///
     /// # Errors
     /// As [`Config::from_network`] and [`QueryClient::connect`].
     pub fn from_network(network: &Network) -> Result<Self, ClientError> {
+        Self::from_network_via(network, &Route::direct())
+    }
+
+    /// As [`QueryClient::from_network`], on this route.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn from_network_via(network: &Network, route: &Route) -> Result<Self, ClientError> {
         let urls = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
-        Self::connect_with_fallbacks(Config::from_network(network)?, urls)
+        Self::connect_via(Config::from_network(network)?, urls, route)
     }
 
     /// As [`QueryClient::connect`], but when a node is silent, lags, catches up or limits us, the next is used from then on. Do not compare the
@@ -79,21 +87,38 @@ impl QueryClient {
     /// # Errors
     /// As [`QueryClient::connect`], for the configured address. A fallback that cannot be used is logged and skipped.
     pub fn connect_with_fallbacks(
-        mut config: Config,
+        config: Config,
         fallbacks: impl IntoIterator<Item = Url>,
     ) -> Result<Self, ClientError> {
-        let relay = Relay::bound();
-        config.request_timeout = relay.timeout(config.request_timeout);
+        Self::connect_via(config, fallbacks, &Route::direct())
+    }
+
+    /// As [`QueryClient::connect_with_fallbacks`], on this route. Every client that is made from this one takes it too.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn connect_via(
+        mut config: Config,
+        fallbacks: impl IntoIterator<Item = Url>,
+        route: &Route,
+    ) -> Result<Self, ClientError> {
+        config.request_timeout = route.timeout(config.request_timeout);
         let fallbacks: Vec<_> = fallbacks.into_iter().filter(|url| *url != config.rpc_url).collect();
         // With one node, the deadline of `within` comes first, and this one only bounds what is sent through `rpc()`.
         let timeout = config.request_timeout * if fallbacks.is_empty() { 2 } else { 1 };
-        let rpc = HttpClient::with_fallbacks(config.rpc_url.clone(), fallbacks, timeout, config.chain_id.as_deref())
-            .map_err(|reason| ClientError::Endpoint { url: redacted(&config.rpc_url), reason: first_words(&reason) })?;
-        // A subscription would go direct, so a relayed client polls.
-        let events = config.websocket_url.clone().filter(|_| !relay.is_active());
+        let rpc = HttpClient::with_fallbacks(
+            config.rpc_url.clone(),
+            fallbacks,
+            timeout,
+            config.chain_id.as_deref(),
+            route,
+        )
+        .map_err(|reason| ClientError::Endpoint { url: redacted(&config.rpc_url), reason: first_words(&reason) })?;
+        // Gateways carry no subscription, so a relayed client polls.
+        let events = config.websocket_url.clone().filter(|_| !route.is_relayed()).map(|url| (url, route.clone()));
         let inclusions = Arc::new(Inclusions::new(events, config.request_timeout));
         let max_gas_price = configured_max_price(&config.chain.mix_denom.base)?;
-        let shared = Arc::new(Shared { chain_id: OnceCell::new(), config, relay });
+        let shared = Arc::new(Shared { chain_id: OnceCell::new(), config, route: route.clone() });
         Ok(Self { shared, height: None, rpc, max_gas_price, inclusions, answers: None })
     }
 
@@ -131,13 +156,20 @@ impl QueryClient {
     /// A client of each endpoint, without failover.
     #[doc(hidden)]
     pub fn single_clients(&self) -> Vec<Self> {
-        let single = |url: &Url| Self::connect(Config { rpc_url: url.clone(), ..self.config().clone() }).ok();
-        self.shared.relay.bind(|| self.rpc.urls().filter_map(single).collect())
+        let single = |url: &Url| {
+            Self::connect_via(Config { rpc_url: url.clone(), ..self.config().clone() }, [], self.route()).ok()
+        };
+        self.rpc.urls().filter_map(single).collect()
     }
 
     /// What this client was connected with.
     pub fn config(&self) -> &Config {
         &self.shared.config
+    }
+
+    /// The way of its requests.
+    pub fn route(&self) -> &Route {
+        &self.shared.route
     }
 
     /// The JSON-RPC client below, for methods that have no typed form here. Its requests have deadlines too.
@@ -227,19 +259,19 @@ impl QueryClient {
         let url = || redacted(first_asked);
         let limit = self.shared.config.request_timeout.saturating_mul(self.rpc().node_count());
         let failed = |reason: String| ClientError::Rpc { what, url: url(), reason };
-        let relay = &self.shared.relay;
+        let route = self.route();
         match tokio::time::timeout(limit, request).await {
-            Err(_) => Err(relay.failure(first_asked).map_or_else(
+            Err(_) => Err(route.failure(first_asked).map_or_else(
                 || {
                     let through =
-                        relay.gateway_to(first_asked).map(|gateway| format!(" through the gateway at {gateway}"));
+                        route.gateway_to(first_asked).map(|gateway| format!(" through the gateway at {gateway}"));
                     ClientError::Deadline { what, url: url() + &through.unwrap_or_default(), limit }
                 },
                 failed,
             )),
             Ok(Err(error)) => Err(match error.detail() {
                 ErrorDetail::Response(answer) => ClientError::Refused { what, reason: answer.source.to_string() },
-                detail => failed(relay.failure(first_asked).unwrap_or_else(|| match detail {
+                detail => failed(route.failure(first_asked).unwrap_or_else(|| match detail {
                     // The pool has added its advice.
                     ErrorDetail::ClientInternal(_) => first_words(&error),
                     _ => format!("{}; {CHECK_THE_NODE}", first_words(&error)),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use nym_io::backoff::doubled;
 use nym_io::http::{BodyError, read_body};
+use nym_net::{Proxy, Route, check_proxy, fronting, innermost, redacted};
 use reqwest::header::{CONNECTION, CONTENT_TYPE, LOCATION, RETRY_AFTER};
 use reqwest::redirect::Policy;
 use reqwest::{Response, StatusCode};
@@ -18,7 +19,6 @@ use tokio::time::Instant;
 use url::Url;
 
 use super::claim::MAX_REFUSAL;
-use crate::{Proxy, http_builder, innermost, redacted};
 
 /// Nodes close a connection that was idle for ten seconds, and a request that is sent on it just then is lost.
 const LONGEST_IDLE: Duration = Duration::from_secs(5);
@@ -132,17 +132,17 @@ struct QueryResponse {
 }
 
 impl Endpoint {
-    pub(super) fn new(url: Url, timeout: Duration) -> Result<Self, String> {
+    pub(super) fn new(url: Url, timeout: Duration, route: &Route) -> Result<Self, String> {
         if !matches!(url.scheme(), "http" | "https") || !url.has_host() {
             return Err("it must begin with http:// or https://".into());
         }
-        crate::transport::check_proxy(&url, |name| std::env::var(name).ok())?;
+        check_proxy(&url, |name| std::env::var(name).ok())?;
         // The other redirects turn a POST into a GET.
         let redirects = Policy::custom(|attempt| match attempt.status().as_u16() {
             307 | 308 if attempt.previous().len() <= MOST_REDIRECTS => attempt.follow(),
             _ => attempt.stop(),
         });
-        let http = http_builder().timeout(timeout).pool_idle_timeout(LONGEST_IDLE).redirect(redirects);
+        let http = route.http().timeout(timeout).pool_idle_timeout(LONGEST_IDLE).redirect(redirects);
         let http = http.build().map_err(|error| innermost(&error))?;
         Ok(Self { url, chain_id: None, http, refuses_get: AtomicBool::default(), health: Mutex::default() })
     }
@@ -210,7 +210,7 @@ impl Endpoint {
         if self.health().reconnects {
             request = request.header(CONNECTION, "close");
         }
-        let response = crate::fronting::send(request).await.map_err(|error| self.failed(&error))?;
+        let response = fronting::send(request).await.map_err(|error| self.failed(&error))?;
         // A node answers its refusals with 200 as well; anything else comes from what stands before it.
         if response.status() != StatusCode::OK {
             return Err(match self.refusal(&response) {

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::future::{BoxFuture, join_all};
+use nym_net::Route;
 use nym_network::TrustAnchor;
 use tendermint_rpc::client::Client;
 use tendermint_rpc::endpoint::status;
@@ -21,7 +22,6 @@ use url::{Position, Url};
 
 use super::claim::{Claim, is_node_refusal};
 use super::endpoint::{Answer, Endpoint, Silence, Status, error_text};
-use crate::relay::Relay;
 use crate::{machine_time, redacted};
 
 /// For the status of an endpoint that has fallbacks.
@@ -67,12 +67,12 @@ impl fmt::Debug for HttpClient {
 }
 
 impl HttpClient {
-    /// For the RPC at this address, which may hold a name and a password. Nothing is sent yet.
+    /// For the RPC at this address, which may hold a name and a password. Its requests go direct. Nothing is sent yet.
     ///
     /// # Errors
     /// An address that is not of HTTP.
     pub fn new(url: Url, timeout: Duration) -> Result<Self, Error> {
-        Self::with_fallbacks(url, Vec::new(), timeout, None)
+        Self::with_fallbacks(url, Vec::new(), timeout, None, &Route::direct())
     }
 
     pub(super) fn with_fallbacks(
@@ -80,14 +80,15 @@ impl HttpClient {
         fallbacks: Vec<Url>,
         timeout: Duration,
         chain_id: Option<&str>,
+        route: &Route,
     ) -> Result<Self, Error> {
-        let mut endpoints = vec![Endpoint::new(url, timeout).map_err(Error::client_internal)?];
+        let mut endpoints = vec![Endpoint::new(url, timeout, route).map_err(Error::client_internal)?];
         for url in fallbacks {
             // A node must not confirm itself.
             if endpoints.iter().any(|known| known.url[..Position::AfterQuery] == url[..Position::AfterQuery]) {
                 continue;
             }
-            match Endpoint::new(url, timeout) {
+            match Endpoint::new(url, timeout, route) {
                 Ok(mut endpoint) => {
                     endpoint.chain_id = chain_id.map(str::to_owned);
                     endpoints.push(endpoint);
@@ -104,7 +105,7 @@ impl HttpClient {
             current,
             highest,
             patience: timeout / 2,
-            status_timeout: Relay::bound().timeout(STATUS_PATIENCE),
+            status_timeout: route.timeout(STATUS_PATIENCE),
             compares,
             has_warned,
             refuses_reverts,

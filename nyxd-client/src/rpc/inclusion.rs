@@ -8,6 +8,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use nym_io::backoff::Backoff;
+use nym_net::{Route, redacted};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use tokio::sync::Notify;
@@ -15,7 +16,6 @@ use tokio::time::{Instant, timeout};
 use url::Url;
 
 use super::subscription::Subscription;
-use crate::transport::redacted;
 
 /// The subscription is dropped when nobody has waited for this long.
 const IDLE: Duration = Duration::from_secs(10);
@@ -26,7 +26,7 @@ type Key = [u8; 32];
 
 pub(crate) struct Inclusions {
     /// Where it subscribes by itself. A watcher has its own subscription, and reports the transactions of each block.
-    url: Option<Url>,
+    source: Option<(Url, Route)>,
     connect_timeout: Duration,
     state: Mutex<State>,
 }
@@ -48,8 +48,8 @@ pub(super) struct Waiter {
 }
 
 impl Inclusions {
-    pub(crate) fn new(url: Option<Url>, connect_timeout: Duration) -> Self {
-        Self { url, connect_timeout, state: Mutex::default() }
+    pub(crate) fn new(source: Option<(Url, Route)>, connect_timeout: Duration) -> Self {
+        Self { source, connect_timeout, state: Mutex::default() }
     }
 
     /// Starts to wait for a transaction. Called before its broadcast, so that its inclusion is not missed.
@@ -57,9 +57,9 @@ impl Inclusions {
         let notification = Arc::new(Notify::new());
         let mut state = self.state();
         state.waiting.insert(key, notification.clone());
-        if let Some(url) = self.url.clone().filter(|_| !state.running) {
+        if let Some((url, route)) = self.source.clone().filter(|_| !state.running) {
             state.running = true;
-            tokio::spawn(listen(self.clone(), url));
+            tokio::spawn(listen(self.clone(), url, route));
         }
         Waiter { inclusions: self.clone(), key, notification }
     }
@@ -113,10 +113,10 @@ impl Drop for Waiter {
     }
 }
 
-async fn listen(inclusions: Arc<Inclusions>, url: Url) {
+async fn listen(inclusions: Arc<Inclusions>, url: Url, route: Route) {
     let mut backoff = Backoff::new(Duration::from_millis(200), LONGEST_PAUSE);
     loop {
-        match subscribed(&inclusions, &url).await {
+        match subscribed(&inclusions, &url, &route).await {
             Ok(()) => return,
             Err(reason) => {
                 tracing::debug!(url = redacted(&url), reason, "no subscription to transactions, blocks are polled")
@@ -143,8 +143,8 @@ struct IncludedTx {
 }
 
 /// Listens until nobody waits any more; an error says why nothing can be heard.
-async fn subscribed(inclusions: &Inclusions, url: &Url) -> Result<(), String> {
-    let mut subscription = Subscription::open(url, "Tx", inclusions.connect_timeout).await?;
+async fn subscribed(inclusions: &Inclusions, url: &Url, route: &Route) -> Result<(), String> {
+    let mut subscription = Subscription::open(url, "Tx", inclusions.connect_timeout, route).await?;
     inclusions.set_connected(true);
     let mut needed_at = Instant::now();
     loop {

@@ -1,21 +1,16 @@
 //! A subscription to a node's events, over its WebSocket.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{SinkExt as _, StreamExt as _};
-use nym_io::http::tls;
-use nym_io::net::TcpStream;
+use nym_net::{Route, WebSocket};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tendermint_rpc::response_error::ResponseError;
 use tokio_tungstenite::tungstenite::Message;
-use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
 use url::Url;
 
-use crate::transport::{dial, websocket_request};
-
-pub(crate) struct Subscription(WebSocketStream<MaybeTlsStream<TcpStream>>);
+pub(crate) struct Subscription(WebSocket);
 
 /// What the node sends: first its confirmation, which has no data, and then one event each time.
 #[derive(Deserialize)]
@@ -36,16 +31,12 @@ struct EventData<T> {
 
 impl Subscription {
     /// Returns when the node has confirmed the subscription to `tm.event='<kind>'`.
-    pub(crate) async fn open(url: &Url, kind: &str, timeout: Duration) -> Result<Self, String> {
+    pub(crate) async fn open(url: &Url, kind: &str, timeout: Duration, route: &Route) -> Result<Self, String> {
         let request = serde_json::json!({
             "jsonrpc": "2.0", "id": 1, "method": "subscribe", "params": { "query": format!("tm.event='{kind}'") },
         });
         let open = async {
-            let stream = dial(url).await.map_err(|error| error.to_string())?;
-            let connector = Some(Connector::Rustls(Arc::new(tls())));
-            let connected =
-                client_async_tls_with_config(websocket_request(url.as_str())?, stream, None, connector).await;
-            let mut subscription = Self(connected.map_err(|error| error.to_string())?.0);
+            let mut subscription = Self(route.websocket(url).await?);
             subscription.0.send(Message::text(request.to_string())).await.map_err(|error| error.to_string())?;
             subscription.receive::<IgnoredAny>().await.map(|_| subscription)
         };

@@ -109,7 +109,7 @@ impl Follower {
                 url => url.clone(),
             };
             let Some(url) = url else { continue };
-            match Subscription::open(&url, "NewBlock", config.request_timeout).await {
+            match Subscription::open(&url, "NewBlock", config.request_timeout, self.chain.route()).await {
                 Ok(subscription) => return (endpoint, subscription),
                 Err(reason) => tracing::debug!(url = redacted(&url), reason, "cannot subscribe to blocks; polling"),
             }

@@ -10,8 +10,9 @@ use std::sync::atomic::Ordering::SeqCst;
 
 use futures::future::{join_all, pending};
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
+use nym_net::{RELAY_HEADER, RelayOptions, Route};
 use nym_network::{ApiUrl, ListedGateway, Network, NymNetworkDetails};
-use nyxd_client::{QueryClient, RELAY_HEADER, Relay, RelayOptions, http_builder, innermost};
+use nyxd_client::{QueryClient, innermost};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig, ServerConnection, StreamOwned};
@@ -133,23 +134,23 @@ fn network(rpc: &str, gateways: &[ListedGateway]) -> NymNetworkDetails {
 }
 
 /// A new command of the client with this folder. The first gateway is its entry.
-fn relay(gateways: &[Gateway], folder: &Path, preferred: Option<&Gateway>) -> Relay {
+fn relay(gateways: &[Gateway], folder: &Path, preferred: Option<&Gateway>) -> Route {
     let listed: Vec<_> = gateways.iter().map(|gateway| gateway.listed.clone()).collect();
     let preferred = preferred.map(|gateway| bs58::encode(gateway.listed.identity).into_string());
     let entry = format!(r#"{{"entry":["{}"]}}"#, listed[0]);
-    if !Relay::is_remembered_in(folder) {
+    if !Route::is_remembered_in(folder) {
         nym_files::write_private(&folder.join("relay.json"), entry.as_bytes()).unwrap();
     }
     let options = RelayOptions { folder: Some(folder.to_owned()), preferred, ..RelayOptions::default() };
-    Relay::new(&network("http://127.0.0.1:1", &listed), options)
+    Route::for_client(&network("http://127.0.0.1:1", &listed), options)
 }
 
 async fn gateways(behaviours: &[Behaviour], server: SocketAddr) -> Vec<Gateway> {
     join_all(behaviours.iter().zip(0..).map(|(behaviour, number)| gateway(number, *behaviour, server))).await
 }
 
-async fn get(relay: &Relay, (server, tls): &(SocketAddr, ClientConfig)) -> Result<String, String> {
-    let http = relay.bind(http_builder).use_preconfigured_tls(tls.clone()).build().unwrap();
+async fn get(relay: &Route, (server, tls): &(SocketAddr, ClientConfig)) -> Result<String, String> {
+    let http = relay.http().use_preconfigured_tls(tls.clone()).build().unwrap();
     let response = http.get(format!("https://localhost:{}/", server.port())).send().await;
     Ok(response.map_err(|error| innermost(&error))?.text().await.unwrap())
 }
@@ -245,12 +246,34 @@ async fn a_named_entry_goes_before_the_remembered_one() {
 async fn an_error_names_the_gateway_and_does_not_blame_the_node() {
     let gateways = gateways(&[Mute], tls_server(|| {}).0).await;
     let network = network("http://127.0.0.1:1", &[gateways[0].listed.clone()]);
-    let chain = Relay::new(&network, RelayOptions::default()).bind(|| QueryClient::from_network(&network.into()));
+    let route = Route::for_client(&network, RelayOptions::default());
+    let chain = QueryClient::from_network_via(&network.into(), &route);
     let error = chain.unwrap().height().await.unwrap_err().to_string();
     assert!(
         error.ends_with(&format!("the gateway at 127.0.0.1:{} does not respond", gateways[0].listed.port)),
         "{error}"
     );
+}
+
+#[tokio::test]
+async fn a_client_that_a_spawned_task_builds_is_relayed_and_so_are_those_made_from_it() {
+    let chain = nyxlet::Nyxlet::start(nyxlet::Config::default()).unwrap();
+    let node = chain.rpc_url().parse::<url::Url>().unwrap().socket_addrs(|| None).unwrap()[0];
+    let gateways = gateways(&[Honest], node).await;
+    // The network names this port, where nothing answers. Only the gateway knows the way to the node.
+    let named = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let network = network(&format!("http://{}", named.local_addr().unwrap()), &[gateways[0].listed.clone()]);
+    let route = Route::for_client(&network, RelayOptions::default());
+    let task = tokio::spawn(async move {
+        let pool = QueryClient::from_network_via(&network.into(), &route).unwrap();
+        for client in [pool.cacheable(), pool.single_clients().remove(0), pool] {
+            client.height().await.unwrap();
+            let events = client.config().websocket_url.as_ref().unwrap();
+            assert_eq!(client.route().websocket(events).await.err().unwrap(), "WebSockets are not relayed");
+        }
+    });
+    test_support::in_time(task).await.unwrap();
+    assert!(named.accept().now_or_never().is_none());
 }
 
 #[tokio::test]
@@ -271,9 +294,9 @@ async fn only_the_users_own_private_servers_are_contacted_directly() {
     let public = ListedGateway::new([1; 32], url::Host::Domain("gateway.invalid".to_owned()), 9000, false);
     let network =
         network("https://rpc.invalid", &[public]).with_nym_api_urls(vec![ApiUrl::plain(own_url.parse().unwrap())]);
-    let relay = Relay::new(&network, RelayOptions::default());
+    let relay = Route::for_client(&network, RelayOptions::default());
     relay.restrict(true, Default::default());
-    let http = relay.bind(http_builder).build().unwrap();
+    let http = relay.http().build().unwrap();
     let get = async |url: &str| {
         let sending = test_support::in_time(http.get(url).send());
         sending.await.map(|response| response.status().as_u16()).map_err(|error| innermost(&error))

@@ -14,6 +14,7 @@ use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsFollower, fingerprint, segment_headers};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
+use nym_net::Route;
 use rand::rngs::StdRng;
 use rand::{RngCore as _, SeedableRng as _};
 use tokio::net::TcpListener;
@@ -57,7 +58,7 @@ async fn download(millions: u32, rows: &mut Vec<Row>) -> Result<(f64, f64)> {
     let nginx = Nginx::with_limits(include_str!("../../../deploy/nginx/nym-api.conf"), &upstream).await?;
 
     let (api, mut gateway, started) =
-        (NymApiClient::new(nginx.url.clone())?, SpentTicketsFollower::new(identity), Instant::now());
+        (NymApiClient::new(nginx.url.clone(), &Route::direct())?, SpentTicketsFollower::new(identity), Instant::now());
     while !gateway.is_suspect(&[0; 48]) {
         ensure!(gateway.refresh(&api, today).await? > 0, "the download makes no progress");
     }

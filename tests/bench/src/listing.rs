@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use localnet::{Localnet, Setup};
 use nym_api_requests::NymApiClient;
+use nym_net::Route;
 
 use crate::Options;
 use crate::quorum::load;
@@ -24,7 +25,7 @@ pub async fn measure(options: &Options) -> Result<[Row; 2]> {
         Setup { nodes, signers: 1, processes: true, nodes_in_process: true, nym_api, contracts, ..Setup::default() };
     let network = Localnet::start(setup).await?;
     let signer = &network.signers[0];
-    let api = NymApiClient::new(signer.url().clone())?;
+    let api = NymApiClient::new(signer.url().clone(), &Route::direct())?;
     let started = Instant::now();
     while api.skimmed_nodes().await.map_or(0, |list| list.nodes.data.len()) < NODES {
         ensure!(started.elapsed() < PATIENCE, "the signer does not know all nodes after {PATIENCE:?}");

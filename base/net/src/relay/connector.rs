@@ -18,7 +18,7 @@ use url::Url;
 
 use super::failover::{Cause, Failure};
 use super::socks::Port;
-use super::{Route, Shared, tunnel};
+use super::{Reach, Relay, tunnel};
 use crate::innermost;
 
 /// Attempts of one request after its first.
@@ -37,12 +37,12 @@ thread_local! {
 
 struct Call {
     proxy: String,
-    route: Route,
+    reach: Reach,
 }
 
 #[derive(Clone)]
 struct Connector<S> {
-    relay: Arc<Shared>,
+    relay: Arc<Relay>,
     inner: S,
 }
 
@@ -55,23 +55,23 @@ impl PartialEq<&str> for AnyHost {
     }
 }
 
-pub(super) fn prepare(relay: &Arc<Shared>, builder: ClientBuilder) -> ClientBuilder {
+pub(crate) fn prepare(relay: &Arc<Relay>, builder: ClientBuilder) -> ClientBuilder {
     let [for_proxy, for_layer, for_retries] = [(); 3].map(|()| relay.clone());
     let proxy = reqwest::Proxy::custom(move |url| {
-        let route = for_proxy.route(url);
-        let is_direct = route == Route::Direct;
+        let reach = for_proxy.reach(url);
+        let is_direct = reach == Reach::Direct;
         let proxy = CALL.with_borrow_mut(|call| {
             let call = call.as_mut()?;
-            call.route = route;
+            call.reach = reach;
             Some(call.proxy.clone())
         });
         (!is_direct).then(|| proxy.unwrap_or_else(|| NO_PROXY.to_owned()))
     });
     let retries =
         retry::for_host(AnyHost).no_budget().max_retries_per_request(MAX_RETRIES).classify_fn(move |attempt| {
-            let route = Url::parse(&attempt.uri().to_string()).map(|url| for_retries.route(&url));
-            match route {
-                Ok(Route::Relayed(server)) if should_retry(&for_retries, &server, attempt.error()) => {
+            let reach = Url::parse(&attempt.uri().to_string()).map(|url| for_retries.reach(&url));
+            match reach {
+                Ok(Reach::Relayed(server)) if should_retry(&for_retries, &server, attempt.error()) => {
                     attempt.retryable()
                 }
                 _ => attempt.success(),
@@ -82,7 +82,7 @@ pub(super) fn prepare(relay: &Arc<Shared>, builder: ClientBuilder) -> ClientBuil
 }
 
 /// Records the end of an attempt. A server may have got the request already, but all that clients send can be repeated.
-fn should_retry(relay: &Shared, server: &str, error: Option<&(dyn Error + 'static)>) -> bool {
+fn should_retry(relay: &Relay, server: &str, error: Option<&(dyn Error + 'static)>) -> bool {
     let Some(error) = error else {
         relay.note_answer(server);
         return false;
@@ -121,14 +121,14 @@ where
     fn call(&mut self, request: Request) -> Self::Future {
         let port = Port::bind();
         let proxy = port.as_ref().map_or(NO_PROXY, |port| &port.url).to_owned();
-        CALL.set(Some(Call { proxy, route: Route::Direct }));
+        CALL.set(Some(Call { proxy, reach: Reach::Direct }));
         let connecting = self.inner.call(request);
-        let (route, relay) = (CALL.take().map_or(Route::Direct, |call| call.route), self.relay.clone());
+        let (reach, relay) = (CALL.take().map_or(Reach::Direct, |call| call.reach), self.relay.clone());
         Box::pin(async move {
-            let server = match route {
-                Route::Direct => return connecting.await,
-                Route::Refused(reason) => return Err(reason.into()),
-                Route::Relayed(server) => server,
+            let server = match reach {
+                Reach::Direct => return connecting.await,
+                Reach::Refused(reason) => return Err(reason.into()),
+                Reach::Relayed(server) => server,
             };
             let port = port.map_err(|error| format!("cannot open a port on loopback: {error}"))?;
             let tunnel = Box::pin(tunnel::open(&relay, &server)).await?;

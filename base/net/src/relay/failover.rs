@@ -16,15 +16,15 @@ const RETRY_PAUSE: u64 = 15;
 /// Why a request has got no answer.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("the gateway at {}:{} {reason}", gateway.host, gateway.port)]
-pub(super) struct Failure {
-    pub(super) gateway: ListedGateway,
-    pub(super) cause: Cause,
+pub(crate) struct Failure {
+    pub(crate) gateway: ListedGateway,
+    pub(crate) cause: Cause,
     /// It continues a sentence about the gateway, in which "it" is the server.
-    pub(super) reason: String,
+    pub(crate) reason: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cause {
+pub(crate) enum Cause {
     /// This address of the gateway takes no connection.
     Address,
     /// The gateway does not relay, whatever the server.
@@ -37,25 +37,25 @@ pub(super) enum Cause {
 
 /// What a client knows of its ways to one server.
 #[derive(Debug, Default)]
-pub(super) struct Paths {
+pub(crate) struct Paths {
     /// The gateway of the latest connection, answer or closed tunnel.
-    pub(super) gateway: Option<ListedGateway>,
+    pub(crate) gateway: Option<ListedGateway>,
     /// The latest failure since the last connection or answer.
-    pub(super) failure: Option<Failure>,
+    pub(crate) failure: Option<Failure>,
     /// The gateways that have failed for this server alone, with the cause and the Unix time.
     failed: BTreeMap<[u8; 32], (Cause, i64)>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Choice {
-    pub(super) gateway: ListedGateway,
+pub(crate) struct Choice {
+    pub(crate) gateway: ListedGateway,
     /// It has not failed a moment ago, so a request that has just failed is worth repeating.
-    pub(super) is_untried: bool,
-    pub(super) is_last: bool,
+    pub(crate) is_untried: bool,
+    pub(crate) is_last: bool,
 }
 
 impl Paths {
-    pub(super) fn note_failure(&mut self, failure: Failure, now: i64) {
+    pub(crate) fn note_failure(&mut self, failure: Failure, now: i64) {
         self.failed.retain(|_, (_, at)| now.abs_diff(*at) < FAILURE_LIFETIME);
         if matches!(failure.cause, Cause::Refusal | Cause::Silence) {
             self.failed.insert(failure.gateway.identity, (failure.cause, now));
@@ -63,12 +63,12 @@ impl Paths {
         self.failure = Some(failure);
     }
 
-    pub(super) fn note_connection(&mut self, gateway: ListedGateway) {
+    pub(crate) fn note_connection(&mut self, gateway: ListedGateway) {
         self.gateway = Some(gateway);
         self.failure = None;
     }
 
-    pub(super) fn note_answer(&mut self) {
+    pub(crate) fn note_answer(&mut self) {
         self.failure = None;
         if let Some(gateway) = &self.gateway {
             self.failed.remove(&gateway.identity);
@@ -76,7 +76,7 @@ impl Paths {
     }
 
     /// Among the first gateways of `order`, which has their own failures, the one whose latest failure is the oldest.
-    pub(super) fn choose(&self, order: &[(ListedGateway, Option<i64>)], now: i64) -> Option<Choice> {
+    pub(crate) fn choose(&self, order: &[(ListedGateway, Option<i64>)], now: i64) -> Option<Choice> {
         let failed = |identity: &[u8; 32]| {
             self.failed.get(identity).copied().filter(|(_, at)| now.abs_diff(*at) < FAILURE_LIFETIME)
         };

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use nym_network::ListedGateway;
 use serde::{Deserialize, Serialize};
 
-use crate::machine_time;
+use super::now;
 
-pub(super) const FILE: &str = "relay.json";
+pub(crate) const FILE: &str = "relay.json";
 /// Seconds for which a contact or an answer is remembered.
 const CONTACT_LIFETIME: u64 = 3600;
 /// Seconds for which a failure changes the order of the gateways.
-pub(super) const FAILURE_LIFETIME: u64 = 600;
+pub(crate) const FAILURE_LIFETIME: u64 = 600;
 /// Seconds after which a repeated event is written to the file again.
 const STORED_PRECISION: u64 = 60;
 
@@ -21,7 +21,7 @@ const STORED_PRECISION: u64 = 60;
 type Times = BTreeMap<String, i64>;
 
 #[derive(Default)]
-pub(super) struct Known {
+pub(crate) struct Known {
     /// The addresses of the client's entry.
     entry: Vec<ListedGateway>,
     /// Those of the network's file, the one that has worked last first.
@@ -32,8 +32,8 @@ pub(super) struct Known {
     /// Addresses that have taken no connection. They become failures once another takes one, which shows that this machine is online.
     unreachable: Times,
     file: Option<PathBuf>,
-    pub(super) needs_tls: bool,
-    pub(super) excluded: BTreeSet<String>,
+    pub(crate) needs_tls: bool,
+    pub(crate) excluded: BTreeSet<String>,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -56,12 +56,12 @@ struct Stored {
     events: Events,
 }
 
-pub(super) fn identity(gateway: &ListedGateway) -> String {
+pub(crate) fn identity(gateway: &ListedGateway) -> String {
     bs58::encode(gateway.identity).into_string()
 }
 
 impl Known {
-    pub(super) fn load(mut listed: Vec<ListedGateway>, folder: Option<&Path>, preferred: Option<String>) -> Self {
+    pub(crate) fn load(mut listed: Vec<ListedGateway>, folder: Option<&Path>, preferred: Option<String>) -> Self {
         let mut known = Self { preferred, file: folder.map(|folder| folder.join(FILE)), ..Self::default() };
         known.entry = known.stored().entry.iter().filter_map(|text| text.parse().ok()).collect();
         known.events = known.merged_events();
@@ -74,7 +74,7 @@ impl Known {
     }
 
     /// The usable gateways, each with the time of its latest failure. Those with one come last, and the entry first.
-    pub(super) fn order(&self, now: i64) -> Vec<(ListedGateway, Option<i64>)> {
+    pub(crate) fn order(&self, now: i64) -> Vec<(ListedGateway, Option<i64>)> {
         let is_usable = |gateway: &&ListedGateway| {
             (gateway.uses_tls || !self.needs_tls) && !self.excluded.contains(&identity(gateway))
         };
@@ -92,7 +92,7 @@ impl Known {
         order
     }
 
-    pub(super) fn set_entry(&mut self, addresses: &[ListedGateway]) {
+    pub(crate) fn set_entry(&mut self, addresses: &[ListedGateway]) {
         if addresses.is_empty() {
             return;
         }
@@ -103,7 +103,7 @@ impl Known {
         }
     }
 
-    pub(super) fn note_contact(&mut self, identity: &[u8; 32]) {
+    pub(crate) fn note_contact(&mut self, identity: &[u8; 32]) {
         if !self.unreachable.is_empty() {
             self.events.failures.append(&mut self.unreachable);
             self.store();
@@ -111,29 +111,29 @@ impl Known {
         self.note(|events| &mut events.contacts, bs58::encode(identity).into_string());
     }
 
-    pub(super) fn note_answer(&mut self, gateway: &ListedGateway) {
+    pub(crate) fn note_answer(&mut self, gateway: &ListedGateway) {
         self.note(|events| &mut events.answers, identity(gateway));
     }
 
-    pub(super) fn note_failure(&mut self, gateway: &ListedGateway) {
+    pub(crate) fn note_failure(&mut self, gateway: &ListedGateway) {
         self.note(|events| &mut events.failures, identity(gateway));
     }
 
-    pub(super) fn note_unreachable(&mut self, address: &ListedGateway) {
-        self.unreachable.insert(address.to_string(), machine_time());
+    pub(crate) fn note_unreachable(&mut self, address: &ListedGateway) {
+        self.unreachable.insert(address.to_string(), now());
     }
 
     /// No address has taken a connection, which says nothing about any of them.
-    pub(super) fn note_offline(&mut self) {
+    pub(crate) fn note_offline(&mut self) {
         self.unreachable.clear();
     }
 
-    pub(super) fn contacts(&self) -> Times {
+    pub(crate) fn contacts(&self) -> Times {
         self.merged_events().contacts
     }
 
     fn note(&mut self, times: fn(&mut Events) -> &mut Times, key: String) {
-        let now = machine_time();
+        let now = now();
         let before = times(&mut self.events).insert(key, now);
         let period = |time: i64| time.unsigned_abs() / STORED_PRECISION;
         if before.map(period) != Some(period(now)) {
@@ -143,7 +143,7 @@ impl Known {
 
     /// Those of this process and of the folder's other commands.
     fn merged_events(&self) -> Events {
-        let (stored, now) = (self.stored().events, machine_time());
+        let (stored, now) = (self.stored().events, now());
         let merge = |mut times: Times, own: &Times, lifetime: u64| {
             let is_current = |at: i64| now.abs_diff(at) < lifetime;
             times.retain(|_, at| is_current(*at));

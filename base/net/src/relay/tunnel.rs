@@ -12,13 +12,13 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
-use tokio_tungstenite::{Connector, MaybeTlsStream, WebSocketStream, client_async_tls_with_config};
+use tokio_tungstenite::{Connector, client_async_tls_with_config};
 use tower::BoxError;
 use url::form_urlencoded::byte_serialize;
 
 use super::failover::{Cause, Choice, Failure};
-use super::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, RelayOptions, Shared, lock};
-use crate::transport::websocket_request;
+use super::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions, lock};
+use crate::transport::{WebSocket, websocket_request};
 use crate::{Proxy, fronting};
 
 /// For a TCP connection while other gateways remain.
@@ -34,15 +34,13 @@ const PONG_TIMEOUT: Duration = Duration::from_secs(3);
 const MIN_ABANDONED_WAIT: Duration = Duration::from_secs(4);
 const NO_RESPONSE: &str = "does not respond";
 
-type Socket = WebSocketStream<MaybeTlsStream<TcpStream>>;
-
 pub(super) struct Tunnel {
     pub(super) gateway: ListedGateway,
-    socket: Socket,
+    socket: WebSocket,
 }
 
 /// Asks one gateway for a tunnel: the first that takes a connection.
-pub(super) async fn open(relay: &Shared, server: &str) -> Result<Tunnel, BoxError> {
+pub(super) async fn open(relay: &Relay, server: &str) -> Result<Tunnel, BoxError> {
     let advice =
         "no gateway in NYM_GATEWAYS can be used with these settings: add one with wss://, or turn on direct requests";
     let mut choice = relay.choose(server).ok_or(advice)?;
@@ -77,14 +75,14 @@ pub(super) async fn open(relay: &Shared, server: &str) -> Result<Tunnel, BoxErro
 }
 
 /// No server speaks first, so the pong is the first message.
-async fn ping(socket: &mut Socket) -> Option<()> {
+async fn ping(socket: &mut WebSocket) -> Option<()> {
     socket.send(Message::Ping(Bytes::new())).await.ok()?;
     socket.next().await?.ok()?.is_pong().then_some(())
 }
 
 impl Tunnel {
     /// Copies in both directions until either side closes, or the gateway misses a ping.
-    pub(super) async fn carry(self, stream: TcpStream, relay: Arc<Shared>, server: String) {
+    pub(super) async fn carry(self, stream: TcpStream, relay: Arc<Relay>, server: String) {
         let (mut reader, mut writer) = tokio::io::split(stream);
         let (mut sink, mut messages) = self.socket.split();
         let needs_ping = Notify::new();
@@ -172,7 +170,7 @@ async fn request(
     gateway: &ListedGateway,
     server: &str,
     options: &RelayOptions,
-) -> Result<Socket, (Cause, String)> {
+) -> Result<WebSocket, (Cause, String)> {
     let (scheme, connector) = match gateway.uses_tls {
         true => ("wss", Connector::Rustls(options.tls.clone().unwrap_or_else(|| Arc::new(nym_io::http::tls())))),
         false => ("ws", Connector::Plain),

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 pub use nym_api_requests::ClientError as HttpClientError;
 use nym_api_requests::client::{NymApiClient, USER_AGENT, http_client_as};
+use nym_net::Route;
 pub use url::Url;
 
 type Result<T> = std::result::Result<T, HttpClientError>;
@@ -16,7 +17,7 @@ type Result<T> = std::result::Result<T, HttpClientError>;
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A client of some nym-apis. When one does not answer it goes on to the next, and so do its clones. A refusal is an
-/// answer: whoever can provoke one must not drive the client to another nym-api.
+/// answer: whoever can provoke one must not drive the client to another nym-api. Its requests go direct.
 #[derive(Clone, Debug)]
 pub struct Client {
     http: reqwest::Client,
@@ -178,7 +179,7 @@ impl ClientBuilder {
     /// # Errors
     /// TLS cannot be set up, or the user agent is no header.
     pub fn build(self) -> Result<Client> {
-        let http = http_client_as(self.timeout, &self.user_agent)?;
+        let http = http_client_as(self.timeout, &self.user_agent, &Route::direct())?;
         Ok(Client { http, urls: self.urls, failures: Arc::default(), retries: self.retries })
     }
 }

@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 pub use config::{BandwidthController, GatewayClientConfig, GatewayConfig};
 use line::{Line, Shared};
 pub use nym_client_core::gateways::{GatewayListeners, SharedSymmetricKey};
+use nym_net::Route;
 use nym_network::NymNetworkDetails;
 use nym_packets::{ForwardForm, SessionKey};
 use rand::rngs::OsRng;
@@ -93,8 +94,9 @@ impl InitGatewayClient {
         token: ShutdownToken,
     ) -> GatewayClient<C, St> {
         let mut visit = self.visit;
-        visit.wallet =
-            payer.map(|payer| Arc::new(Wallet::new(payer.purse, &visit.account, NymNetworkDetails::new(""))));
+        visit.wallet = payer.map(|payer| {
+            Arc::new(Wallet::new(payer.purse, &visit.account, NymNetworkDetails::new(""), &Route::direct()))
+        });
         visit.token = token;
         visit.shared.routers.lock().push(router);
         GatewayClient { cfg: self.cfg, visit, payer: PhantomData }

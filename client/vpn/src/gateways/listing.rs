@@ -48,7 +48,7 @@ pub(crate) struct Listed {
 impl Directory {
     /// All nodes that can be an entry or an exit. Their features take another request.
     pub(crate) async fn list(&mut self, with_features: bool) -> Result<Vec<Listed>> {
-        self.follower.set_gateway(EntryGateway::of_relay(&self.relay));
+        self.follower.set_gateway(EntryGateway::of_relay(&self.route));
         let topology = self.follower.read().await?;
         let features = if with_features { self.features().await } else { BTreeMap::new() };
         Ok(self.listed(topology, features))
@@ -80,7 +80,7 @@ impl Directory {
     /// Makes [`Self::follow`] and all other requests go through this entry.
     pub(crate) fn use_entry(&mut self, entry: &Listed, route: &Route) {
         let http = entry.http(route.uses_bridge);
-        self.relay.set_entry(http.as_ref().map(EntryGateway::addresses).unwrap_or_default());
+        self.route.set_entry(http.as_ref().map(EntryGateway::addresses).unwrap_or_default());
         self.follower.set_gateway(http);
     }
 
@@ -113,7 +113,7 @@ impl Directory {
     async fn features(&self) -> Features {
         let asking = self.apis.iter().map(async |url| {
             let features =
-                NymApiClient::over(self.relay.bind(|| http_client(PATIENCE))?, url.clone()).gateway_features().await;
+                NymApiClient::over(http_client(PATIENCE, &self.route)?, url.clone()).gateway_features().await;
             features.inspect_err(|error| tracing::debug!(%error, "cannot fetch the features of gateways"))
         });
         let lists: Vec<_> = join_all(asking).await.into_iter().flatten().collect();

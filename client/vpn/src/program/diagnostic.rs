@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use futures::future::{OptionFuture, join_all};
+use nym_net::Route;
 use nym_network::Network;
 use nym_program::Exit;
 use nym_vpn_requests::lp::{Client, PublicKeys, Role};
@@ -48,8 +49,8 @@ impl Command {
         let (Self::Run { gateway: identity, skip_dns, skip_http }, network) = (self, context.network()?);
         let (tests, encrypted) = (Tests::default(), access::encrypted_dns(&network, &context.home.options()?)?);
         let dns = OptionFuture::from((!skip_dns).then(|| tests.dns(&network, &encrypted)));
-        let relay = access::relay(&context.home, &network.details)?;
-        let http = OptionFuture::from((!skip_http).then(|| relay.scope(tests.http(context, &network))));
+        let route = access::route(&context.home, &network.details)?;
+        let http = OptionFuture::from((!skip_http).then(|| tests.http(context, &network, &route)));
         let (dns, http) = tokio::join!(dns, http);
         let gateway = OptionFuture::from(identity.map(|identity| tests.gateway(context, identity))).await;
         let report = json!({"dns": dns, "http": http, "gateway": gateway});
@@ -83,10 +84,11 @@ impl Tests {
         json!({"name": name, "system": system, "by_nameserver": serde_json::Map::from_iter(by_nameserver)})
     }
 
-    async fn http(&self, context: &Context, network: &Network) -> Value {
-        let time = async { Result::<_>::Ok(chain_time(&QueryClient::from_network(network)?).await?) };
-        let health =
-            async { access::health(network.details.nym_apis().next().ok_or("the network names no nym-api")?).await };
+    async fn http(&self, context: &Context, network: &Network, route: &Route) -> Value {
+        let time = async { Result::<_>::Ok(chain_time(&QueryClient::from_network_via(network, route)?).await?) };
+        let health = async {
+            access::health(network.details.nym_apis().next().ok_or("the network names no nym-api")?, route).await
+        };
         let gateways = async { gateway::read(context, false).await.map(|listed| listed.len()) };
         let (time, health, gateways) = tokio::join!(self.run(time), self.run(health), self.run(gateways));
         json!({"remote_time": time, "health_response": health, "nb_nymnodes": gateways})

@@ -94,7 +94,7 @@ impl Command {
                 let (choice, route) = (set.over(before.0.clone()), options.route());
                 // Before a tunnel is given up for what cannot be had. A payment may follow, so the stored list comes first.
                 let (home, network) = (&context.home, context.network()?.details);
-                let relay = crate::access::relay_for(choice.clone(), home, &network)?;
+                let relay = crate::access::route_for(choice.clone(), home, &network)?;
                 let mut directory = Directory::through(relay.clone(), home, &network)?;
                 let check = |listed: &[Listed]| route.pair(&choice, listed, &|_, _| Standing::New).map(drop);
                 if directory.stored(route.needs_features()).is_none_or(|(stored, _)| check(&stored).is_err()) {

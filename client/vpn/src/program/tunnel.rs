@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand, ValueEnum, value_parser};
 use nym_ecash::TicketType;
 use nym_files::{read_text, wipe};
+use nym_net::fronting::Policy;
 use nym_program::quoted;
-use nyxd_client::fronting::Policy;
 use serde_json::json;
 
 use super::control::Request;

@@ -73,7 +73,7 @@ impl Follower {
     }
 
     /// From now on, other servers are contacted only if this gateway fails and the last list is too old. That takes a trust anchor.
-    /// A follower that was built in an active relay also asks this gateway first for the files that the chain names.
+    /// A follower with a relayed route also asks this gateway first for the files that the chain names.
     pub fn set_gateway(&mut self, gateway: Option<EntryGateway>) {
         self.mirrors.set_own(gateway.as_ref().filter(|_| self.role.is_relayed()));
         let Some(chain) = self.source.chain().cloned() else { return };

@@ -9,6 +9,7 @@ use nym_api_requests::scores::Configuration;
 use nym_governance::Governance;
 use nym_io::health::Verdict;
 use nym_mixnet_contract::constants::CONTRACT_VERSION;
+use nym_net::Route;
 use nym_node::release_to_announce;
 use nym_node_requests::BuildInformation;
 use nym_program::doctor::{self, RPC_TIMEOUT};
@@ -74,7 +75,7 @@ pub(super) async fn check_trust(node: &Node, checks: &mut Checks) -> anyhow::Res
     let sources = Sources { nym_apis: mixnet.nym_api_urls.clone(), chain };
     let following =
         nym_topology::Settings { file, local: debug.testnet, ..nym_topology::Settings::for_client(&sources) };
-    let mut follower = Follower::new(sources, following)?;
+    let mut follower = Follower::new(sources, following, &Route::direct())?;
     let list = timeout(LIST_TIMEOUT, follower.read()).await.ok();
     let epoch = list.with_context(|| format!("no list of nodes within {} s", LIST_TIMEOUT.as_secs()))??.status.epoch;
     checks.good("chain", format!("epoch {epoch}, {}", follower.verification()));

@@ -9,6 +9,7 @@ use futures::stream::FuturesOrdered;
 use nym_api_requests::NymApiClient;
 use nym_io::health::{Cause, Check, Verdict};
 use nym_mixnet_contract::types::NymNodeBond;
+use nym_net::Route;
 use nym_node::standing::{Standing, be_asked};
 use nym_node::{health, unix_time};
 use nyxd_client::redacted;
@@ -72,7 +73,7 @@ impl Node {
 
 pub(super) async fn check_api(node: &Node, checks: &mut Checks) -> anyhow::Result<()> {
     let ask = async |url: &url::Url| {
-        let client = NymApiClient::new(url.clone())?;
+        let client = NymApiClient::new(url.clone(), &Route::direct())?;
         let skew = client.time().await?.map(|time| (unix_time().cast_signed() - time.unix_timestamp()).abs());
         anyhow::Ok(Api { client, skew })
     };

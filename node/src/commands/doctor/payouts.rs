@@ -8,6 +8,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::KeyGeneration;
 use nym_io::health::Verdict;
+use nym_net::Route;
 use nym_node::Earnings;
 use nym_program::doctor;
 use nyxd_client::{QueryClient, QuorumContracts};
@@ -28,7 +29,7 @@ pub(super) async fn check_signers(node: &Node, checks: &mut Checks) -> anyhow::R
     let Some(network) = &node.network else { return Ok(()) };
     let Ok(quorum) = QuorumContracts::of(network, QueryClient::from_network(network)?) else { return Ok(()) };
     let generation = KeyGeneration::in_service(&quorum.dkg).await?.context("the quorum has no key yet")?;
-    let http = http_client(SIGNER_TIMEOUT)?;
+    let http = http_client(SIGNER_TIMEOUT, &Route::direct())?;
     let signers = generation.signers.iter().map(async |signer| {
         let status = NymApiClient::over(http.clone(), signer.api.clone()).signer_status().await.ok();
         let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);

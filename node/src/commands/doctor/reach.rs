@@ -7,6 +7,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
 use nym_io::health::{Cause, Check, Fact, Report, Verdict};
 use nym_io::net::TcpStream;
+use nym_net::Route;
 use nym_node::unix_time;
 use tokio::time::timeout;
 
@@ -42,7 +43,7 @@ pub(super) async fn check_ports(node: &Node, checks: &mut Checks) {
     // Upstream's nym-apis do not do this.
     for url in &settings.mixnet.nym_api_urls {
         let request = PortCheckRequest::sign(key, unix_time().cast_signed());
-        let Ok(api) = NymApiClient::new(url.clone()) else { continue };
+        let Ok(api) = NymApiClient::new(url.clone(), &Route::direct()) else { continue };
         match api.check_ports(&request).await {
             Ok(ports) => {
                 let url = nyxd_client::redacted(url);

@@ -104,7 +104,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
     use futures::FutureExt as _;
-    use nyxd_client::MAX_RELAY_MESSAGE;
+    use nym_net::MAX_RELAY_MESSAGE;
     use tokio::time::advance;
 
     use super::*;

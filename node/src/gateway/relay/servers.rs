@@ -73,7 +73,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
     use nym_exits::policy::ExitPolicy;
-    use nyxd_client::listed_servers;
+    use nym_net::listed_servers;
 
     use super::*;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::{SinkExt as _, StreamExt as _};
 use nym_exits::Counters;
-use nyxd_client::MAX_RELAY_MESSAGE;
+use nym_net::MAX_RELAY_MESSAGE;
 use rustls::server::Acceptor;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::sync::Notify;

@@ -11,6 +11,7 @@ use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_io::health::{Check, Fact, Verdict, observe};
+use nym_net::Route;
 use nym_program::doctor::{self as report, Checks};
 use nyxd_client::QuorumContracts;
 use nyxd_client::dkg::Dkg;
@@ -81,7 +82,7 @@ pub(super) async fn check_address(api: &Api, checks: &mut Checks) -> anyhow::Res
         checks.doubtful("settings", detail);
     }
     let published = Checkup { announce_address: address.clone(), ..checkup.clone() };
-    let mut check = Check::from(doctor::check_address(&http_client(TIMEOUT)?, &published).await);
+    let mut check = Check::from(doctor::check_address(&http_client(TIMEOUT, &Route::direct())?, &published).await);
     // The identity key has answered there, but a copy of the signer has that key too.
     if let Some(address) = address.filter(|_| check.result != Verdict::Bad) {
         let answer = observe::ask(&format!("{}/{ROUTE}", address.as_str().trim_end_matches('/'))).await;
@@ -105,7 +106,7 @@ pub(super) async fn check_signers(api: &Api, checks: &mut Checks) -> anyhow::Res
             .doubtful("signers", "no key is in service yet, so no ticketbook can be issued: see `nym-api dkg status`");
         return Ok(());
     };
-    let http = http_client(TIMEOUT)?;
+    let http = http_client(TIMEOUT, &Route::direct())?;
     let signers = keys.signers.iter().map(async |signer| {
         let status = NymApiClient::over(http.clone(), signer.api.clone()).signer_status().await.ok();
         let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);

@@ -86,7 +86,7 @@ async fn read(session: &Session, network: &Network) -> Result<(Floors, StakedTop
         }
         let sources = Sources::of(&network.details)?;
         let settings = Settings { with_vpn: true, ..Settings::for_client(&sources) };
-        let reading = Box::pin(Follower::new(sources, settings)?.read_staked());
+        let reading = Box::pin(Follower::new(sources, settings, &session.route)?.read_staked());
         Ok(Some(tokio::time::timeout(READ_TIMEOUT, reading).await.map_err(|_| "the servers are too slow")??))
     };
     let unread = |error: Box<dyn std::error::Error>| {

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use nym_api_requests::{ClientError, NymApiClient};
 use nym_epochs::EpochError;
 use nym_history::{Coverage, Statement, date_of};
+use nym_net::Route;
 use nyxd_client::{machine_time, redacted};
 use url::Url;
 
@@ -90,13 +91,15 @@ impl Servers {
 }
 
 async fn coverage(api: &Url) -> Result<Coverage, ClientError> {
-    NymApiClient::new(api.clone())?.get_json("v1/history/status", &[]).await
+    NymApiClient::new(api.clone(), &Route::direct())?.get_json("v1/history/status", &[]).await
 }
 
 /// All pages of the UTC days that the span touches.
 async fn download(url: &Url, account: &str, span: Span) -> Result<Statement, ClientError> {
-    let (api, route) =
-        (NymApiClient::with_timeout(url.clone(), TIMEOUT)?, format!("v1/history/accounts/{account}/statement"));
+    let (api, route) = (
+        NymApiClient::with_timeout(url.clone(), TIMEOUT, &Route::direct())?,
+        format!("v1/history/accounts/{account}/statement"),
+    );
     let ((since, until), date) = (span.ends(), |time: i64| date_of(time.clamp(0, MAX_TIME)));
     let page = async |cursor: Option<String>| {
         let query = [("since", since.map(date)), ("until", until.map(date)), ("cursor", cursor)];

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use localnet::{Localnet, Setup};
+use nym_net::Route;
 use nym_network::TrustAnchor;
 use nym_topology::{ChainSource, Follower, Settings, Sources};
 use reqwest::Url;
@@ -50,7 +51,7 @@ async fn new_epoch(how: &str, network: &Localnet, endpoint: Url, (rpc, api): (&N
     served(api, localnet::next_epoch(network).await?.epoch + 1).await?;
     let start = async |number| {
         sleep(SPACING * number).await;
-        let mut client = Follower::new(sources.clone(), Settings::default())?.with_stakes();
+        let mut client = Follower::new(sources.clone(), Settings::default(), &Route::direct())?.with_stakes();
         client.read().await?;
         anyhow::Ok(client)
     };

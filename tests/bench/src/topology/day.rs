@@ -22,6 +22,7 @@ use ed25519_dalek::SigningKey;
 use nym_api_requests::directory::AnnouncedNode;
 use nym_mixnet_contract::directory::{digest, encode_scores};
 use nym_mixnet_contract::types::{Interval, KeyRotationState, NodeId, NymNode, Performance, Role, RoleAssignment};
+use nym_net::Route;
 use nym_node_requests::{
     Announcement, Exits, HostInformation, HostKeys, NoiseKey, Roles, Signed, SignedDescription, SphinxPublicKey, Vpn,
     Websockets,
@@ -102,7 +103,7 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
     // A refresh is due at each of the SDK's looks, because five minutes have passed.
     let (look, refresh, request_timeout) = (Duration::from_secs(300), Duration::ZERO, Duration::from_secs(120));
     let settings = Settings { look, refresh, request_timeout, ..Settings::default() };
-    let mut client = Follower::new(Sources { nym_apis: vec![url], chain }, settings)?.with_stakes();
+    let mut client = Follower::new(Sources { nym_apis: vec![url], chain }, settings, &Route::direct())?.with_stakes();
     let (mut seen, mut moving) = (client.read().await?, BTreeMap::new());
     let mut cost = Cost { start: servers.take(&relay).0, ..Cost::default() };
 

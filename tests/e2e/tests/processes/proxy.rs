@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use localnet::{Account, Localnet, User, beside, free_port};
 use nym_ecash::TicketType::V1MixnetEntry;
+use nym_net::Route;
 use nym_ticketbooks::store::Purchase;
 use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, ProxyError};
 use nyxd_client::{AccountKey, SigningClient};
@@ -113,7 +114,7 @@ async fn stranger(network: &Localnet, name: &str) -> (Account, User) {
 /// Every request of this buyer to a signer times out.
 fn without_signers(user: &User) -> Buyer<SigningClient, HttpApis> {
     let Buyer { store, ecash, dkg, .. } = &user.buyer;
-    Buyer::new(store.clone(), ecash.clone(), dkg.clone(), HttpApis::new(Duration::ZERO).unwrap())
+    Buyer::new(store.clone(), ecash.clone(), dkg.clone(), HttpApis::new(Duration::ZERO, &Route::direct()).unwrap())
 }
 
 async fn deposits(network: &Localnet) -> u64 {

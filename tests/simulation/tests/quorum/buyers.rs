@@ -13,6 +13,7 @@ use futures::future::join_all;
 use nym_api_requests::KeyGeneration;
 use nym_api_requests::quorum::Signer;
 use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
+use nym_net::Route;
 use nym_ticketbooks::collection::Collection;
 use nym_ticketbooks::store::Purchase;
 use nym_ticketbooks::{Apis as _, Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
@@ -48,7 +49,7 @@ pub async fn buyer(file: &Path, chain: &Chain) -> (Account, QuorumBuyer) {
     let account = Account::new();
     chain.set_balance(&account, FUNDS).await;
     let (contracts, apis) =
-        (chain.contracts(&account, FIRST_RPC_PORT), HttpApis::new(Duration::from_secs(10)).unwrap());
+        (chain.contracts(&account, FIRST_RPC_PORT), HttpApis::new(Duration::from_secs(10), &Route::direct()).unwrap());
     (account, Buyer::new(Store::open(file).await.unwrap(), contracts.ecash, contracts.dkg, apis))
 }
 

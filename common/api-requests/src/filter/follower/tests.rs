@@ -7,6 +7,7 @@ use axum::extract::{Path, Query};
 use axum::http::StatusCode;
 use axum::response::IntoResponse as _;
 use ed25519_dalek::SigningKey;
+use nym_net::Route;
 
 use super::*;
 use crate::filter::ShardLog;
@@ -50,7 +51,7 @@ async fn api(seed: u8, blocks: usize, last: u64, (period, status): (usize, u16))
     let url = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
     let router = axum::Router::new().route("/v1/ecash/spent-tickets/{day}/{list}", axum::routing::get(serve));
     tokio::spawn(async { axum::serve(listener, router).await });
-    (identity, NymApiClient::over(crate::client::http_client(10 * READ_TIMEOUT).unwrap(), url))
+    (identity, NymApiClient::over(crate::client::http_client(10 * READ_TIMEOUT, &Route::direct()).unwrap(), url))
 }
 
 const RELIABLE: (usize, u16) = (usize::MAX, 500);

@@ -8,6 +8,7 @@ use cosmrs::proto::traits::Message;
 use cw_utils::{Expiration, ThresholdResponse};
 use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
+use nym_net::Route;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::ecash::contract::types::ProposalKind;
@@ -15,7 +16,7 @@ use nyxd_client::group::Group;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{PendingIntervalEventKind, Role};
 use nyxd_client::multisig::Multisig;
-use nyxd_client::{AccountId, ClientError, Code, Contract, Hash, display_amount, http_builder, innermost, redacted};
+use nyxd_client::{AccountId, ClientError, Code, Contract, Hash, display_amount, innermost, redacted};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use url::Url;
@@ -318,8 +319,9 @@ pub async fn longest_epoch(mixnet: &Mixnet) -> Result<Duration, ClientError> {
 async fn ping(address: &str) -> Result<(), String> {
     let base: Url = address.parse().map_err(|_| format!("{} has no valid URL", nym_files::quote(address)))?;
     let url = format!("{}/v1/api-status/health", base.as_str().trim_end_matches('/'));
-    let answer =
-        async { http_builder().timeout(Duration::from_secs(10)).build()?.get(url).send().await?.error_for_status() };
+    let answer = async {
+        Route::direct().http().timeout(Duration::from_secs(10)).build()?.get(url).send().await?.error_for_status()
+    };
     answer.await.map(drop).map_err(|error| format!("{} does not answer: {}", redacted(&base), innermost(&error)))
 }
 

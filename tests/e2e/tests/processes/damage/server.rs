@@ -12,6 +12,7 @@ use localnet::{Localnet, Process, beside, command, free_port};
 use nym_api::config::ShareBackup;
 use nym_api::{Config, instance};
 use nym_api_requests::NymApiClient;
+use nym_net::Route;
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::net::{TcpListener, TcpStream};
@@ -232,7 +233,7 @@ impl Server {
 
     /// A signer's API, past the router.
     pub fn api(&self) -> NymApiClient {
-        NymApiClient::new(format!("http://{}/", self.ports[0].bound).parse().unwrap()).unwrap()
+        NymApiClient::new(format!("http://{}/", self.ports[0].bound).parse().unwrap(), &Route::direct()).unwrap()
     }
 
     async fn get(&self, route: &str) -> Outcome<Value> {

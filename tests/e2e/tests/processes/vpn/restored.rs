@@ -11,6 +11,7 @@ use axum::extract::State;
 use axum::http::{Method, Uri};
 use localnet::{Localnet, beside, command};
 use nym_ecash::EcashDay;
+use nym_net::Route;
 use nym_network::Network;
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder};
 use nym_ticketbooks::{Answer, Buyer, HttpApis, Include, Payer, Store};
@@ -147,7 +148,8 @@ async fn a_stalled_endpoint_does_not_prevent_the_check(network: &Localnet) {
     endpoints[0].nyxd_url = format!("http://{}", stalled.local_addr().unwrap()).parse().unwrap();
     let quorum = QuorumContracts::of(&description, QueryClient::from_network(&description).unwrap()).unwrap();
     let store = Store::open(&network.path("failover.db")).await.unwrap();
-    let buyer = Buyer::new(store, quorum.ecash, quorum.dkg, HttpApis::new(Duration::from_secs(20)).unwrap());
+    let buyer =
+        Buyer::new(store, quorum.ecash, quorum.dkg, HttpApis::new(Duration::from_secs(20), &Route::direct()).unwrap());
     let today = EcashDay::containing(chain_time(network.queries()).await.unwrap()).unwrap();
     assert_eq!(buyer.skip_spent_tickets(today).await.unwrap().skipped, 2);
 }

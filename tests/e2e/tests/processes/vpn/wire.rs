@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use localnet::Localnet;
+use nym_net::Route;
 use nym_topology::{Follower, Settings, Sources};
 use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -50,7 +51,7 @@ pub struct Wire {
 
 pub async fn client_ports(network: &Localnet) -> BTreeSet<u16> {
     let sources = Sources::of(&network.details().unwrap()).unwrap();
-    let topology = Follower::new(sources, Settings::default()).unwrap().read().await.unwrap();
+    let topology = Follower::new(sources, Settings::default(), &Route::direct()).unwrap().read().await.unwrap();
     topology.nodes.iter().filter_map(|node| Some(node.entry.as_ref()?.ws_port)).collect()
 }
 
