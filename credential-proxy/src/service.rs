@@ -14,7 +14,7 @@ use nym_admission::RateLimit;
 use nym_api_requests::KeyGeneration;
 use nym_api_requests::client::http_client;
 use nym_files::{FileLock, failed};
-use nym_io::health::Live;
+use nym_io::health::{Fact, Live};
 use nym_io::net::TcpListener;
 use nym_io::open_files;
 use nym_io::supervisor::{Supervisor, idle};
@@ -135,7 +135,8 @@ impl Service {
         let Self { proxy, supervisor, stop, .. } = self;
         let serving = idle(http::serve(listener, proxy.clone(), stop.clone()));
         let observer = proxy.clone();
-        let checking = supervisor.clone().watch_progress(move |fact| observer.health.observe(fact));
+        let checking =
+            supervisor.clone().watch_progress(move |stalled| observer.health.observe(&Fact::Tasks { stalled }));
         let checking = stop.clone().run_until_cancelled_owned(checking).map(drop);
         proxy.tasks.spawn(
             supervisor.clone().run_together(vec![("HTTP port", serving.boxed()), ("progress check", checking.boxed())]),

@@ -32,8 +32,8 @@ pub struct Check {
     pub result: Verdict,
     /// What was found, and the remedy.
     pub detail: String,
-    /// Of a failure or a warning that the model knows.
-    pub cause: Option<Cause>,
+    /// The label of a fault that a server's health model knows.
+    pub cause: Option<&'static str>,
 }
 
 impl Verdict {

@@ -17,8 +17,6 @@ use futures::{FutureExt as _, StreamExt as _};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::health::Fact;
-
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// Checks are counted instead of time, so that a suspended machine wakes without stalled tasks.
 const MAX_SILENT_CHECKS: u32 = 15;
@@ -108,13 +106,13 @@ impl Supervisor {
         seen.ok().and_then(|failure| failure.clone()).expect("the supervisor holds the sender")
     }
 
-    /// Reports the stalled tasks now and once a minute. It never returns.
-    pub async fn watch_progress(self, observe: impl Fn(&Fact)) {
+    /// Reports the names of the stalled tasks now and once a minute. It never returns.
+    pub async fn watch_progress(self, observe: impl Fn(Vec<&'static str>)) {
         loop {
             let tasks: Vec<_> = self.tasks().iter().filter_map(Weak::upgrade).collect();
             let stalled: BTreeSet<_> = tasks.iter().filter(|task| task.check_stalled()).map(|task| task.name).collect();
             drop(tasks);
-            observe(&Fact::Tasks { stalled: stalled.into_iter().collect() });
+            observe(stalled.into_iter().collect());
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
     }
@@ -210,10 +208,7 @@ mod tests {
     /// Starts the check of progress, and returns its latest result.
     fn watch_stalled(supervisor: &Supervisor) -> watch::Receiver<Vec<&'static str>> {
         let (sender, receiver) = watch::channel(Vec::new());
-        tokio::spawn(supervisor.clone().watch_progress(move |fact| {
-            let Fact::Tasks { stalled } = fact else { panic!("{fact:?}") };
-            sender.send_replace(stalled.clone());
-        }));
+        tokio::spawn(supervisor.clone().watch_progress(move |stalled| drop(sender.send_replace(stalled))));
         receiver
     }
 

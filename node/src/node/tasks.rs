@@ -6,6 +6,7 @@ use std::thread::available_parallelism;
 use std::time::Duration;
 
 use nym_io::clock;
+use nym_io::health::Fact;
 use nym_io::net::TcpListener;
 use nym_io::runtime::is_simulated;
 use nym_io::supervisor::{Group, Supervisor, idle, sleep};
@@ -55,7 +56,10 @@ impl Tasks {
         let supervisor = Supervisor::default();
         let [ingress, sources, mut background] = std::array::from_fn(|_| supervisor.group());
         let health = parts.health.clone();
-        background.spawn("progress check", supervisor.clone().watch_progress(move |fact| health.live.observe(fact)));
+        background.spawn(
+            "progress check",
+            supervisor.clone().watch_progress(move |stalled| health.live.observe(&Fact::Tasks { stalled })),
+        );
         if let Some(held_acks) = held_acks {
             let Records { store, clients, .. } = &parts.records;
             background

@@ -7,6 +7,7 @@ use axum::Router;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use nym_epochs::mixnet_of;
+use nym_io::health::Fact;
 use nym_io::net::TcpListener;
 use nym_io::supervisor::{Group, Supervisor, idle};
 use nym_network::Network;
@@ -115,8 +116,10 @@ impl Tasks {
     pub(super) fn watch_health(&mut self, parts: &Parts, network: Option<&Network>) {
         let Parts { config, context, chain, metrics, shutdown, .. } = parts;
         let observer = context.clone();
-        self.support
-            .spawn("progress check", self.supervisor.clone().watch_progress(move |fact| observer.health.observe(fact)));
+        self.support.spawn(
+            "progress check",
+            self.supervisor.clone().watch_progress(move |stalled| observer.health.observe(&Fact::Tasks { stalled })),
+        );
         let vitals = Vitals {
             context: context.clone(),
             chain: chain.clone(),

@@ -46,20 +46,20 @@ impl Live {
         let (before, detail) = (self.record(check.clone()), &check.detail);
         match (before, check.cause) {
             (before, now) if before == now => {}
-            (_, Some(cause)) if check.result == Verdict::Bad => tracing::error!(cause = cause.label(), "{detail}"),
-            (_, Some(cause)) => tracing::warn!(cause = cause.label(), "{detail}"),
-            (before, None) => tracing::info!(cause = before.map(Cause::label), "this fault is no longer observed"),
+            (_, Some(cause)) if check.result == Verdict::Bad => tracing::error!(cause, "{detail}"),
+            (_, Some(cause)) => tracing::warn!(cause, "{detail}"),
+            (before, None) => tracing::info!(cause = before, "this fault is no longer observed"),
         }
     }
 
     /// Keeps a check that the caller logs itself. Returns the cause of the one that it replaces.
-    pub fn record(&self, check: Check) -> Option<Cause> {
+    pub fn record(&self, check: Check) -> Option<&'static str> {
         self.checks().insert(check.name, check)?.cause
     }
 
     /// Whether a cause is present.
     pub fn has(&self, cause: Cause) -> bool {
-        self.checks().values().any(|check| check.cause == Some(cause))
+        self.checks().values().any(|check| check.cause == Some(cause.label()))
     }
 
     /// The ID of this process. It has 52 bits, so that every reader of JSON gets it exactly.
@@ -72,7 +72,7 @@ impl Live {
         let entry = |check: &Check| Entry {
             name: check.name.to_owned(),
             result: check.result,
-            cause: check.cause.map(|cause| cause.label().to_owned()),
+            cause: check.cause.map(str::to_owned),
         };
         let checks: Vec<Entry> = self.checks().values().map(entry).collect();
         let ok = checks.iter().all(|check| check.result != Verdict::Bad);

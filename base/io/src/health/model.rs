@@ -3,8 +3,6 @@
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use serde::{Serialize, Serializer};
-
 use super::{Check, Report, Verdict};
 
 /// With fewer free bytes, a disk counts as full unless a write was seen to succeed.
@@ -86,9 +84,9 @@ impl Cause {
 
     /// A check that has found this cause, followed by the remedy.
     pub fn check(self, found: impl Display) -> Check {
-        let (_, name, _, remedy) = self.describe();
+        let (label, name, _, remedy) = self.describe();
         let result = if matches!(self, Self::DiskLow | Self::FileLimit) { Verdict::Doubtful } else { Verdict::Bad };
-        Check { name, result, detail: format!("{found}: {remedy}"), cause: Some(self) }
+        Check { name, result, detail: format!("{found}: {remedy}"), cause: Some(label) }
     }
 
     fn describe(self) -> Description {
@@ -148,12 +146,6 @@ impl Cause {
                 "raise the hard limit with LimitNOFILE in its unit, `--ulimit nofile` or `ulimit -n`, and restart it",
             ),
         }
-    }
-}
-
-impl Serialize for Cause {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.label())
     }
 }
 
@@ -332,7 +324,7 @@ mod tests {
         ] {
             let check = fact.judge();
             assert!(
-                (check.result, check.cause) == (result, cause) && check.detail.contains(words),
+                (check.result, check.cause) == (result, cause.map(Cause::label)) && check.detail.contains(words),
                 "{fact:?}: {check:?}"
             );
         }

@@ -172,7 +172,7 @@ async fn what_only_the_running_server_has_seen_is_shown_once() {
 #[tokio::test(start_paused = true)]
 async fn an_rpc_node_that_hangs_is_named() {
     let check = check_rpc("http://node/", pending::<Result<(), String>>()).await;
-    assert_eq!((check.name, check.result, check.cause), ("rpc", Bad, Some(Cause::NodeSilent)));
+    assert_eq!((check.name, check.result, check.cause), ("rpc", Bad, Some(Cause::NodeSilent.label())));
     assert!(check.detail.starts_with("http://node/ does not answer"), "{check:?}");
 }
 

@@ -144,7 +144,7 @@ pub(super) async fn check_bond(node: &Node, checks: &mut Checks) -> anyhow::Resu
 pub(super) async fn check_address(node: &Node, checks: &mut Checks) {
     match &node.visits().from_here {
         // A NAT router can hide the address from this machine, so the nym-api's attempt decides.
-        check if check.cause == Some(Cause::Unreachable) => {
+        check if check.cause == Some(Cause::Unreachable.label()) => {
             checks.unknown("address", "this machine cannot reach the bonded one");
         }
         check => checks.add(check.clone()),
@@ -213,7 +213,7 @@ async fn visit(node: &Node, bond: &NymNodeBond) -> Visits {
 /// A bond at another IP address fails if nobody reaches the node there. At another port, a closed firewall is as likely a cause.
 fn judge_bond(place: Place, visits: Option<&Visits>) -> Verdict {
     let from_api = visits.map(|visits| visits.from_api.result);
-    let is_silent = visits.is_some_and(|visits| visits.from_here.cause == Some(Cause::Unreachable));
+    let is_silent = visits.is_some_and(|visits| visits.from_here.cause == Some(Cause::Unreachable.label()));
     match (place, from_api) {
         (Place::Own, _) => Verdict::Good,
         _ if visits.is_some_and(|visits| visits.from_here.result == Verdict::Good) => Verdict::Good,
