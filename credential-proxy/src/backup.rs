@@ -10,8 +10,9 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use nym_files::{Restoration, copy_private, failed, folder_of, rename_without_replacing, sha256};
-use nym_program::{Exit, Format, repair_ownership};
+use nym_files::{failed, folder_of, rename_without_replacing};
+use nym_program::{Exit, Format};
+use nym_server::{Restoration, copy_private, repair_ownership, sha256};
 use serde_json::json;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};

@@ -5,9 +5,10 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::time::Duration;
 
-use nym_files::{FolderFormat, ServerFolder, failed, owner_only};
+use nym_files::{FolderFormat, failed, owner_only};
 use nym_io::database::{Pool, server_options, warn_of_network_file_system};
 use nym_program::Exit;
+use nym_server::ServerFolder;
 use nyxd_client::machine_time;
 use sqlx::sqlite::{SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
 use sqlx::{Sqlite, query, query_as, query_scalar};

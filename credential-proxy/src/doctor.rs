@@ -6,11 +6,11 @@ use std::path::Path;
 
 use futures::future::join_all;
 use nym_api_requests::NymApiClient;
-use nym_io::health::observe::{self, Process};
-use nym_io::health::{Check, Fact, Report, Verdict};
 use nym_network::Network;
-use nym_program::doctor::{self, Checks, Layout, Server};
-use nym_program::{Exit, Format};
+use nym_program::{Check, Exit, Format, Verdict};
+use nym_server::doctor::{self, Checks, Layout, Server};
+use nym_server::health::observe::{self, Process};
+use nym_server::health::{Fact, Report};
 use nyxd_client::redacted;
 
 use crate::error::Result;
@@ -90,7 +90,7 @@ impl Examined {
 
 impl Proxy {
     pub(crate) fn disk(&self) -> Fact {
-        Fact::Disk { free: nym_program::free_space(&self.folder), reserve: DISK_RESERVE, takes_writes: None }
+        Fact::Disk { free: nym_server::free_space(&self.folder), reserve: DISK_RESERVE, takes_writes: None }
     }
 
     async fn check_wallet(&self, checks: &mut Checks) -> Result<()> {

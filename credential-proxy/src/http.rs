@@ -16,9 +16,9 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Extension, Json, Router};
 use nym_admission::{Peer, Places, holding};
-use nym_io::health::Cause;
 use nym_io::http::Limits;
 use nym_io::net::TcpListener;
+use nym_server::health::Cause;
 use prometheus::{Gauge, Registry, TextEncoder};
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -56,7 +56,7 @@ struct Document;
 /// Serves until `stop`, and then lets requests under way finish.
 pub(crate) async fn serve(listener: TcpListener, proxy: Arc<Proxy>, stop: CancellationToken) {
     let router = router(proxy);
-    let max_connections = nym_io::open_files::max_connections(MAX_CONNECTIONS);
+    let max_connections = nym_server::open_files::max_connections(MAX_CONNECTIONS);
     let places = Places::new(max_connections);
     nym_io::accept::serve(listener, max_connections, stop.cancelled(), |stream, address, _| {
         let address = address.ip().to_canonical();

@@ -4,9 +4,11 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand, value_parser};
-use nym_files::{ServerFolder, undo_interrupted_restore};
 use nym_network::{Network, NetworkChoice, variable};
-use nym_program::{Common, Exit, OwnerGuard, keep_spare_space, make_room_for_start, repair_ownership};
+use nym_program::{Common, Exit};
+use nym_server::{
+    OwnerGuard, ServerFolder, keep_spare_space, make_room_for_start, repair_ownership, undo_interrupted_restore,
+};
 use serde_json::json;
 
 use crate::database::{self, Database};
@@ -112,7 +114,7 @@ impl Cli {
         make_room_for_start(&self.folder);
         check_start(&self.folder)?;
         let mut network = self.network()?;
-        nym_io::open_files::raise(OPEN_FILES);
+        nym_server::open_files::raise(OPEN_FILES);
         let service = Service::start(&self.folder, &network, config).await?;
         // An operator's own variables may be secrets.
         network.other_variables.clear();

@@ -3,9 +3,11 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use nym_files::Rule::{Database, Pinned, Recorded, Saved, Written};
-use nym_files::{INVENTORY_FILE, NETWORK_FILE, Parts, Rules, Table, failed, undo_interrupted_restore};
-use nym_program::{SPARE_FILE, check_access};
+use nym_files::failed;
+use nym_server::Rule::{Database, Pinned, Recorded, Saved, Written};
+use nym_server::{
+    INVENTORY_FILE, NETWORK_FILE, Parts, Rules, SPARE_FILE, Table, check_access, undo_interrupted_restore,
+};
 
 use crate::database;
 use crate::error::Result;

@@ -62,7 +62,7 @@ async fn main() -> ExitCode {
         KeptLog::default()
     };
     // Its servers share this process's files. Each reports in its health checks if they are too few.
-    nym_io::open_files::raise(0);
+    nym_server::open_files::raise(0);
     let result = match command {
         Some(Command::Client(prompt)) => prompt.run(common.output).await,
         None => match nym_program::stop_signal() {

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use nym_admission::{Peer, Places, holding, localhost, peer_among};
 use nym_io::accept::Listener;
 use nym_io::net::TcpStream;
-use nym_io::open_files;
+use nym_server::open_files;
 
 /// Serves every connection in a task of its own, `most` at a time, of which each address gets its fair share.
 /// After `until` it closes the port and returns when the connections have ended. When the future is dropped, so are they.

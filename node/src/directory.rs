@@ -18,7 +18,7 @@ pub use entries::Facts;
 use nym_admission::{Peer, RateLimit};
 use nym_io::backoff::Backoff;
 use nym_io::clock;
-use nym_io::health::Cause;
+use nym_server::health::Cause;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, ClientError, Contract, Ledger, SigningClient};
 use planning::{Entry, signed_bytes};

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_io::health::{Answer, Cause, Fact, Failure, Live, observe};
 use nym_mixnet_contract::types::NymNode;
+use nym_server::health::{Answer, Cause, Fact, Failure, Live, observe};
 use nym_topology::Asker;
 use parking_lot::Mutex;
 
@@ -24,7 +24,7 @@ const DISK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The disk of the node's data folder.
 pub fn disk(folder: &Path) -> Fact {
-    Fact::Disk { free: nym_program::free_space(folder), reserve: DISK_RESERVE, takes_writes: None }
+    Fact::Disk { free: nym_server::free_space(folder), reserve: DISK_RESERVE, takes_writes: None }
 }
 
 /// Connects to the bonded address as a nym-api would, to see whether `process` answers there.

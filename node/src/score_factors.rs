@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
-use nym_io::health::observe;
 use nym_mixnet_contract::performance::version_score;
 use nym_mixnet_contract::types::{ConfigScoreParams, HistoricalNymNodeVersion};
+use nym_server::health::observe;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, ClientError, Ledger, QueryClient};
 use serde_json::Value;

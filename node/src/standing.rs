@@ -8,9 +8,9 @@ use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_api_requests::directory::{NodeRole, RefreshRequest};
 use nym_api_requests::{ClientError, ErrorCode, NymApiClient};
-use nym_io::health::{Cause, Fact};
 use nym_io::runtime::is_simulated;
 use nym_mixnet_contract::types::{NymNode, NymNodeDetails};
+use nym_server::health::{Cause, Fact};
 use tokio::sync::watch;
 
 use crate::health::Health;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use ed25519_dalek::VerifyingKey;
 use futures::future::join_all;
 use nym_api_requests::quorum::Signer;
-use nym_io::health::Cause;
+use nym_server::health::Cause;
 use nyxd_client::{ChainProposal, Ledger, MAX_CLOCK_SKEW, QueryClient, redacted};
 use prometheus::{IntGauge, Registry};
 use time::OffsetDateTime;

@@ -10,8 +10,8 @@ use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ClientError, ErrorCode, NymApiClient};
 use nym_ecash::EcashDay;
-use nym_io::health::Cause;
 use nym_net::Route;
+use nym_server::health::Cause;
 use url::Url;
 
 use crate::Clock;

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_api_requests::SignedMessage;
-use nym_io::health::Cause;
 use nym_io::supervisor::idle;
+use nym_server::health::Cause;
 use nyxd_client::ClientError;
 use nyxd_client::dkg::Dkg;
 use serde::{Deserialize, Serialize};

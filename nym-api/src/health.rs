@@ -6,7 +6,7 @@ use std::path::Path;
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use nym_api_requests::quorum::Signer;
-use nym_io::health::{Cause, Fact, Live, Report};
+use nym_server::health::{Cause, Fact, Live, Report};
 use prometheus::{IntGaugeVec, Opts, Registry};
 use sha2::{Digest as _, Sha256};
 use url::Url;
@@ -33,7 +33,7 @@ const DISK_RESERVE: u64 = 2_000_000_000;
 
 /// The disk of a database, which needs its own size again for a backup.
 pub fn disk(database: &Path, takes_writes: Option<bool>) -> Fact {
-    let free = nym_program::free_space(nym_files::folder_of(database));
+    let free = nym_server::free_space(nym_files::folder_of(database));
     Fact::Disk { free, reserve: DISK_RESERVE.max(database_size(database)), takes_writes }
 }
 
@@ -80,7 +80,7 @@ impl Health {
 
     pub(crate) fn new(gauges: IntGaugeVec) -> Self {
         let live = Live::default();
-        live.record(nym_io::open_files::check(OPEN_FILES));
+        live.record(nym_server::open_files::check(OPEN_FILES));
         Self { live, gauges }
     }
 

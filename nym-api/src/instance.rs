@@ -10,7 +10,8 @@ mod restore;
 use std::path::{Path, PathBuf};
 
 use futures::future::BoxFuture;
-use nym_files::{FileError, NewBackup, Rule};
+use nym_files::FileError;
+use nym_server::{NewBackup, Rule};
 
 use self::files::{HISTORY_DATABASE, IMPORT_STAMP, database};
 #[doc(hidden)]

@@ -20,8 +20,8 @@ use nym_api_requests::status::{
     Supply,
 };
 use nym_api_requests::{ErrorCode, SignedMessage};
-use nym_io::health::Report;
 use nym_network::Network;
+use nym_server::health::Report;
 use nyxd_client::QueryClient;
 use nyxd_client::mixnet::contract::types::{Delegation, NodeId};
 use semver::Version;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_io::health::{Cause, Fact};
+use nym_server::health::{Cause, Fact};
 use nyxd_client::{Changes, MAX_CLOCK_SKEW};
 use tokio::time::Instant;
 

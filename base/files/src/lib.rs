@@ -16,9 +16,7 @@
 //! ```
 
 mod amount;
-mod backup;
 mod country;
-mod database;
 mod date;
 mod escape;
 mod files;
@@ -28,16 +26,11 @@ mod kind;
 mod lock;
 mod mnemonic;
 pub mod pem;
-mod restore;
 mod secret;
-mod server;
 pub mod settings;
-mod table;
 
 pub use amount::{AmountError, Notation, base_units, split_amount};
-pub use backup::{NewBackup, copy_missing, copy_private, entries, sha256};
 pub use country::{CountryError, country};
-pub use database::{DatabaseCopy, check_sqlite, database_stamp};
 pub use date::{DateError, moment, unix_seconds};
 pub use escape::{escape, escape_json, escape_lines, quote, shell_word, shorten};
 pub use files::{
@@ -50,10 +43,7 @@ pub use kind::{Kind, line_at, lines};
 pub use lock::FileLock;
 pub use mnemonic::{MnemonicError, mnemonic};
 pub use pem::{ED25519, KeyFileError, KeyKind, X25519};
-pub use restore::{Parts, Restoration, undo_interrupted_restore};
 pub use secret::{Secret, empty_is_none};
-pub use server::{FolderError, INVENTORY_FILE, Location, NETWORK_FILE, SETTINGS_FILE, ServerFolder};
-pub use table::{Rule, Rules, Table};
 
 fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())

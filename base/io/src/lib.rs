@@ -9,11 +9,7 @@ pub mod backoff;
 pub mod clock;
 pub mod database;
 pub mod environment;
-pub mod health;
 pub mod http;
 pub mod net;
-#[cfg(feature = "server")]
-pub mod open_files;
-pub mod relative_paths;
 pub mod runtime;
 pub mod supervisor;

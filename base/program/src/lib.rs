@@ -23,9 +23,8 @@
 //! ```
 
 mod arguments;
+mod check;
 mod completions;
-mod disk;
-pub mod doctor;
 mod exit;
 mod flag_groups;
 mod format;
@@ -34,19 +33,17 @@ mod journal;
 mod json;
 mod log;
 mod man;
-mod owner;
 #[cfg(unix)]
 mod ready;
 mod stop;
 
 pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};
-pub use disk::{SPARE_FILE, free_space, keep_spare_space, make_room_for_start};
+pub use check::{Check, Verdict};
 pub use exit::Exit;
 pub use flag_groups::{FlagGroup, group_flags};
 pub use format::{Format, quoted, sentence};
 pub use json::plain_value;
 pub use log::KeptLog;
-pub use owner::{OwnerGuard, SERVER_PARTS, check_access, repair_ownership};
 #[cfg(unix)]
 pub use ready::notify_systemd;
 pub use stop::{end_of_stdin, hangup, stop_signal};

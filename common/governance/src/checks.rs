@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use nym_io::health::{Check, Verdict};
+use nym_program::{Check, Verdict};
 use nyxd_client::ecash::Ecash;
 use tokio::time::timeout;
 

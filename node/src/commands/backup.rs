@@ -6,11 +6,12 @@ use std::{fs, io};
 
 use anyhow::{Context, anyhow, ensure};
 use clap::Args;
-use nym_files::{
-    FileError, FileLock, NewBackup, Restoration, Rule, Rules, ServerFolder, copy_private, failed, folder_of,
-};
+use nym_files::{FileError, FileLock, failed, folder_of};
 use nym_node::NodeFiles;
-use nym_program::{Format, OwnerGuard, SERVER_PARTS, repair_ownership};
+use nym_program::Format;
+use nym_server::{
+    NewBackup, OwnerGuard, Restoration, Rule, Rules, SERVER_PARTS, ServerFolder, copy_private, repair_ownership,
+};
 use serde_json::json;
 
 use super::files::{CONFIG_PATH, table, usual_table};

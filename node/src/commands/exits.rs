@@ -271,7 +271,7 @@ impl Providers {
 
 /// A quarter of what the process may open, for each exit and for the VPN: the rest is for the node's links and clients.
 pub(super) fn share_of_files() -> Option<usize> {
-    nym_io::open_files::limit().map(|files| files / 4)
+    nym_server::open_files::limit().map(|files| files / 4)
 }
 
 /// Whether this process can use one of the devices of `nym-node-forwarding`. Another node on the machine may have it.

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use nym_files::Rule::{Database, Identifying, Kept, Pinned, Recorded, Saved, Volatile, Written};
-use nym_files::{INVENTORY_FILE, NETWORK_FILE, Rules, SETTINGS_FILE, Table, folder_of};
+use nym_files::folder_of;
 use nym_node::NodeFiles;
+use nym_server::Rule::{Database, Identifying, Kept, Pinned, Recorded, Saved, Volatile, Written};
+use nym_server::{INVENTORY_FILE, NETWORK_FILE, Rules, SETTINGS_FILE, Table};
 
 use super::identity::IDENTITY_FILE;
 use super::payment::{ADDRESS_FILE, MNEMONIC_FILE};
@@ -45,7 +46,7 @@ const DATA: [(&str, Rules); 26] = [
     ("announced_version", &[Saved]),
     ("detected_ips.json", &[Saved]),
     ("endpoints.json", &[Saved]),
-    (nym_io::relative_paths::FILE, &[Saved]),
+    (nym_server::relative_paths::FILE, &[Saved]),
     ("topology.json", &[Saved]),
     ("topology.trust.json", &[Saved]),
     (INVENTORY_FILE, &[Saved]),

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Args;
-use nym_files::ServerFolder;
 use nym_network::{KnownNetwork, Network, NetworkChoice, NetworkError, variable};
 use nym_node::directory::CONTRACT_VARIABLE;
 use nym_program::quoted;
+use nym_server::ServerFolder;
 use nyxd_client::{AccountId, parse_address};
 use url::Url;
 

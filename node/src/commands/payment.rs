@@ -2,9 +2,10 @@
 
 use anyhow::{Context, bail, ensure};
 use bip39::{Language, Mnemonic};
-use nym_files::{KeyFileError, Kind, Secret, ServerFolder, read_text, write_private};
+use nym_files::{KeyFileError, Kind, Secret, read_text, write_private};
 use nym_network::Network;
 use nym_node::{Earnings, Tickets};
+use nym_server::ServerFolder;
 use nyxd_client::{AccountId, AccountKey, Config, QueryClient, QuorumContracts, SigningClient, parse_address};
 use rand::RngCore;
 use rand::rngs::OsRng;

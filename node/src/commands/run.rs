@@ -85,7 +85,7 @@ impl Run {
         }
         if plan.serves {
             // First, because the exits' limits follow from it.
-            nym_io::open_files::raise(nym_node::health::OPEN_FILES);
+            nym_server::open_files::raise(nym_node::health::OPEN_FILES);
         }
         let start = Start::check(plan, data, file, stored, self.arguments, &self.terms, choice)?;
         let opened = start.write()?;

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use nym_files::settings::SettingsError;
-use nym_files::{FolderError, KeyFileError, Rule, ServerFolder, failed, folder_of};
+use nym_files::{KeyFileError, failed, folder_of};
 use nym_network::Network;
 use nym_node::{Earnings, NodeError, NodeFiles, NodeKeys};
-use nym_program::{SERVER_PARTS, check_access, repair_ownership};
+use nym_server::{FolderError, Rule, SERVER_PARTS, ServerFolder, check_access, repair_ownership};
 use nyxd_client::ClientError;
 use tracing::subscriber::{NoSubscriber, with_default};
 
@@ -259,7 +259,7 @@ mod tests {
 
         // Only root can give a folder away.
         if folder.metadata().unwrap().uid() == 0 && chown(folder, Some(65534), Some(65534)).is_ok() {
-            let found = nym_io::health::observe::files(folder).detail;
+            let found = nym_server::health::observe::files(folder).detail;
             assert!(found.contains("chown -RH 65534 "), "{found}");
             before_start(&data, &file, false, false).unwrap();
             assert_eq!(data.join(IDENTITY_FILE).metadata().unwrap().uid(), 65534);

@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use nym_files::settings::Unknown;
-use nym_files::{Location, shorten};
+use nym_files::shorten;
 use nym_node::NodeFiles;
+use nym_server::Location;
 use toml::{Table, Value};
 
 use super::identity::IDENTITY_FILE;

@@ -6,10 +6,10 @@ use std::thread::available_parallelism;
 use std::time::Duration;
 
 use nym_io::clock;
-use nym_io::health::Fact;
 use nym_io::net::TcpListener;
 use nym_io::runtime::is_simulated;
 use nym_io::supervisor::{Group, Supervisor, idle, sleep};
+use nym_server::health::Fact;
 use nyxd_client::Watcher;
 use nyxd_client::mixnet::Mixnet;
 use tokio::sync::{mpsc, watch};

@@ -17,11 +17,11 @@ use nym_api_requests::KeyGeneration;
 use nym_api_requests::scores::MonitorId;
 use nym_governance::Governance;
 use nym_history::Coverage;
-use nym_io::health::observe::{self, Process};
-use nym_io::health::{Cause, Check, Report, Verdict};
 use nym_network::Network;
-use nym_program::doctor::{self, Checks, Layout, Server};
-use nym_program::{Exit, Format};
+use nym_program::{Check, Exit, Format, Verdict};
+use nym_server::doctor::{self, Checks, Layout, Server};
+use nym_server::health::observe::{self, Process};
+use nym_server::health::{Cause, Report};
 use nyxd_client::{AccountKey, QueryClient, redacted};
 use tokio::sync::OnceCell;
 use url::Url;
@@ -298,8 +298,8 @@ fn judge_rpc_in_use(
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use nym_io::health::Live;
     use nym_network::{NymNetworkDetails, ValidatorDetails};
+    use nym_server::health::Live;
 
     use super::*;
 

@@ -10,7 +10,8 @@ use nym_api::config::{Config, ConfigError, MonitorPurchases, Options, Secret, Sh
 use nym_api::{Service, health, identity, instance, node};
 use nym_files::Kind;
 use nym_network::Network;
-use nym_program::{Format, end_of_stdin, keep_spare_space, stop_signal};
+use nym_program::{Format, end_of_stdin, stop_signal};
+use nym_server::keep_spare_space;
 use serde_json::json;
 
 use super::settings::{self, Settings};
@@ -150,7 +151,7 @@ impl Run {
         let network = start_checks::network(env_file, &plan.config)?;
 
         plan.store_share_backup()?;
-        nym_io::open_files::raise(health::OPEN_FILES);
+        nym_server::open_files::raise(health::OPEN_FILES);
         let config = node::settle(plan.config, &network, node::START_PATIENCE).await;
         let handle = Service::start_with(config.clone(), plan.options, &network).await?;
         let stop = stop_signal()?;

@@ -6,9 +6,11 @@ use anyhow::Context;
 use nym_api::config::{Config, ConfigError, Options, Secret};
 pub(super) use nym_api::instance::own_database;
 use nym_api::{identity, instance};
-use nym_files::{Rule, ServerFolder, failed, folder_of, undo_interrupted_restore};
+use nym_files::{failed, folder_of};
 use nym_network::{Network, NetworkChoice, NetworkError, variable};
-use nym_program::{SERVER_PARTS, check_access, make_room_for_start, repair_ownership};
+use nym_server::{
+    Rule, SERVER_PARTS, ServerFolder, check_access, make_room_for_start, repair_ownership, undo_interrupted_restore,
+};
 use tracing::instrument::WithSubscriber as _;
 use tracing::subscriber::NoSubscriber;
 

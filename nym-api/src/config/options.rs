@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 
 use nym_files::{folder_of, settings, write_private};
-use nym_io::relative_paths::RelativePaths;
+use nym_server::relative_paths::RelativePaths;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use toml::Table;

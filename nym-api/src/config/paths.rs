@@ -3,8 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_files::{Kind, Location, failed, folder_of, settings, write_private, write_public};
-use nym_io::relative_paths::RelativePaths;
+use nym_files::{Kind, failed, folder_of, settings, write_private, write_public};
+use nym_server::Location;
+use nym_server::relative_paths::RelativePaths;
 use toml::{Table, Value};
 use zeroize::Zeroizing;
 

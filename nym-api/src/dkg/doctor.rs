@@ -16,7 +16,7 @@ use ed25519_dalek::VerifyingKey;
 use futures::{StreamExt as _, TryStreamExt as _};
 use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::signed::SignedMessage;
-use nym_io::health::{self, Verdict};
+use nym_program::Verdict;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::group::Group;
 use nyxd_client::multisig::Multisig;
@@ -79,7 +79,7 @@ pub enum CheckResult {
 }
 
 #[doc(hidden)]
-impl From<Check> for health::Check {
+impl From<Check> for nym_program::Check {
     fn from(check: Check) -> Self {
         let result = match check.result {
             CheckResult::Good => Verdict::Good,
@@ -92,7 +92,7 @@ impl From<Check> for health::Check {
 
 impl fmt::Display for Check {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&health::Check::from(self.clone()).result.line(self.name, 12, &self.detail))
+        f.write_str(&nym_program::Check::from(self.clone()).result.line(self.name, 12, &self.detail))
     }
 }
 

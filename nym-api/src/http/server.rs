@@ -57,7 +57,7 @@ pub(crate) fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 
 /// Serves until the end, then lets requests under way finish.
 pub(crate) async fn serve(listener: TcpListener, router: Router, access: Access) {
-    let most = nym_io::open_files::max_connections(CONNECTIONS);
+    let most = nym_server::open_files::max_connections(CONNECTIONS);
     let places = Places::new(if access.priority.is_empty() { most } else { most - most / 8 });
     nym_io::accept::serve(listener, most, access.shutdown.triggered(), |stream, address, open| {
         let peer = peer_among(&access.proxies, address.ip());

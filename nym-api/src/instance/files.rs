@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_files::Rule::{Database, Kept, Pinned, Recorded, Saved, Written};
-use nym_files::{INVENTORY_FILE, NETWORK_FILE, Rules, ServerFolder, Table, folder_of};
-use nym_program::SPARE_FILE;
+use nym_files::folder_of;
+use nym_server::Rule::{Database, Kept, Pinned, Recorded, Saved, Written};
+use nym_server::{INVENTORY_FILE, NETWORK_FILE, Rules, SPARE_FILE, ServerFolder, Table};
 
 use super::config_file;
 use crate::config::{Config, ConfigError, Options};
@@ -23,7 +23,7 @@ const CONFIG: [(&str, Rules); 3] =
 /// The files beside the database whose names are fixed.
 const DATA: [(&str, Rules); 14] = [
     ("upstream_quorum", &[Saved]),
-    (nym_io::relative_paths::FILE, &[Saved]),
+    (nym_server::relative_paths::FILE, &[Saved]),
     ("nym-api.version", &[Saved]),
     (INVENTORY_FILE, &[Saved]),
     (OWN_NODE_FILE, &[Saved]),

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use nym_files::{FileError, Restoration, copy_missing, read, settings};
-use nym_program::{SERVER_PARTS, repair_ownership};
+use nym_files::{FileError, read, settings};
+use nym_server::{Restoration, SERVER_PARTS, copy_missing, repair_ownership};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 

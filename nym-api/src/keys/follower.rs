@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::TryStreamExt as _;
 use nym_api_requests::KeyGenerationError;
-use nym_io::health::{Cause, Fact};
+use nym_server::health::{Cause, Fact};
 use nyxd_client::{ClientError, TimeBounds};
 use tokio::sync::Mutex;
 

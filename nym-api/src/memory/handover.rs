@@ -13,7 +13,7 @@ use nym_api_requests::SignedMessage;
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion};
 use nym_api_requests::quorum::{KeyGeneration, Signer};
 use nym_io::backoff::doubled;
-use nym_io::health::Cause;
+use nym_server::health::Cause;
 
 use super::inheritance::{Presented, Witnesses, judge};
 use super::peers::is_revoked;

@@ -8,8 +8,9 @@ use std::sync::Arc;
 
 use nym_api_requests::memory::request_digest;
 use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
-use nym_files::{DatabaseCopy, FileError, database_stamp, folder_of, write_private};
+use nym_files::{FileError, folder_of, write_private};
 use nym_io::database::server_options;
+use nym_server::{DatabaseCopy, database_stamp};
 use nyxd_client::ecash::Ecash;
 use nyxd_client::{ClientError, Ledger, QueryClient, machine_time};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, SqliteConnection};

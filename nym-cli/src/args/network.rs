@@ -13,7 +13,6 @@ use nym_files::{Kind, failed, write_public};
 use nym_governance::founding::{
     Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm, advice, duration, renewed,
 };
-use nym_io::health;
 use nym_io::http::{BodyError, read_body, send};
 use nym_net::Route;
 use nym_network::{Network, ValidatorDetails};
@@ -430,9 +429,9 @@ async fn check(session: &Session, network: &Network, founding: Option<&Founding>
 
 fn line(finding: &Row) -> String {
     let verdict = match finding.verdict {
-        Verdict::Ok => health::Verdict::Good,
-        Verdict::Warning => health::Verdict::Doubtful,
-        _ => health::Verdict::Bad,
+        Verdict::Ok => nym_program::Verdict::Good,
+        Verdict::Warning => nym_program::Verdict::Doubtful,
+        _ => nym_program::Verdict::Bad,
     };
     verdict.line(finding.check, 14, &nym_files::escape(&finding.detail))
 }

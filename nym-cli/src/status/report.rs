@@ -5,7 +5,7 @@ use std::fmt;
 use cosmwasm_std::coin;
 use nym_files::{escape, shell_word};
 use nym_governance::{PendingProposal, relative};
-use nym_io::health::Verdict;
+use nym_program::Verdict;
 use serde::Serialize;
 
 use super::{Epoch, Facts, Known, delegator, member, operator};

@@ -4,7 +4,8 @@ use std::net::{IpAddr, UdpSocket};
 use std::time::Duration;
 
 use nym_exits::policy::source_addresses;
-use nym_io::health::{Check, Verdict, observe};
+use nym_program::{Check, Verdict};
+use nym_server::health::observe;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 

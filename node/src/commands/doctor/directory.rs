@@ -7,11 +7,12 @@ use cosmwasm_std::coin;
 use futures::StreamExt as _;
 use futures::stream::FuturesOrdered;
 use nym_api_requests::NymApiClient;
-use nym_io::health::{Cause, Check, Verdict};
 use nym_mixnet_contract::types::NymNodeBond;
 use nym_net::Route;
 use nym_node::standing::{Standing, be_asked};
 use nym_node::{health, unix_time};
+use nym_program::{Check, Verdict};
+use nym_server::health::Cause;
 use nyxd_client::redacted;
 
 use super::reach::judge_reachable;

@@ -7,10 +7,10 @@ use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::KeyGeneration;
-use nym_io::health::Verdict;
 use nym_net::Route;
 use nym_node::Earnings;
-use nym_program::doctor;
+use nym_program::Verdict;
+use nym_server::doctor;
 use nyxd_client::{QueryClient, QuorumContracts};
 
 use super::{Checks, Node};
@@ -76,7 +76,7 @@ fn report(earnings: &Earnings, checks: &mut Checks) {
 #[cfg(test)]
 mod tests {
     use cosmwasm_std::coin;
-    use nym_io::health::Verdict::{Bad, Doubtful, Good};
+    use nym_program::Verdict::{Bad, Doubtful, Good};
 
     use super::*;
 

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, PortPurpose};
-use nym_io::health::{Cause, Check, Fact, Report, Verdict};
 use nym_io::net::TcpStream;
 use nym_net::Route;
 use nym_node::unix_time;
+use nym_program::{Check, Verdict};
+use nym_server::health::{Cause, Fact, Report};
 use tokio::time::timeout;
 
 use super::{Checks, Node, addresses};
@@ -116,7 +117,7 @@ async fn try_from_here(settings: &Settings, name: &'static str, port: u16, check
 
 #[cfg(test)]
 mod tests {
-    use nym_io::health::Live;
+    use nym_server::health::Live;
 
     use super::*;
 

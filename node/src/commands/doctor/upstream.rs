@@ -2,11 +2,11 @@
 
 use anyhow::Context;
 use nym_exits::policy::source_addresses;
-use nym_io::health::observe::Process;
-use nym_io::health::{Check, Verdict};
 use nym_node::directory::{CONTRACT_VARIABLE, Directory, Facts, Plan, plan};
 use nym_node::score_factors::{Factor, Inputs, Own, role_weight};
 use nym_node_requests::{Announcement, AuxiliaryDetails, Signed};
+use nym_program::{Check, Verdict};
+use nym_server::health::observe::Process;
 
 use super::{Checks, Node, ask_process, chain};
 use crate::commands::exits::{Kind, ping_obstacle};

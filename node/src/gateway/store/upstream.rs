@@ -12,7 +12,8 @@ use std::fmt;
 use std::path::Path;
 
 use nym_ecash::{CredentialSpendingData, EcashDay, PayInfo};
-use nym_files::{DatabaseCopy, database_stamp, folder_of};
+use nym_files::folder_of;
+use nym_server::{DatabaseCopy, database_stamp};
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition, WriteTransaction};
 use sha2::{Digest, Sha256};
 

@@ -1,8 +1,8 @@
 //! Whether the history keeps up with the chain.
 
 use nym_history::{Coverage, read_block};
-use nym_io::health::{Check, Verdict};
-use nym_program::doctor::Checks;
+use nym_program::{Check, Verdict};
+use nym_server::doctor::Checks;
 
 use super::Api;
 

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use nym_api::dkg::Store;
 use nym_api::{QuorumKind, health};
 use nym_api_requests::memory::MemoryStatus;
-use nym_io::health::{Check, Fact, Verdict};
-use nym_program::doctor::Checks;
+use nym_program::{Check, Verdict};
+use nym_server::doctor::Checks;
+use nym_server::health::Fact;
 
 use super::Api;
 

@@ -1,7 +1,7 @@
 //! Whether a key generation is running, and whether this signer can receive a share in it.
 
 use nym_dkg_contract::types::EpochState;
-use nym_io::health::{Check, Verdict};
+use nym_program::{Check, Verdict};
 use nyxd_client::AccountId;
 use nyxd_client::dkg::Dkg;
 

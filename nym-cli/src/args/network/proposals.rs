@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use nym_governance::founding::Verdict;
 use nym_governance::{Governance, Members};
-use nym_io::health;
 use nym_network::Network;
 use nyxd_client::QueryClient;
 use tokio::time::timeout;
@@ -38,8 +37,8 @@ impl Notices {
         let mut notices = Self { members: members.ok().and_then(Result::ok).unwrap_or_default(), ..Self::default() };
         for check in checks {
             match check.result {
-                health::Verdict::Good => notices.last.push(Row::ok(check.name, check.detail)),
-                health::Verdict::Unknown => notices.last.push(Row::warning(check.name, check.detail)),
+                nym_program::Verdict::Good => notices.last.push(Row::ok(check.name, check.detail)),
+                nym_program::Verdict::Unknown => notices.last.push(Row::warning(check.name, check.detail)),
                 _ => notices.first.push(Row::warning(check.name, check.detail)),
             }
         }

@@ -5,8 +5,9 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use crate::restore::JOURNAL;
-use crate::{FileError, failed, folder_of, read, write_private};
+use nym_files::{FileError, failed, folder_of, read, write_private};
+
+use crate::stage::JOURNAL;
 
 /// Lists, one name in a line, the files that a start must not create again.
 pub const INVENTORY_FILE: &str = "inventory";
@@ -107,7 +108,7 @@ impl ServerFolder {
 
     /// The recorded settings that are not among these.
     pub fn settings_beyond(&self, names: &[String]) -> Vec<String> {
-        let Ok(text) = crate::Kind::Settings.read_text(&self.data.join(SETTINGS_FILE)) else { return Vec::new() };
+        let Ok(text) = nym_files::Kind::Settings.read_text(&self.data.join(SETTINGS_FILE)) else { return Vec::new() };
         text.split_whitespace().map(str::to_owned).filter(|name| !names.contains(name)).collect()
     }
 
@@ -131,7 +132,7 @@ impl ServerFolder {
     }
 
     fn listed(&self) -> BTreeSet<String> {
-        let texts = self.inventories.iter().filter_map(|file| crate::Kind::Settings.read_text(file).ok());
+        let texts = self.inventories.iter().filter_map(|file| nym_files::Kind::Settings.read_text(file).ok());
         texts.flat_map(|text| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>()).collect()
     }
 

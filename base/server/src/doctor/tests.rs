@@ -5,10 +5,10 @@ use std::future::pending;
 use std::sync::mpsc;
 
 use Verdict::{Bad, Doubtful, Good, Unknown};
-use nym_io::health::Live;
 use tokio::time::sleep;
 
 use super::*;
+use crate::health::Live;
 
 /// What the manual promises.
 const PROMISED: Duration = Duration::from_secs(30);

@@ -3,11 +3,12 @@
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
+use nym_files::{FileError, folder_of};
+
 use crate::backup::{WAIVERS, entries};
 use crate::database::check_sqlite;
-use crate::restore::{JOURNAL, STAGE, TRIAL_STAGE};
-use crate::server::ServerFolder;
-use crate::{FileError, folder_of};
+use crate::folder::ServerFolder;
+use crate::stage::{JOURNAL, STAGE, TRIAL_STAGE};
 
 /// How a file is treated. A file without any rule is not backed up, and a restore moves it aside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -248,9 +249,10 @@ pub(crate) fn matches(pattern: &str, name: &str) -> bool {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
+    use nym_files::write_private;
+
     use super::Rule::{Database, Kept, Pinned, Saved};
     use super::*;
-    use crate::write_private;
 
     #[test]
     fn the_first_matching_row_counts_and_a_placed_file_is_found_under_its_usual_name() {

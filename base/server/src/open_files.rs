@@ -1,6 +1,8 @@
 //! The process's limit on open files. Each connection takes one.
 
-use crate::health::{Check, Fact, Verdict};
+use nym_program::{Check, Verdict};
+
+use crate::health::Fact;
 
 /// Files that connections leave for the databases, the keys and the server's own requests.
 pub const RESERVE: usize = 256;
@@ -38,7 +40,7 @@ pub fn max_connections(wanted: usize) -> usize {
 /// Whether a new connection has taken a file of the reserve. The system hands out the lowest free descriptor, so this also counts
 /// the files of all other ports.
 #[cfg(unix)]
-pub fn is_in_reserve(stream: &crate::net::TcpStream) -> bool {
+pub fn is_in_reserve(stream: &nym_io::net::TcpStream) -> bool {
     use std::os::fd::AsRawFd as _;
 
     let descriptor = stream.as_system().and_then(|stream| usize::try_from(stream.as_raw_fd()).ok());

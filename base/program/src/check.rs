@@ -1,12 +1,5 @@
-//! The health model of the servers. A program observes a [`Fact`], and [`Fact::judge`] turns it into a [`Check`]. `doctor` prints
-//! the checks. A running server keeps them in a [`Live`], which feeds its log, its metrics and its health route.
+//! The result of a check, in `doctor` and in all other reports.
 
-mod live;
-mod model;
-pub mod observe;
-
-pub use live::{Entry, Live, Report};
-pub use model::{Answer, Cause, Fact, Failure};
 use serde::{Deserialize, Serialize};
 
 /// The result of one check.

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
+use nym_program::{Check, Verdict};
 use serde::{Deserialize, Serialize};
 
-use super::{Cause, Check, Fact, Verdict};
+use super::{Cause, Fact};
 
 /// The latest check of each name.
 #[derive(Debug, Default)]

@@ -3,10 +3,10 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use nym_files::{Rule, Table};
-use nym_io::health::{Check, Verdict, observe};
+use nym_program::{Check, Verdict, quoted};
 
-use crate::quoted;
+use crate::health::observe;
+use crate::{Rule, Table};
 
 /// The permissions that a rule calls for, and what they allow.
 const NEEDS: [(Rule, u32, &str); 2] = [(Rule::Written, 0o6, "change"), (Rule::Saved, 0o4, "read")];
@@ -34,9 +34,8 @@ mod tests {
     use std::fs;
     use std::os::unix::fs::{PermissionsExt as _, chown};
 
-    use nym_files::Rules;
-
     use super::*;
+    use crate::Rules;
 
     const NOBODY: Option<u32> = Some(65534);
 

@@ -1,10 +1,8 @@
 //! The lines and the JSON of `doctor`.
 
 use nym_files::escape;
-use nym_io::health::{Check, Verdict};
+use nym_program::{COMMIT, Check, Format, Verdict};
 use serde_json::{Value, json};
-
-use crate::{COMMIT, Format};
 
 /// How a server's checks are printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,9 @@
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use super::{Check, Report, Verdict};
+use nym_program::{Check, Verdict};
+
+use super::Report;
 
 /// With fewer free bytes, a disk counts as full unless a write was seen to succeed.
 const MIN_FREE: u64 = 1_000_000;

@@ -12,10 +12,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::symlink;
 use std::path::{Component, Path, PathBuf};
 
+use nym_files::{FileError, create_private, failed, folder_of, read};
+
 use crate::backup::{check_hashes, copy_private, create_private_folder, sync_folder};
-use crate::server::FolderError;
+use crate::folder::FolderError;
 use crate::table::{Rule, Table};
-use crate::{FileError, create_private, failed, folder_of, read};
 
 /// The work folder in each part. That of the first part also holds the staged copy, and is locked while a restore runs.
 pub(crate) const STAGE: &str = ".restoring";
@@ -358,10 +359,11 @@ fn decode(journal: &[u8]) -> Vec<Move> {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
+    use nym_files::write_private;
+
     use super::*;
     use crate::table::Rule::{Database, Kept, Saved};
     use crate::table::Rules;
-    use crate::write_private;
 
     const PARTS: Parts = &["data", "config"];
 

@@ -3,7 +3,9 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use nym_io::health::{Cause, Check, Verdict};
+use nym_program::{Check, Verdict};
+
+use crate::health::Cause;
 
 /// For an RPC node to answer. In this time a client gets past two endpoints that hang.
 pub const RPC_TIMEOUT: Duration = Duration::from_secs(12);

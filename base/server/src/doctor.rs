@@ -14,14 +14,14 @@ use std::time::Duration;
 
 pub use files::check_files;
 use futures::future::{LocalBoxFuture, join_all};
-use nym_io::health::{Cause, Check, Entry, Fact, Report, Verdict};
+use nym_program::{Check, Format, Verdict};
 pub use output::Layout;
 pub use shared::{RPC_TIMEOUT, check_rpc, check_signers};
 use tokio::runtime::Runtime;
 use tokio::sync::{SetOnce, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::Format;
+use crate::health::{Cause, Entry, Fact, Report};
 
 /// For the whole command, which promises to end within 30 s.
 const TIMEOUT: Duration = Duration::from_secs(25);

@@ -7,10 +7,10 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
+use nym_files::{FileError, failed, folder_of, owner_only, write_private};
 use sha2::{Digest, Sha256};
 
 use crate::table::{LOST_AND_FOUND, Rule, Rules, Table, matches};
-use crate::{FileError, failed, folder_of, owner_only, write_private};
 
 /// The list of hashes, in the format of `sha256sum`. Earlier releases wrote none, and ignore it.
 const HASHES_FILE: &str = "SHA256SUMS";
@@ -127,7 +127,7 @@ fn difference(list: &str, found: &[String]) -> Option<String> {
     let found: BTreeSet<_> = found.iter().map(String::as_str).collect();
     let line = *listed.difference(&found).chain(found.difference(&listed)).next()?;
     let has_name = |lines: &BTreeSet<&str>| lines.iter().any(|other| name(other) == name(line));
-    let shown = crate::shorten(name(line), 300);
+    let shown = nym_files::shorten(name(line), 300);
     Some(match (has_name(&listed), has_name(&found)) {
         _ if shown.is_empty() => format!("{HASHES_FILE} is damaged"),
         (true, true) => format!("{shown} does not match its hash in {HASHES_FILE}"),
@@ -234,7 +234,7 @@ fn copy_within(from: &Path, to: &Path, depth: usize) -> Result<(), FileError> {
 fn check_link(from: &Path, to: &Path) -> Result<(), FileError> {
     use std::os::unix::fs::MetadataExt as _;
 
-    let owners = [from.symlink_metadata(), from.metadata(), crate::folder_of(to).metadata()];
+    let owners = [from.symlink_metadata(), from.metadata(), nym_files::folder_of(to).metadata()];
     match owners.map(|found| found.map(|found| found.uid()).ok()) {
         [Some(link), Some(target), Some(0)] if link != 0 && link != target => Err(failed("copy", from)(
             io::Error::other("it is a link to another user's file: run this as the link's owner"),

@@ -6,11 +6,12 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
+use nym_io::http::{builder, read_body, send};
+use nym_program::{Check, Verdict};
 use reqwest::{Response, StatusCode};
 use serde::de::DeserializeOwned;
 
-use super::{Answer, Check, Fact, Failure, Report, Verdict};
-use crate::http::{builder, read_body, send};
+use super::{Answer, Fact, Failure, Report};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BODY: usize = 64 << 10;

@@ -15,8 +15,7 @@ use std::time::{Duration, SystemTime};
 use nix::errno::Errno;
 use nix::libc::{O_NOFOLLOW, O_PATH};
 use nix::unistd::{AccessFlags, access, getegid, geteuid};
-
-use crate::quoted;
+use nym_program::quoted;
 
 /// The entries of a node's or a signer's folder.
 pub const SERVER_PARTS: [&str; 2] = ["data", "config"];

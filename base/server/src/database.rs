@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use crate::{FileError, failed, owner_only};
+use nym_files::{FileError, failed, owner_only};
 
 /// The database file, and its write-ahead log.
 const SUFFIXES: [&str; 2] = ["", "-wal"];
