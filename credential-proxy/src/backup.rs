@@ -3,6 +3,7 @@
 //! A backup is one file, so its hash is in a line after the last page, where SQLite and earlier releases do not look. The line also
 //! has the change counter of SQLite's header, which shows when an operator has edited the backup with SQLite.
 
+use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::ffi::OsStrExt;
@@ -10,9 +11,9 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use nym_files::{failed, folder_of, rename_without_replacing};
+use nym_files::{FileLock, failed, folder_of, rename_without_replacing};
 use nym_program::{Exit, Format};
-use nym_server::{Restoration, copy_private, repair_ownership, sha256};
+use nym_server::{Damage, Mode, Parts, Restorable, Restoration, Restored, Table, copy_private, sha256};
 use serde_json::json;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};
@@ -40,21 +41,19 @@ pub(crate) struct Restore {
     dry_run: bool,
 }
 
+/// A proxy's part in a restore.
+struct Proxy<'a> {
+    backup: &'a Path,
+    folder: &'a Path,
+}
+
 impl Restore {
     /// Makes the backup the database of a proxy that is not running.
     pub(crate) async fn run(&self, folder: &Path, output: Format) -> Result<()> {
         File::open(&self.file).map_err(failed("read", &self.file))?;
-        let restoration = Restoration::begin(folder, PARTS, self.dry_run)?;
-        if !self.replace && !self.dry_run && folder.join(database::FILE).exists() {
-            let advice = "stop its proxy, and pass --replace";
-            return Err(Error::setup(Exit::Input, format_args!("{} has a database: {advice}", folder.display())));
-        }
-        let _lock = (!self.dry_run && folder.join(LOCK_FILE).exists()).then(|| lock(folder)).transpose()?;
-        let has_hashes = self.stage(&restoration).await?;
-        let earlier = match self.dry_run {
-            true => Vec::new(),
-            false => restoration.commit(&table(folder), || repair_ownership(folder, &FILES))?,
-        };
+        let proxy = Proxy { backup: &self.file, folder };
+        let Restored { earlier, has_hashes } =
+            nym_server::restore(&proxy, &self.file, folder, Mode::of(self.replace, self.dry_run)).await?;
 
         let (file, folder) = (self.file.display(), folder.to_string_lossy());
         let earlier = earlier.first().map(|place| place.to_string_lossy());
@@ -67,22 +66,55 @@ impl Restore {
         output.print(text, &json);
         Ok(())
     }
+}
 
-    /// Fills the staged copy and checks it. Returns whether the backup has a hash.
-    async fn stage(&self, restoration: &Restoration) -> Result<bool> {
-        let (file, copy) = (self.file.display(), restoration.staged().join(database::FILE));
-        copy_private(&self.file, &copy)?;
-        let matches_hash = if copy.exists() { take_hash(&copy).map_err(failed("check", &self.file))? } else { None };
+impl Restorable for Proxy<'_> {
+    type Error = Error;
+    const PARTS: Parts = PARTS;
+
+    fn table(&self) -> Table {
+        table(self.folder)
+    }
+
+    fn check_vacant(&self) -> Result<()> {
+        if !self.folder.join(database::FILE).exists() {
+            return Ok(());
+        }
+        let advice = "stop its proxy, and pass --replace";
+        Err(Error::setup(Exit::Input, format_args!("{} has a database: {advice}", self.folder.display())))
+    }
+
+    fn lock(&self) -> Result<Option<FileLock>> {
+        self.folder.join(LOCK_FILE).exists().then(|| lock(self.folder)).transpose()
+    }
+
+    async fn fill(&self, restoration: &Restoration) -> Result<bool> {
+        let file = self.backup.display();
+        let copy = restoration.staged().join(database::FILE);
+        copy_private(self.backup, &copy)?;
+        let matches_hash = if copy.exists() { take_hash(&copy).map_err(failed("check", self.backup))? } else { None };
         if matches_hash == Some(false) || !is_complete(&copy).await.unwrap_or(false) {
             return Err(Error::setup(Exit::Input, format_args!("{file} is damaged or no backup of a proxy")));
         }
-        check_start(&restoration.staged()).map_err(|error| restoration.refusal(&self.file, error))?;
         if matches_hash.is_none() {
             tracing::warn!(
                 "{file} is of an earlier release or was edited, so it has no hash and some damage cannot be found"
             );
         }
         Ok(matches_hash.is_some())
+    }
+
+    /// A file that gives up the lost database must not outlast its return.
+    fn keeps(&self, _staged: &Path, _name: &OsStr) -> bool {
+        false
+    }
+
+    async fn check(&self, staged: &Path, _has_hashes: bool) -> Result<(), Damage> {
+        Ok(check_start(staged)?)
+    }
+
+    fn owned(&self) -> &[&str] {
+        &FILES
     }
 }
 

@@ -5,7 +5,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::time::Duration;
 
-use nym_files::{FolderFormat, failed, owner_only};
+use nym_files::{FileError, FolderFormat, failed, owner_only};
 use nym_io::database::{Pool, server_options, warn_of_network_file_system};
 use nym_program::Exit;
 use nym_server::ServerFolder;
@@ -82,10 +82,10 @@ pub(crate) struct Stock {
 }
 
 /// Refuses a newer format, and a folder that has lost its database. Writes nothing.
-pub(crate) fn check_folder(folder: &Path) -> Result<()> {
+pub(crate) fn check_folder(folder: &Path) -> Result<(), FileError> {
     FORMAT.check(folder)?;
     let has_run = || [VERSION_FILE, PURCHASES_FILE].iter().any(|name| folder.join(name).exists());
-    Ok(ServerFolder::new(folder, None).check_not_lost(FILE, &folder.join(FILE), has_run)?)
+    ServerFolder::new(folder, None).check_not_lost(FILE, &folder.join(FILE), has_run)
 }
 
 impl Database {

@@ -3,14 +3,13 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use nym_files::failed;
+use nym_files::FileError;
 use nym_server::Rule::{Database, Pinned, Recorded, Saved, Written};
 use nym_server::{
     INVENTORY_FILE, NETWORK_FILE, Parts, Rules, SPARE_FILE, Table, check_access, undo_interrupted_restore,
 };
 
 use crate::database;
-use crate::error::Result;
 use crate::service::{LOCK_FILE, PURCHASES_FILE};
 
 /// A proxy has its files in the folder itself.
@@ -40,13 +39,13 @@ pub(crate) fn table(folder: &Path) -> Table {
 
 /// Undoes an interrupted restore, and does all checks of the folder that a start does. The proxy may be running. The wallet and the
 /// other settings are not in the folder: `Proxy::open` checks them.
-pub(crate) fn check_start(folder: &Path) -> Result<()> {
+pub(crate) fn check_start(folder: &Path) -> Result<(), FileError> {
     undo_interrupted_restore(folder, PARTS)?;
     let (files, mut written) = (table(folder), vec![folder.to_owned()]);
     written.extend(files.paths(Written));
-    check_access(folder, &written).map_err(failed("use", folder))?;
+    check_access(folder, &written)?;
     database::check_folder(folder)?;
-    Ok(files.check_databases()?)
+    files.check_databases()
 }
 
 #[cfg(test)]

@@ -184,7 +184,7 @@ impl Cli {
                 maintenance::announce(&instance, network, minutes, output).await?
             }
             Command::Backup(backup) => backup.run(output)?,
-            Command::Restore(restore) => restore.run(output)?,
+            Command::Restore(restore) => restore.run(output).await?,
             Command::UnsafeResetSphinxKeys(instance) => {
                 let files = instance.settings()?.files;
                 let _lock = run::lock(files.folder())?;

@@ -11,13 +11,11 @@ use std::path::{Path, PathBuf};
 
 use futures::future::BoxFuture;
 use nym_files::FileError;
-use nym_server::{NewBackup, Rule};
+use nym_server::{Mode, NewBackup, Rule};
 
 use self::files::{HISTORY_DATABASE, IMPORT_STAMP, database};
-#[doc(hidden)]
 pub use self::files::{check_data, own_database, server_folder, table};
-#[doc(hidden)]
-pub use self::restore::{Mode, Restored, restore_as};
+pub use self::restore::restore_as;
 use crate::config::{Config, ConfigError, paths};
 use crate::format;
 pub use crate::format::{check_config_format, check_formats};
@@ -74,13 +72,10 @@ pub async fn copy(config: &Config, folder: &Path) -> Result<Config> {
 /// # Errors
 /// As [`copy`], and [`CopyError::Config`] if the folder holds no signer.
 pub async fn restore(backup: &Path, folder: &Path) -> Result<Config> {
-    Ok(Box::pin(restore_as(backup, folder, Mode::New)).await?.config)
+    Ok(Box::pin(restore_as(backup, folder, Mode::New)).await?.0)
 }
 
 /// Corrects the paths in the configuration of a folder that was moved or copied.
-///
-/// For this project's programs alone. It may change in any release.
-#[doc(hidden)]
 pub fn save_move(folder: &Path) -> std::result::Result<(), ConfigError> {
     paths::save_move(&config_file(folder))
 }

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use nym_files::{FileError, failed, folder_of, owner_only, write_private};
 use sha2::{Digest, Sha256};
 
+use crate::SERVER_PARTS;
 use crate::table::{LOST_AND_FOUND, Rule, Rules, Table, matches};
 
 /// The list of hashes, in the format of `sha256sum`. Earlier releases wrote none, and ignore it.
@@ -17,7 +18,6 @@ const HASHES_FILE: &str = "SHA256SUMS";
 const MAX_HASHES_BYTES: u64 = 256 << 20;
 const CONFIG_FILE: &str = "config/config.toml";
 const DRAFT_CONFIG_FILE: &str = "config/config.incomplete";
-const PARTS: [&str; 2] = ["data", "config"];
 /// The files with which an operator gives up a lost one. They may be added to a backup, so the list leaves them out.
 pub(crate) const WAIVERS: &str = "*.lost";
 /// Links are followed, so they could form a loop.
@@ -40,7 +40,7 @@ impl NewBackup {
             return Ok(None);
         }
         let backup = Self { folder: folder.to_owned(), is_finished: false };
-        PARTS.iter().try_for_each(|part| create_private_folder(&folder.join(part)))?;
+        SERVER_PARTS.iter().try_for_each(|part| create_private_folder(&folder.join(part)))?;
         Ok(Some(backup))
     }
 
@@ -78,7 +78,7 @@ impl NewBackup {
             None => line + "\n",
         });
         write_private(&self.folder.join(HASHES_FILE), lines.collect::<String>().as_bytes())?;
-        PARTS.iter().try_for_each(|part| sync_folder(&self.folder.join(part)))?;
+        SERVER_PARTS.iter().try_for_each(|part| sync_folder(&self.folder.join(part)))?;
         let config = self.folder.join(CONFIG_FILE);
         fs::rename(self.config_file(), &config).map_err(failed("write", &config))?;
         sync_folder(folder_of(&config))?;
@@ -90,7 +90,7 @@ impl NewBackup {
 impl Drop for NewBackup {
     fn drop(&mut self) {
         if !self.is_finished {
-            for part in PARTS {
+            for part in SERVER_PARTS {
                 let _absent = fs::remove_dir_all(self.folder.join(part));
             }
             let _absent = fs::remove_file(self.folder.join(HASHES_FILE));
@@ -138,7 +138,7 @@ fn difference(list: &str, found: &[String]) -> Option<String> {
 
 /// The lines that `sha256sum` prints for the files in the parts of a folder, which has no links.
 fn hash_lines(folder: &Path) -> Result<Vec<String>, FileError> {
-    let mut pending: Vec<_> = PARTS.map(PathBuf::from).into();
+    let mut pending: Vec<_> = SERVER_PARTS.map(PathBuf::from).into();
     let mut lines = Vec::new();
     while let Some(name) = pending.pop() {
         let (path, text) = (folder.join(&name), name.to_string_lossy());
@@ -166,10 +166,7 @@ pub fn sha256(content: impl Read) -> io::Result<String> {
 }
 
 /// The names in a folder; none if there is no such folder.
-///
-/// # Errors
-/// Any other failure.
-pub fn entries(folder: &Path) -> Result<Vec<OsString>, FileError> {
+pub(crate) fn entries(folder: &Path) -> Result<Vec<OsString>, FileError> {
     let found: io::Result<Vec<OsString>> =
         fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.file_name())).collect());
     match found {

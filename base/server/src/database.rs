@@ -25,10 +25,7 @@ pub fn database_stamp(database: &Path) -> Result<String, FileError> {
 }
 
 /// Checks the header and the length of a database file, which need not exist.
-///
-/// # Errors
-/// It cannot be read, or SQLite would refuse it.
-pub fn check_sqlite(database: &Path) -> Result<(), FileError> {
+pub(crate) fn check_sqlite(database: &Path) -> Result<(), FileError> {
     use std::io::Read as _;
 
     let length = |file: &Path| file.metadata().map_or(0, |found| found.len());

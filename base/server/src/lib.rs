@@ -9,6 +9,7 @@ pub mod health;
 pub mod open_files;
 mod owner;
 pub mod relative_paths;
+mod restore;
 mod stage;
 mod table;
 
@@ -17,5 +18,6 @@ pub use database::{DatabaseCopy, database_stamp};
 pub use disk::{SPARE_FILE, free_space, keep_spare_space, make_room_for_start};
 pub use folder::{FolderError, INVENTORY_FILE, Location, NETWORK_FILE, SETTINGS_FILE, ServerFolder};
 pub use owner::{OwnerGuard, SERVER_PARTS, check_access, repair_ownership};
+pub use restore::{Damage, Mode, Restorable, Restored, restore};
 pub use stage::{Parts, Restoration, undo_interrupted_restore};
 pub use table::{Rule, Rules, Table};

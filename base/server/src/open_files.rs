@@ -1,5 +1,7 @@
 //! The process's limit on open files. Each connection takes one.
 
+use std::os::fd::AsRawFd as _;
+
 use nym_program::{Check, Verdict};
 
 use crate::health::Fact;
@@ -26,10 +28,7 @@ pub fn check(needed: usize) -> Check {
 
 /// The soft limit, if the system has one.
 pub fn limit() -> Option<usize> {
-    #[cfg(unix)]
-    return rlimit::Resource::NOFILE.get_soft().ok().map(|limit| limit.try_into().unwrap_or(usize::MAX));
-    #[cfg(not(unix))]
-    None
+    rlimit::Resource::NOFILE.get_soft().ok().map(|limit| limit.try_into().unwrap_or(usize::MAX))
 }
 
 /// As many of the `wanted` connections as fit beside the reserve.
@@ -39,10 +38,7 @@ pub fn max_connections(wanted: usize) -> usize {
 
 /// Whether a new connection has taken a file of the reserve. The system hands out the lowest free descriptor, so this also counts
 /// the files of all other ports.
-#[cfg(unix)]
 pub fn is_in_reserve(stream: &nym_io::net::TcpStream) -> bool {
-    use std::os::fd::AsRawFd as _;
-
     let descriptor = stream.as_system().and_then(|stream| usize::try_from(stream.as_raw_fd()).ok());
     descriptor.zip(limit()).is_some_and(|(descriptor, limit)| descriptor >= limit - RESERVE.min(limit / 2))
 }

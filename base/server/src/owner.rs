@@ -15,6 +15,7 @@ use std::time::{Duration, SystemTime};
 use nix::errno::Errno;
 use nix::libc::{O_NOFOLLOW, O_PATH};
 use nix::unistd::{AccessFlags, access, getegid, geteuid};
+use nym_files::{FileError, failed};
 use nym_program::quoted;
 
 /// The entries of a node's or a signer's folder.
@@ -71,15 +72,14 @@ pub fn repair_ownership(folder: &Path, parts: &[&str]) {
 /// Checks that this user can change those of the `written` files and folders that exist. Changes nothing.
 ///
 /// # Errors
-/// The message names the file and the `chown` command.
-pub fn check_access(folder: &Path, written: &[PathBuf]) -> io::Result<()> {
+/// It names the first that cannot be changed, and the `chown` command.
+pub fn check_access(folder: &Path, written: &[PathBuf]) -> Result<(), FileError> {
     for path in written {
         if access(path.as_path(), AccessFlags::R_OK | AccessFlags::W_OK) == Err(Errno::EACCES) {
             let target = if path.starts_with(folder) { folder } else { path.as_path() };
             let remedy = remedy(geteuid().as_raw(), getegid().as_raw(), target);
-            let reason =
-                format!("this user may not change {}: if the service is this user's, {remedy}", path.display());
-            return Err(io::Error::other(reason));
+            let reason = format!("this user may not change it: if the service is this user's, {remedy}");
+            return Err(failed("use", path)(io::Error::other(reason)));
         }
     }
     Ok(())

@@ -4,8 +4,9 @@
 //! has their files. A start records where each one leads, and after that the working directory does not matter.
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::path::{Component, Path, PathBuf};
+
+use nym_files::write_public;
 
 /// The record, in the server's data folder.
 pub const FILE: &str = "relative_paths.json";
@@ -51,8 +52,8 @@ impl RelativePaths {
         }
     }
 
-    /// Adds them to the record, by a function that replaces a file. The server runs without the record, so a failure is only logged.
-    pub fn record<E: Display>(&self, write: impl FnOnce(&Path, &[u8]) -> Result<(), E>) {
+    /// Adds them to the record. The server runs without the record, so a failure is only logged.
+    pub fn record(&self) {
         let recorded = read_record(&self.data);
         let mut all = recorded.clone();
         // What is inside the server's folder moves with it.
@@ -62,7 +63,8 @@ impl RelativePaths {
             return;
         }
         let text = serde_json::to_vec_pretty(&all).map_err(|error| error.to_string());
-        if let Err(error) = text.and_then(|text| write(&self.data.join(FILE), &text).map_err(|error| error.to_string()))
+        if let Err(error) =
+            text.and_then(|text| write_public(&self.data.join(FILE), &text).map_err(|error| error.to_string()))
         {
             tracing::warn!(%error, "cannot record where the relative paths lead: write absolute ones into the settings");
         }

@@ -1,9 +1,10 @@
-//! Putting a backup in the place of a server's files, all or nothing.
+//! The stage of a restore, and the exchange of a server's files for the staged ones.
 //!
 //! The backup is copied to a stage and checked there. Then a journal lists the renames that exchange the entries of each part of
 //! the folder. Each rename stays inside one part, because a part may be a volume of its own. Removing the journal commits the
 //! restore: whoever finds one undoes its renames.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fmt::Display;
 use std::fs::{self, File, TryLockError};
@@ -35,6 +36,7 @@ pub type Parts = &'static [&'static str];
 /// A restore that is under way. Unless it is committed, dropping it leaves the folder as it was.
 #[derive(Debug)]
 pub struct Restoration {
+    backup: PathBuf,
     site: Site,
     /// The folders that were missing, the innermost first.
     created: Vec<PathBuf>,
@@ -79,10 +81,7 @@ pub fn undo_interrupted_restore(folder: &Path, parts: Parts) -> Result<(), FileE
 
 impl Restoration {
     /// Creates an empty stage, and the server's folder if it is missing. A dry run cannot be committed.
-    ///
-    /// # Errors
-    /// Another restore is running, or the system's.
-    pub fn begin(folder: &Path, parts: Parts, is_dry_run: bool) -> Result<Self, FileError> {
+    pub(crate) fn begin(backup: &Path, folder: &Path, parts: Parts, is_dry_run: bool) -> Result<Self, FileError> {
         let folder = std::path::absolute(folder).map_err(failed("use", folder))?;
         undo_interrupted_restore(&folder, parts)?;
         let site = Site { folder, parts, stage: if is_dry_run { TRIAL_STAGE } else { STAGE } };
@@ -93,7 +92,7 @@ impl Restoration {
         created.retain(|folder| !exists(folder));
         let stage = site.folder.join(stage);
         create_private_folder(&stage).inspect_err(|_| remove_empty(&created))?;
-        let restoration = Self { _lock: site.lock()?, site, created };
+        let restoration = Self { backup: backup.to_owned(), _lock: site.lock()?, site, created };
         let copy = restoration.staged();
         // What an earlier restore has left, and could not be removed, must not become part of this one.
         fs::create_dir(&copy).map_err(failed("create", &copy))?;
@@ -106,50 +105,50 @@ impl Restoration {
         self.site.folder.join(self.site.stage_of(self.site.parts[0])).join(COPY)
     }
 
-    /// Copies the saved files of a backup, which is only read, and compares the copies with its hashes. Returns whether it has any.
+    /// Copies the saved files of the backup, which is only read, and compares the copies with its hashes. Returns whether it has any.
     ///
     /// # Errors
     /// The backup is damaged, or the system's.
-    pub fn copy_from(&self, backup: &Path, table: &Table) -> Result<bool, FileError> {
+    pub fn copy(&self, table: &Table) -> Result<bool, FileError> {
         for part in self.site.parts {
-            let (from, to) = (backup.join(part), self.staged().join(part));
+            let (from, to) = (self.backup.join(part), self.staged().join(part));
             for name in table.contents(part, &from)? {
                 if table.rules(part, &name).contains(&Rule::Saved) {
                     copy_private(&from.join(&name), &to.join(&name))?;
                 }
             }
         }
-        check_hashes(backup, &self.staged())
+        check_hashes(&self.backup, &self.staged())
     }
 
     /// Lets those of the server's kept files stay that the backup lacks and `is_wanted` accepts. The staged copy gets a link to each,
-    /// so that its checks see the folder as it will be.
-    ///
-    /// # Errors
-    /// The system's.
-    pub fn keep(&self, table: &Table, is_wanted: impl Fn(&OsStr) -> bool) -> Result<(), FileError> {
+    /// so that its checks see the folder as it will be. Returns the links.
+    pub(crate) fn keep(
+        &self,
+        table: &Table,
+        is_wanted: impl Fn(&OsStr) -> bool,
+    ) -> Result<BTreeSet<PathBuf>, FileError> {
         let part = self.site.parts[0];
         let (live, staged) = (self.site.folder.join(part), self.staged().join(part));
         let mut names = table.contents(part, &live)?;
         names.retain(|name| table.rules(part, name).contains(&Rule::Kept) && is_wanted(name));
         names.retain(|name| !exists(&staged.join(name)) && !exists(&staged.join(table.main_file(part, name))));
-        let link = |name| symlink(live.join(name), staged.join(name)).map_err(failed("keep", &live.join(name)));
-        names.iter().try_for_each(link)
+        for name in &names {
+            symlink(live.join(name), staged.join(name)).map_err(failed("keep", &live.join(name)))?;
+        }
+        Ok(names.iter().map(|name| staged.join(name)).collect())
     }
 
     /// The error for a staged copy that has failed a check. It names the files as the backup does.
-    pub fn refusal(&self, backup: &Path, reason: impl Display) -> FileError {
-        let reason = reason.to_string().replace(&format!("{}/", self.staged().display()), "");
+    pub fn refusal(&self, reason: impl Display) -> FileError {
+        let reason = format!("{reason:#}").replace(&format!("{}/", self.staged().display()), "");
         let reason = format!("the server could not start with it: {reason}");
-        failed("restore", backup)(io::Error::new(ErrorKind::InvalidData, reason))
+        failed("restore", &self.backup)(io::Error::new(ErrorKind::InvalidData, reason))
     }
 
     /// Exchanges the server's files for the staged ones, and returns the folders that now hold the earlier files. `give_to_owner` is
     /// called before the first rename, because the server's user must be able to undo what root has begun.
-    ///
-    /// # Errors
-    /// The system's. The folder is as it was.
-    pub fn commit(self, table: &Table, give_to_owner: impl FnOnce()) -> Result<Vec<PathBuf>, FileError> {
+    pub(crate) fn commit(self, table: &Table, give_to_owner: impl FnOnce()) -> Result<Vec<PathBuf>, FileError> {
         let site = &self.site;
         assert_eq!(site.stage, STAGE, "a dry run is not committed");
         let replaced = site.free_name();
@@ -301,7 +300,7 @@ impl Site {
     /// Makes the names durable in all folders that the renames touch.
     fn sync(&self, moves: &[Move]) -> Result<(), FileError> {
         let paths = moves.iter().flat_map(|step| [&step.from, &step.to]);
-        let folders: std::collections::BTreeSet<_> = paths.flat_map(|path| path.ancestors().skip(1)).collect();
+        let folders: BTreeSet<_> = paths.flat_map(|path| path.ancestors().skip(1)).collect();
         // The server's folder may be on a read-only file system that cannot be synced, if no rename touches it.
         let is_touched =
             |folder: &Path| !folder.as_os_str().is_empty() || moves.iter().any(|step| step.to.parent() == Some(folder));
@@ -373,8 +372,8 @@ mod tests {
     }
 
     fn restore(backup: &Path, folder: &Path) -> Result<Vec<PathBuf>, FileError> {
-        let restoration = Restoration::begin(folder, PARTS, false)?;
-        restoration.copy_from(backup, &table())?;
+        let restoration = Restoration::begin(backup, folder, PARTS, false)?;
+        restoration.copy(&table())?;
         restoration.keep(&table(), |_| true)?;
         restoration.commit(&table(), || {})
     }
@@ -399,9 +398,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let folder = folder.path().join("new/server");
         for is_dry_run in [false, true] {
-            let restoration = Restoration::begin(&folder, PARTS, is_dry_run).unwrap();
+            let restoration = Restoration::begin(Path::new("backup"), &folder, PARTS, is_dry_run).unwrap();
             assert_eq!(undo_interrupted_restore(&folder, PARTS).is_ok(), is_dry_run);
-            assert!(Restoration::begin(&folder, PARTS, is_dry_run).is_err() && restoration.staged().exists());
+            assert!(
+                Restoration::begin(Path::new("backup"), &folder, PARTS, is_dry_run).is_err()
+                    && restoration.staged().exists()
+            );
             drop(restoration);
             assert!(!folder_of(&folder).exists());
         }

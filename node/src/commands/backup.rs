@@ -1,16 +1,18 @@
 //! `nym-node backup` and `nym-node restore`.
 
 use std::ffi::OsStr;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use anyhow::{Context, anyhow, ensure};
 use clap::Args;
+use ed25519_dalek::VerifyingKey;
 use nym_files::{FileError, FileLock, failed, folder_of};
 use nym_node::NodeFiles;
 use nym_program::Format;
 use nym_server::{
-    NewBackup, OwnerGuard, Restoration, Rule, Rules, SERVER_PARTS, ServerFolder, copy_private, repair_ownership,
+    Damage, Mode, NewBackup, OwnerGuard, Restorable, Restoration, Rule, Rules, SERVER_PARTS, ServerFolder, Table,
+    copy_private,
 };
 use serde_json::json;
 
@@ -48,6 +50,14 @@ pub(super) struct Restore {
     dry_run: bool,
 }
 
+/// A node's part in a restore.
+struct Node {
+    /// The identity in the backup.
+    key: VerifyingKey,
+    /// The data folder that is replaced.
+    data: PathBuf,
+}
+
 impl Backup {
     pub(super) fn run(self, output: Format) -> anyhow::Result<()> {
         let (data, file, to) =
@@ -71,8 +81,8 @@ impl Backup {
         copy_private(&file, &backup.config_file())?;
         backup.finish()?;
         files.log_others();
-        if let Err(error) = start_checks::check_copy(&to, &to.join(CONFIG_PATH)) {
-            tracing::warn!("a restore may refuse this backup, so keep the earlier ones: {error:#}");
+        if let Err(Damage { reason, .. }) = start_checks::check_copy(&to) {
+            tracing::warn!("a restore may refuse this backup, so keep the earlier ones: {reason}");
         }
         output.print(
             format!(
@@ -87,7 +97,7 @@ impl Backup {
 }
 
 impl Restore {
-    pub(super) fn run(self, output: Format) -> anyhow::Result<()> {
+    pub(super) async fn run(self, output: Format) -> anyhow::Result<()> {
         let file = self.instance.config_file()?;
         let folder = file.ancestors().nth(2).filter(|_| file.ends_with(CONFIG_PATH));
         let folder = folder.context("a backup is restored to a node's folder: pass it with --folder")?;
@@ -99,24 +109,12 @@ impl Restore {
             return Err(refused("restore", &self.backup, reason).into());
         }
         nym_node::FOLDER_FORMAT.check(saved.folder())?;
-        let key = identity(&saved)?.verifying_key();
+        let node = Node { key: identity(&saved)?.verifying_key(), data: folder.join("data") };
+        let restored = nym_server::restore(&node, &self.backup, folder, Mode::of(self.replace, self.dry_run)).await?;
 
-        let restoration = Restoration::begin(folder, &SERVER_PARTS, self.dry_run)?;
-        let data = folder.join("data");
-        let files = usual_table(&data);
-        if !self.replace && !self.dry_run && (file.exists() || !files.contents("data", &data)?.is_empty()) {
-            return Err(refused("restore to", folder, "it holds a node: stop that, and pass --replace").into());
-        }
-        let _lock = (!self.dry_run && data.join(LOCK_FILE).exists()).then(|| run::lock(&data)).transpose()?;
-        let is_same_node = identity(&NodeFiles::new(&data)).ok().is_none_or(|own| own.verifying_key() == key);
-        let has_hashes = self.stage(&restoration, is_same_node)?;
-        let earlier = match self.dry_run {
-            true => Vec::new(),
-            false => restoration.commit(&files, || repair_ownership(folder, &SERVER_PARTS))?,
-        };
-
-        let (identity, folder) = (bs58::encode(key).into_string(), folder.to_string_lossy());
-        let earlier: Vec<_> = earlier.iter().map(|place| place.to_string_lossy()).collect();
+        let identity = bs58::encode(node.key).into_string();
+        let folder = folder.to_string_lossy();
+        let earlier: Vec<_> = restored.earlier.iter().map(|place| place.to_string_lossy()).collect();
         let mut text = match self.dry_run {
             true => format!(
                 "{identity} can be restored to {folder}, with --replace if that holds a node; nothing was changed"
@@ -131,48 +129,65 @@ impl Restore {
             "folder": folder,
             "replaced": earlier.first(),
             "replaced_folders": earlier,
-            "has_hashes": has_hashes,
+            "has_hashes": restored.has_hashes,
             "dry_run": self.dry_run,
         });
         output.print(text, &json);
         Ok(())
     }
+}
 
-    /// Fills the staged copy and checks it. Returns whether the backup has a list of hashes.
-    fn stage(&self, restoration: &Restoration, is_same_node: bool) -> Result<bool, FileError> {
-        let stage = restoration.staged();
-        let (data, file) = (stage.join("data"), stage.join(CONFIG_PATH));
-        let files = usual_table(&data);
-        let has_hashes = restoration.copy_from(&self.backup, &files)?;
-        let refusal = |error: anyhow::Error| restoration.refusal(&self.backup, format!("{error:#}"));
+impl Restorable for Node {
+    type Error = anyhow::Error;
+
+    fn table(&self) -> Table {
+        usual_table(&self.data)
+    }
+
+    fn check_vacant(&self) -> anyhow::Result<()> {
+        let folder = folder_of(&self.data);
+        let is_vacant = !folder.join(CONFIG_PATH).exists() && self.table().contents("data", &self.data)?.is_empty();
+        ensure!(is_vacant, refused("restore to", folder, "it holds a node: stop that, and pass --replace"));
+        Ok(())
+    }
+
+    fn lock(&self) -> anyhow::Result<Option<FileLock>> {
+        self.data.join(LOCK_FILE).exists().then(|| run::lock(&self.data)).transpose()
+    }
+
+    async fn fill(&self, restoration: &Restoration) -> anyhow::Result<bool> {
+        let staged = restoration.staged();
+        let has_hashes = restoration.copy(&self.table())?;
         if !has_hashes {
-            check_clients(&data.join(CLIENTS_FILE)).map_err(refusal)?;
+            check_clients(&staged.join("data").join(CLIENTS_FILE)).map_err(|error| restoration.refusal(error))?;
         }
         // The inventory also tells that the paths in an upstream node's configuration mean this copy.
-        let record = || files.record(&ServerFolder::new(&data, Some(file.as_path())));
-        record();
+        record_files(&staged);
+        Ok(has_hashes)
+    }
+
+    fn keeps(&self, staged: &Path, name: &OsStr) -> bool {
+        let is_same_node = identity(&NodeFiles::new(&self.data)).ok().is_none_or(|own| own.verifying_key() == self.key);
         // The two files of an account come from one side.
         let account = [MNEMONIC_FILE, ADDRESS_FILE];
-        let has_account = account.iter().any(|name| data.join(name).exists());
-        restoration.keep(&files, |name| is_same_node && !(has_account && account.iter().any(|file| name == *file)))?;
-        while let Err(error) = start_checks::check_copy(&stage, &file) {
-            let Some(link) = kept_file_in(&format!("{error:#}"), &data) else { return Err(refusal(error)) };
-            let name = link.file_name().unwrap_or_default().display();
-            tracing::warn!(
-                "the backup lacks data/{name}, and the node's own is damaged: it goes with the earlier files"
-            );
-            fs::remove_file(&link).map_err(failed("remove", &link))?;
-        }
-        record();
-        Ok(has_hashes)
+        let has_account = account.iter().any(|file| staged.join("data").join(file).exists());
+        is_same_node && !(has_account && account.iter().any(|file| name == *file))
+    }
+
+    async fn check(&self, staged: &Path, _has_hashes: bool) -> Result<(), Damage> {
+        start_checks::check_copy(staged)
+    }
+
+    fn finish(&self, staged: &Path) -> anyhow::Result<()> {
+        record_files(staged);
+        Ok(())
     }
 }
 
-/// The link in the staged `data`, to one of the node's own files, that an error names.
-fn kept_file_in(error: &str, data: &Path) -> Option<PathBuf> {
-    let entries = data.read_dir().ok()?.flatten().map(|entry| entry.path());
-    // One name can be the beginning of another, which sorts after it.
-    entries.filter(|path| path.is_symlink() && error.contains(&*path.to_string_lossy())).max()
+/// Adds the files of a staged copy to its inventory.
+fn record_files(staged: &Path) {
+    let data = staged.join("data");
+    usual_table(&data).record(&ServerFolder::new(&data, Some(&staged.join(CONFIG_PATH))));
 }
 
 /// Compares every page of a staged client database with its checksum.

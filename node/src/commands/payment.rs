@@ -1,5 +1,7 @@
 //! A node's accounts, and how a gateway is paid (`docs/protocol/payouts.md`).
 
+use std::path::PathBuf;
+
 use anyhow::{Context, bail, ensure};
 use bip39::{Language, Mnemonic};
 use nym_files::{KeyFileError, Kind, Secret, read_text, write_private};
@@ -19,6 +21,15 @@ pub(super) const MNEMONIC_FILE: &str = "cosmos_mnemonic";
 /// The address of an account whose mnemonic is a systemd credential. It keeps a run without that credential from making
 /// another account.
 pub(super) const ADDRESS_FILE: &str = "cosmos_address";
+
+/// A file of the node's account that holds something else.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum InvalidFile {
+    #[error("{} does not hold a valid mnemonic: restore it from a backup", .0.display())]
+    Mnemonic(PathBuf),
+    #[error("{} does not hold an address: remove it", .0.display())]
+    Address(PathBuf),
+}
 
 /// A node's accounts.
 pub(super) struct Accounts {
@@ -157,9 +168,7 @@ pub(super) fn check_account(settings: &Settings) -> anyhow::Result<()> {
     recorded(settings)?;
     let file = settings.files.path(MNEMONIC_FILE);
     match read_text(&file, Kind::Mnemonic)? {
-        Some(words) => AccountKey::from_mnemonic(&words, 0, "n")
-            .map(drop)
-            .with_context(|| format!("{} does not hold a valid mnemonic: restore it from a backup", file.display())),
+        Some(words) => AccountKey::from_mnemonic(&words, 0, "n").map(drop).context(InvalidFile::Mnemonic(file)),
         None if needs_credential(settings) => Ok(()),
         None => Ok(check_mnemonic_not_lost(settings)?),
     }
@@ -203,9 +212,8 @@ fn account(credential: Option<&Secret>, settings: &Settings, prefix: &str) -> an
 
 fn recorded(settings: &Settings) -> anyhow::Result<Option<AccountId>> {
     let file = settings.files.path(ADDRESS_FILE);
-    let address = |text: Zeroizing<String>| {
-        text.trim().parse().ok().with_context(|| format!("{} does not hold an address: remove it", file.display()))
-    };
+    let address =
+        |text: Zeroizing<String>| text.trim().parse().ok().with_context(|| InvalidFile::Address(file.clone()));
     read_text(&file, Kind::Key)?.map(address).transpose()
 }
 

@@ -1,21 +1,21 @@
 //! What a start checks before it uses the network, and what it records in the folder for the next one.
 
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use nym_files::settings::SettingsError;
-use nym_files::{KeyFileError, failed, folder_of};
+use nym_files::{FileError, KeyFileError, folder_of};
 use nym_network::Network;
 use nym_node::{Earnings, NodeError, NodeFiles, NodeKeys};
-use nym_server::{FolderError, Rule, SERVER_PARTS, ServerFolder, check_access, repair_ownership};
+use nym_server::{Damage, FolderError, Rule, SERVER_PARTS, ServerFolder, check_access, repair_ownership};
 use nyxd_client::ClientError;
 use tracing::subscriber::{NoSubscriber, with_default};
 
-use super::files::{CONFIG_FILE, EXTRA_FILE, LINK_FILE, table, usual_table};
+use super::files::{CONFIG_FILE, CONFIG_PATH, EXTRA_FILE, LINK_FILE, table, usual_table};
 use super::identity::{IDENTITY_FILE, identity};
 use super::network::NetworkArguments;
-use super::payment::{Accounts, check_account};
+use super::payment::{Accounts, InvalidFile, check_account};
 use super::settings::{Settings, description, extra_file};
 use super::{Missing, data_folder};
 
@@ -39,12 +39,24 @@ pub(super) fn check_start(folder: &Path, file: &Path, choice: &NetworkArguments)
 }
 
 /// Checks all files of a backup or a staged copy. A start's arguments may change the modes and the other settings, so those are left.
-pub(super) fn check_copy(folder: &Path, file: &Path) -> anyhow::Result<()> {
-    with_default(NoSubscriber::default(), || {
-        let settings = load(folder, file)?;
-        check_files(folder, file, &settings)?;
+pub(super) fn check_copy(folder: &Path) -> Result<(), Damage> {
+    let file = folder.join(CONFIG_PATH);
+    let checked = with_default(NoSubscriber::default(), || {
+        let settings = load(folder, &file)?;
+        check_files(folder, &file, &settings)?;
         check_gateway_files(&settings)
-    })
+    });
+    checked.map_err(|error| Damage { file: file_at_fault(&error).cloned(), reason: format!("{error:#}") })
+}
+
+fn file_at_fault(error: &anyhow::Error) -> Option<&PathBuf> {
+    match (error.downcast_ref(), error.downcast_ref(), error.downcast_ref()) {
+        (Some(NodeError::PacketKey { path, .. } | NodeError::Clients { path, .. }), _, _)
+        | (Some(NodeError::Key(KeyFileError::File(FileError { path, .. }))), _, _)
+        | (_, Some(FileError { path, .. }), _)
+        | (_, _, Some(InvalidFile::Mnemonic(path) | InvalidFile::Address(path))) => Some(path),
+        _ => None,
+    }
 }
 
 /// Whether an error of [`check_start`] is about a stored file that is lost or damaged, which a restore would bring back.
@@ -176,7 +188,7 @@ fn check_files(folder: &Path, file: &Path, settings: &Settings) -> anyhow::Resul
     let mut written = vec![files.folder().to_owned()];
     written.extend(table(files, file).paths(Rule::Written));
     written.retain(|path| settings.modes.entry || !path.ends_with(CLIENTS_FILE));
-    check_access(folder, &written).map_err(failed("use", folder))?;
+    check_access(folder, &written)?;
 
     let identity_file = files.path(IDENTITY_FILE);
     ensure!(!matches!(identity_file.try_exists(), Ok(false)), Missing::Identity(identity_file));
@@ -224,7 +236,7 @@ mod tests {
     use std::os::unix::fs::{MetadataExt, chown};
 
     use super::*;
-    use crate::commands::payment::MNEMONIC_FILE;
+    use crate::commands::payment::{ADDRESS_FILE, MNEMONIC_FILE};
 
     #[test]
     fn only_a_client_database_that_the_node_has_had_is_lost() {
@@ -237,6 +249,23 @@ mod tests {
         assert!(!has_lost_clients(data));
         fs::remove_file(&file).unwrap();
         assert!(has_lost_clients(data));
+    }
+
+    #[test]
+    fn the_check_of_a_copy_returns_each_damaged_file_that_a_restore_can_keep() {
+        let folder = tempfile::tempdir().unwrap();
+        let data = folder.path().join("data");
+        Settings::default().store(&folder.path().join(CONFIG_PATH)).unwrap();
+        NodeKeys::load_or_create(&data, &mut rand::rngs::OsRng).unwrap();
+        for name in [MNEMONIC_FILE, ADDRESS_FILE, CLIENTS_FILE, "x25519_sphinx_0"] {
+            let file = data.join(name);
+            for content in [b"damaged".as_slice(), &[0; 4096]] {
+                fs::write(&file, content).unwrap();
+                assert_eq!(check_copy(folder.path()).unwrap_err().file.as_ref(), Some(&file));
+            }
+            fs::remove_file(file).unwrap();
+            check_copy(folder.path()).unwrap();
+        }
     }
 
     #[test]

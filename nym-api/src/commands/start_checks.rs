@@ -6,7 +6,7 @@ use anyhow::Context;
 use nym_api::config::{Config, ConfigError, Options, Secret};
 pub(super) use nym_api::instance::own_database;
 use nym_api::{identity, instance};
-use nym_files::{failed, folder_of};
+use nym_files::folder_of;
 use nym_network::{Network, NetworkChoice, NetworkError, variable};
 use nym_server::{
     Rule, SERVER_PARTS, ServerFolder, check_access, make_room_for_start, repair_ownership, undo_interrupted_restore,
@@ -109,7 +109,7 @@ fn check_files(folder: &Path, config: &Config) -> anyhow::Result<()> {
     let mut written = vec![folder_of(database(config)).to_owned()];
     written.extend(instance::table(Some(folder), config).paths(Rule::Written));
     let absolute = std::path::absolute(folder)?;
-    check_access(&absolute, &written).map_err(failed("use", folder)).map_err(ConfigError::File)?;
+    check_access(&absolute, &written).map_err(ConfigError::File)?;
 
     let (paths, share) = (&config.base.storage_paths, &config.ecash_signer.storage_paths.ecash_key_path);
     let traces = [&paths.private_identity_key_file, &paths.public_identity_key_file, share, &own_database(config)];

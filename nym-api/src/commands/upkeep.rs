@@ -8,10 +8,10 @@ use clap::{Args, Subcommand};
 use ed25519_dalek::SigningKey;
 use nym_api::config::Config;
 use nym_api::dkg::Store;
-use nym_api::instance::Mode;
 use nym_api::{identity, instance, node};
 use nym_network::Network;
 use nym_program::Format;
+use nym_server::Mode;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountKey, SigningClient};
 use serde_json::json;
@@ -57,14 +57,11 @@ pub(super) async fn backup(instance: &Instance, folder: &Path, output: Format) -
 
 impl Restore {
     pub(super) async fn run(self, output: Format) -> anyhow::Result<ExitCode> {
-        let mode = match (self.dry_run, self.replace) {
-            (true, _) => Mode::DryRun,
-            (false, true) => Mode::Replace,
-            (false, false) => Mode::New,
-        };
+        let mode = Mode::of(self.replace, self.dry_run);
         let folder = std::path::absolute(self.instance.folder())?;
-        let restored = Box::pin(instance::restore_as(&self.backup, &folder, mode)).await?;
-        let (id, folder) = (&restored.config.base.id, folder.to_string_lossy());
+        let (config, restored) = Box::pin(instance::restore_as(&self.backup, &folder, mode)).await?;
+        let id = &config.base.id;
+        let folder = folder.to_string_lossy();
         let earlier: Vec<_> = restored.earlier.iter().map(|place| place.to_string_lossy()).collect();
         let mut text = if self.dry_run {
             format!(

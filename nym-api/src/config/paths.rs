@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use nym_files::{Kind, failed, folder_of, settings, write_private, write_public};
+use nym_files::{Kind, failed, folder_of, settings, write_private};
 use nym_server::Location;
 use nym_server::relative_paths::RelativePaths;
 use toml::{Table, Value};
@@ -65,10 +65,10 @@ pub(super) fn resolve(config: &mut Config, file: &Path, written: &Table) {
 /// Records where the relative paths in `file` and in the options of its `config` lead.
 pub(crate) fn record_relative(file: &Path, config: &Config) {
     if let (Some(folder), Ok(mut written)) = (folder_with(file), settings::read::<Config>(file)) {
-        RelativePaths::resolve(&folder.join("data"), all_paths(&mut written)).record(write_public);
+        RelativePaths::resolve(&folder.join("data"), all_paths(&mut written)).record();
     }
     if let Ok(mut options) = Options::read(config) {
-        options.resolve_paths(config).record(write_public);
+        options.resolve_paths(config).record();
     }
 }
 

@@ -41,9 +41,6 @@ const DATA: [(&str, Rules); 14] = [
 ];
 
 /// The files of the signer with this configuration. Without its `folder`, the table does not know where `config.toml` is.
-///
-/// For this project's programs alone. It may change in any release.
-#[doc(hidden)]
 pub fn table(folder: Option<&Path>, config: &Config) -> Table {
     let (base, signer) = (&config.base.storage_paths, &config.ecash_signer.storage_paths);
     let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
@@ -82,9 +79,6 @@ pub fn table(folder: Option<&Path>, config: &Config) -> Table {
 }
 
 /// Checks the options' file, the key shares and the database, as a start and a restore do. It changes nothing.
-///
-/// For this project's programs alone. It may change in any release.
-#[doc(hidden)]
 pub fn check_data(folder: &Path, config: &Config) -> anyhow::Result<()> {
     let options = server_folder(folder, config).check_not_lost(OPTIONS_FILE, &Options::file(config), || false);
     options.map_err(ConfigError::File)?;
@@ -93,17 +87,11 @@ pub fn check_data(folder: &Path, config: &Config) -> anyhow::Result<()> {
 }
 
 /// The records of a signer's folder.
-///
-/// For this project's programs alone. It may change in any release.
-#[doc(hidden)]
 pub fn server_folder(folder: &Path, config: &Config) -> ServerFolder {
     ServerFolder::new(folder_of(database(config)), Some(config_file(folder).as_path()))
 }
 
 /// The database that the signer writes to. Once upstream's is imported, that is only read.
-///
-/// For this project's programs alone. It may change in any release.
-#[doc(hidden)]
 pub fn own_database(config: &Config) -> PathBuf {
     let imported = Some(database(config).with_file_name(OWN_DATABASE)).filter(|file| file.exists());
     imported.unwrap_or_else(|| database(config).to_owned())

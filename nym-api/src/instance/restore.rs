@@ -1,10 +1,11 @@
 //! What a restore checks in a signer's backup, and what it takes over from the signer that it replaces.
 
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
-use anyhow::ensure;
-use nym_files::{FileError, read, settings};
-use nym_server::{Restoration, SERVER_PARTS, copy_missing, repair_ownership};
+use anyhow::{anyhow, ensure};
+use nym_files::{FileError, FileLock, read, settings};
+use nym_server::{Damage, Mode, Restorable, Restoration, Restored, SERVER_PARTS, Table, copy_missing};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 
@@ -14,76 +15,95 @@ use crate::config::{Config, ConfigError, Options};
 use crate::dkg::ChainIdentity;
 use crate::{format, identity, keys, service, storage};
 
-/// What a restore may do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Mode {
-    /// It needs an empty folder.
-    New,
-    /// It replaces a stopped signer.
-    Replace,
-    /// It does all checks and changes nothing. The signer may be running.
-    DryRun,
-}
-
-/// What a restore has done.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct Restored {
-    /// The configuration in the signer's folder.
-    pub config: Config,
-    /// The folders that hold the earlier files.
-    pub earlier: Vec<PathBuf>,
-    /// Whether the backup has a list of hashes.
-    pub has_hashes: bool,
+/// A signer's part in a restore.
+struct Signer<'a> {
+    backup: &'a Path,
+    folder: &'a Path,
+    mode: Mode,
+    /// The backup's configuration.
+    saved: Config,
+    /// The same with the paths that it gets in `folder`.
+    config: Config,
+    /// That of the signer that is replaced. It is read once an interrupted restore has been undone.
+    current: OnceLock<Config>,
 }
 
 /// As [`restore`](super::restore), in any mode.
-pub async fn restore_as(backup: &Path, folder: &Path, mode: Mode) -> Result<Restored> {
+pub async fn restore_as(backup: &Path, folder: &Path, mode: Mode) -> Result<(Config, Restored)> {
     let (saved, has_base) = Config::load_noting_base(&config_file(backup))?;
     if !is_signer(&in_folder(&saved, backup), has_base) {
         let reason = "is not a backup of a signer: it has no signer's identity key, key share or database";
         return Err(ConfigError::Invalid(format!("{} {reason}", backup.display())).into());
     }
-    let restoration = Restoration::begin(folder, &SERVER_PARTS, mode == Mode::DryRun)?;
-    let (mut config, stage) = (in_folder(&saved, folder), restoration.staged());
+    let mut config = in_folder(&saved, folder);
     keep_relative_paths(&mut config, settings::read(&config_file(backup)).map_err(ConfigError::from)?);
-    if mode == Mode::New && !is_empty(folder, &config)? {
-        return Err(CopyError::Taken(folder.to_owned()));
-    }
-    let current = Config::load(&config_file(folder)).unwrap_or_else(|_| Config::in_folder("", folder));
-    let may_run = mode != Mode::DryRun && database(&current).with_extension("lock").exists();
-    let _lock = may_run.then(|| service::lock(database(&current))).transpose()?;
+    let signer = Signer { backup, folder, mode, saved, config, current: OnceLock::new() };
+    let restored = nym_server::restore(&signer, backup, folder, mode).await?;
+    Ok((signer.config, restored))
+}
 
-    let (files, staged) = (table(Some(backup), &in_folder(&saved, backup)), in_folder(&saved, &stage));
-    let has_hashes = restoration.copy_from(backup, &files)?;
-    // Callers tell a newer format by the kind of this error.
-    check_formats(&staged).await?;
-    let refusal = |error: anyhow::Error| restoration.refusal(backup, error);
-    if !has_hashes {
-        check_without_hashes(&stage, &staged).await.map_err(refusal)?;
+impl Signer<'_> {
+    fn current(&self) -> &Config {
+        let load = || Config::load(&config_file(self.folder)).unwrap_or_else(|_| Config::in_folder("", self.folder));
+        self.current.get_or_init(load)
     }
-    restoration.keep(&files, |_| true)?;
-    // Hashes show that the key was lost before the backup was made, which then still has the only copy of other files.
-    if !has_hashes {
-        let key = &staged.base.storage_paths.private_identity_key_file;
-        check_not_lost(&stage, &staged, key, true).map_err(|error| refusal(error.into()))?;
-    }
-    check(&stage, &staged).await.map_err(refusal)?;
-    if mode == Mode::DryRun {
-        warn_of_missing_keys(&staged);
-        return Ok(Restored { config, earlier: Vec::new(), has_hashes });
+}
+
+impl Restorable for Signer<'_> {
+    type Error = CopyError;
+
+    fn table(&self) -> Table {
+        table(Some(self.backup), &in_folder(&self.saved, self.backup))
     }
 
-    if mode == Mode::Replace && is_same_signer(&current, &staged) {
-        keep_newer_keys(&current, &staged)?;
+    /// Empty volumes do not count.
+    fn check_vacant(&self) -> Result<()> {
+        let files = table(Some(self.folder), &self.config);
+        let mut found = files.contents("config", self.folder)?;
+        found.retain(|name| SERVER_PARTS.iter().all(|part| name != *part));
+        for part in SERVER_PARTS {
+            found.extend(files.contents(part, &self.folder.join(part))?);
+        }
+        if found.is_empty() { Ok(()) } else { Err(CopyError::Taken(self.folder.to_owned())) }
     }
-    warn_of_missing_keys(&staged);
-    format::record(&staged)?;
-    config.store(&config_file(&stage))?;
-    table(Some(&stage), &staged).record(&server_folder(&stage, &staged));
-    let earlier = restoration.commit(&files, || repair_ownership(folder, &SERVER_PARTS))?;
-    Ok(Restored { config, earlier, has_hashes })
+
+    fn lock(&self) -> Result<Option<FileLock>> {
+        let database = database(self.current());
+        Ok(database.with_extension("lock").exists().then(|| service::lock(database)).transpose()?)
+    }
+
+    async fn fill(&self, restoration: &Restoration) -> Result<bool> {
+        let staged = restoration.staged();
+        let config = in_folder(&self.saved, &staged);
+        let has_hashes = restoration.copy(&self.table())?;
+        // Callers tell a newer format by the kind of this error.
+        check_formats(&config).await?;
+        if !has_hashes {
+            check_without_hashes(&staged, &config).await.map_err(|error| restoration.refusal(error))?;
+        }
+        Ok(has_hashes)
+    }
+
+    async fn check(&self, staged: &Path, has_hashes: bool) -> std::result::Result<(), Damage> {
+        let config = in_folder(&self.saved, staged);
+        // Hashes show that the key was lost before the backup was made, which then still has the only copy of other files.
+        if !has_hashes {
+            check_not_lost(staged, &config, &config.base.storage_paths.private_identity_key_file, true)?;
+        }
+        check(staged, &config).await.map_err(|error| Damage { file: None, reason: error.to_string() })
+    }
+
+    fn finish(&self, staged: &Path) -> Result<()> {
+        let config = in_folder(&self.saved, staged);
+        if self.mode == Mode::Replace && is_same_signer(self.current(), &config) {
+            keep_newer_keys(self.current(), &config)?;
+        }
+        warn_of_missing_keys(&config);
+        format::record(&config)?;
+        self.config.store(&config_file(staged))?;
+        table(Some(staged), &config).record(&server_folder(staged, &config));
+        Ok(())
+    }
 }
 
 /// Loading has made these lead into the backup, but they start where the signer runs.
@@ -133,7 +153,7 @@ async fn check_without_hashes(folder: &Path, config: &Config) -> anyhow::Result<
     databases.dedup();
     databases.retain(|file| file.starts_with(folder) && file.exists() && is_ours(file));
     for file in databases {
-        let verdict = integrity(file).await.unwrap_or_else(|error| error.to_string());
+        let verdict = integrity(file).await.map_err(|error| anyhow!("{} is damaged: {error}", file.display()))?;
         ensure!(verdict == "ok", "{} is damaged: {verdict}", file.display());
     }
     Ok(())
@@ -180,15 +200,4 @@ fn is_signer(config: &Config, has_base: bool) -> bool {
     exists(&config.ecash_signer.storage_paths.ecash_key_path)
         || exists(database(config))
         || (has_base && exists(&config.base.storage_paths.private_identity_key_file))
-}
-
-/// Empty volumes do not count.
-fn is_empty(folder: &Path, config: &Config) -> Result<bool> {
-    let files = table(Some(folder), config);
-    let mut found = files.contents("config", folder)?;
-    found.retain(|name| SERVER_PARTS.iter().all(|part| name != *part));
-    for part in SERVER_PARTS {
-        found.extend(files.contents(part, &folder.join(part))?);
-    }
-    Ok(found.is_empty())
 }

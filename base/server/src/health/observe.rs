@@ -3,6 +3,7 @@
 use std::fs::{File, TryLockError};
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -96,10 +97,7 @@ pub async fn wss(host: &str, port: u16) -> Fact {
 }
 
 /// Whether the folder's owner can read the files in it and below `config` and `data`. Root reads them all, and so would not notice.
-#[cfg(unix)]
 pub fn files(folder: &Path) -> Check {
-    use std::os::unix::fs::MetadataExt as _;
-
     let owner = match folder.metadata() {
         Ok(owner) => owner,
         Err(error) => return Check::new("files", Verdict::Unknown, format_args!("{}: {error}", folder.display())),
@@ -123,10 +121,7 @@ pub fn files(folder: &Path) -> Check {
 }
 
 /// Whether `path` is another user's, and denies the owner of a `folder` some of the `needed` permissions, such as `0o4` for reading.
-#[cfg(unix)]
 pub fn lacks_permissions(folder: &std::fs::Metadata, path: &Path, needed: u32) -> bool {
-    use std::os::unix::fs::MetadataExt as _;
-
     path.metadata().is_ok_and(|found| {
         let shift = if found.gid() == folder.gid() { 3 } else { 0 };
         folder.uid() != 0 && found.uid() != folder.uid() && (found.mode() >> shift) & needed != needed

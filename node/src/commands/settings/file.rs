@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use nym_files::settings::{self, SettingsError};
-use nym_files::{Kind, folder_of, read_text, write_private, write_public};
+use nym_files::{Kind, folder_of, read_text, write_private};
 use nym_node::NodeFiles;
 use nym_server::relative_paths::RelativePaths;
 use toml::{Table, Value};
@@ -54,7 +54,7 @@ impl Settings {
     pub(in crate::commands) fn record_paths(file: &Path, data: &Path) {
         for file in [file, &extra_file(file)] {
             if let Ok(mut written) = settings::read(file) {
-                resolve_paths(&mut written, data).record(write_public);
+                resolve_paths(&mut written, data).record();
             }
         }
     }
