@@ -33,7 +33,7 @@ pub mod step;
 pub mod store;
 
 pub use controller::{Clock, Controller, Pass, Settings};
-pub use doctor::{Check, CheckResult, Checkup, check_up};
+pub use doctor::Checkup;
 pub use driver::Pace;
 pub use error::CeremonyError;
 pub use reader::Reader;

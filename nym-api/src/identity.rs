@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use nym_files::{ED25519, FileError, KeyFileError, failed, write_private, write_public};
+use nym_program::{Check, Verdict};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountId, QueryClient};
 use rand::rngs::OsRng;
 
 use crate::config::BasePaths;
-use crate::dkg::{Check, CheckResult};
 
 /// Why there is no identity.
 #[derive(Debug, thiserror::Error)]
@@ -97,17 +97,17 @@ pub async fn check(queries: &QueryClient, dkg_contract: &AccountId, account: &Ac
     let dealer = Dkg::new(queries.clone(), dkg_contract.clone()).dealer(account).await;
     let (result, detail) = match dealer.map(|dealer| dealer.details) {
         Ok(Some(dealer)) if dealer.ed25519_identity == own => {
-            (CheckResult::Good, format!("{own} is registered on the chain"))
+            (Verdict::Good, format!("{own} is registered on the chain"))
         }
         Ok(Some(dealer)) => {
             let known = dealer.ed25519_identity;
             let advice = "restore the key from a backup, or run `nym-api identity register`";
-            (CheckResult::Bad, format!("the chain has {known} registered, but this signer uses {own}: {advice}"))
+            (Verdict::Bad, format!("the chain has {known} registered, but this signer uses {own}: {advice}"))
         }
-        Ok(None) => (CheckResult::Good, format!("{own} will be registered at the next key generation")),
-        Err(error) => (CheckResult::Bad, error.to_string()),
+        Ok(None) => (Verdict::Good, format!("{own} will be registered at the next key generation")),
+        Err(error) => (Verdict::Bad, error.to_string()),
     };
-    Check { name: "identity", result, detail }
+    Check::new("identity", result, detail)
 }
 
 #[cfg(test)]

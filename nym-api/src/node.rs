@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use nym_files::is_private;
 use nym_network::{Network, TrustAnchor};
+use nym_program::{Check, Verdict};
 use nyxd_client::{
     AccountId, AccountKey, ClientError, Confirmed, Ledger, LightClient, Proven, QueryClient, SigningClient, Watcher,
     parse_address, redacted,
@@ -19,7 +20,6 @@ use url::Url;
 
 use crate::QuorumKind;
 use crate::config::Config;
-use crate::dkg::{Check, CheckResult};
 use crate::metrics::Metrics;
 
 /// How long a node may take to start together with this signer.
@@ -138,8 +138,8 @@ pub async fn check_trust(
     second: Option<&QueryClient>,
 ) -> Check {
     let Some(light) = light_client(config, network) else {
-        let Check { name, result, detail } = check(queries, second).await;
-        return Check { name, result, detail: format!("answers are not proved; {detail}") };
+        let check = check(queries, second).await;
+        return Check { detail: format!("answers are not proved; {}", check.detail), ..check };
     };
     let nodes = queries.single_clients();
     let (is_alone, light) = (nodes.len() == 1 && second.is_none(), light.with_witnesses(nodes));
@@ -149,17 +149,15 @@ pub async fn check_trust(
     };
     let (result, detail) = match proved.await {
         Ok(_) if is_alone && config.rewarding.enabled => (
-            CheckResult::Doubtful,
+            Verdict::Doubtful,
             "its answers about tickets and keys are proved, but its operator could choose the nodes' roles: set \
              base.local_validator to a node of your own, or base.second_validator to another operator's"
                 .to_owned(),
         ),
-        Ok(height) => {
-            (CheckResult::Good, format!("its answers are proved from the trust anchor, up to block {height}"))
-        }
-        Err(error) => (CheckResult::Bad, error.at(queries).to_string()),
+        Ok(height) => (Verdict::Good, format!("its answers are proved from the trust anchor, up to block {height}")),
+        Err(error) => (Verdict::Bad, error.at(queries).to_string()),
     };
-    Check { name: "node", result, detail }
+    Check::new("node", result, detail)
 }
 
 /// The contract of key generations.
@@ -256,16 +254,16 @@ fn place(url: &Url) -> Option<(String, u16)> {
 pub async fn check(queries: &QueryClient, second: Option<&QueryClient>) -> Check {
     let url = redacted(&queries.config().rpc_url);
     let (result, detail) = match (addresses(&queries.config().rpc_url).await, second) {
-        (Err(reason), _) => (CheckResult::Bad, format!("cannot resolve {url}: {reason}")),
+        (Err(reason), _) => (Verdict::Bad, format!("cannot resolve {url}: {reason}")),
         (Ok(found), _) if found.iter().all(|address| is_private(*address)) => {
-            (CheckResult::Good, format!("{url} is on this machine or in its network"))
+            (Verdict::Good, format!("{url} is on this machine or in its network"))
         }
         (Ok(_), Some(second)) => {
             let second = redacted(&second.config().rpc_url);
-            (CheckResult::Good, format!("{url} is not on a private address; its responses are compared with {second}"))
+            (Verdict::Good, format!("{url} is not on a private address; its responses are compared with {second}"))
         }
         (Ok(_), None) => (
-            CheckResult::Doubtful,
+            Verdict::Doubtful,
             format!(
                 "{url} is not on a private address, and its operator could forge deposits and obtain this signer's \
                  key share: set base.local_validator to a node of your own, base.second_validator to another \
@@ -273,7 +271,7 @@ pub async fn check(queries: &QueryClient, second: Option<&QueryClient>) -> Check
             ),
         ),
     };
-    Check { name: "node", result, detail }
+    Check::new("node", result, detail)
 }
 
 async fn addresses(url: &Url) -> Result<Vec<IpAddr>, String> {
@@ -357,15 +355,15 @@ mod tests {
         let mut config = Config::default();
         let foreign = connect(&config, &network()).unwrap();
         let check_alone = check(&foreign, None).await;
-        assert!(check_alone.result == CheckResult::Doubtful && check_alone.detail.contains("local_validator"));
+        assert!(check_alone.result == Verdict::Doubtful && check_alone.detail.contains("local_validator"));
         config.base.second_validator = Some("https://rpc.example/".parse().unwrap());
         let second = connect_second(&config, &network()).unwrap();
-        assert_eq!(check(&foreign, second.as_ref()).await.result, CheckResult::Good);
+        assert_eq!(check(&foreign, second.as_ref()).await.result, Verdict::Good);
         for private in ["http://127.0.0.1:26657", "http://[::1]:26657", "http://192.168.1.4:26657", "http://[fd00::7]/"]
         {
             config.base.local_validator = Some(private.parse().unwrap());
             let own = connect(&config, &network()).unwrap();
-            assert_eq!(check(&own, None).await.result, CheckResult::Good, "{private}");
+            assert_eq!(check(&own, None).await.result, Verdict::Good, "{private}");
         }
     }
 }

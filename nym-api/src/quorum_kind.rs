@@ -8,10 +8,10 @@ use futures::future::join_all;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_files::{failed, write_public};
 use nym_net::Route;
+use nym_program::Check;
 use nyxd_client::{ClientError, Ledger, QuorumContracts, UpstreamLedger};
 
 use crate::config::{Config, ConfigError};
-use crate::dkg::doctor::{Check, CheckResult};
 use crate::storage::StorageError;
 use crate::storage::export::Export;
 
@@ -127,7 +127,7 @@ impl QuorumKind {
                 signers.len()
             )
         };
-        Some(Check { name: "quorum", result: CheckResult::Doubtful, detail })
+        Some(Check::doubtful("quorum", detail))
     }
 
     /// Writes what this signer has issued and accepted into upstream's database, and returns how many ticketbooks and tickets

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use nym_epochs::{Mixnet, mixnet_of};
 use nym_network::{ChainDetails, Network};
+use nym_program::{Check, Verdict};
 use nyxd_client::{Changes, ClientError, QueryClient, display_amount};
 use prometheus::{IntGauge, Registry};
 
-use crate::dkg::{Check, CheckResult};
 use crate::metrics::register;
 use crate::shutdown::Shutdown;
 
@@ -18,12 +18,12 @@ pub async fn check(chain: &QueryClient, network: &Network) -> Option<Check> {
     let (result, detail) = match Funding::read(&mixnet).await {
         Ok(funding) => funding.verdict(mixnet.address().as_ref(), &network.details.chain_details),
         Err(error) if error.chain_failure().is_some() => (
-            CheckResult::Doubtful,
+            Verdict::Doubtful,
             "the mixnet contract rejects the solvency query: if it is outdated, migrate it (docs/upgrade.md)".into(),
         ),
-        Err(error) => (CheckResult::Doubtful, format!("not checked: {error}")),
+        Err(error) => (Verdict::Doubtful, format!("not checked: {error}")),
     };
-    Some(Check { name: "reward pool", result, detail })
+    Some(Check::new("reward pool", result, detail))
 }
 
 /// The same as metrics.
@@ -90,7 +90,7 @@ impl Funding {
         })
     }
 
-    fn verdict(&self, contract: &str, chain: &ChainDetails) -> (CheckResult, String) {
+    fn verdict(&self, contract: &str, chain: &ChainDetails) -> (Verdict, String) {
         let [shortfall, deficit] =
             [self.shortfall, self.deficit].map(|amount| display_amount(amount, &self.denom, chain));
         let epochs = self.epochs;
@@ -99,15 +99,15 @@ impl Funding {
                 "the mixnet contract owes {deficit} more than it holds, so not every stake can be returned: \
                  its admin must send that to {contract}, or {shortfall} to fund the reward pool too"
             );
-            (CheckResult::Bad, detail)
+            (Verdict::Bad, detail)
         } else if self.shortfall > 0 {
             let detail = format!(
                 "{shortfall} short, with funds for {epochs} full epoch budgets: the contract's admin should \
                  send the rest to {contract}, or lower reward_pool"
             );
-            (CheckResult::Doubtful, detail)
+            (Verdict::Doubtful, detail)
         } else {
-            (CheckResult::Good, "the mixnet contract holds all stakes and its whole reward pool".into())
+            (Verdict::Good, "the mixnet contract holds all stakes and its whole reward pool".into())
         }
     }
 }
@@ -126,10 +126,10 @@ mod tests {
     async fn metrics_and_doctor_report_what_the_contract_lacks() {
         const POOL: u128 = 250_000_000_000_000;
         for (lost, result, deficit, epochs, words) in [
-            (0, CheckResult::Good, 0, 35_999, "holds all stakes"),
-            (POOL - 14_000_000_000, CheckResult::Doubtful, 0, 2, "249986000 nym short"),
-            (POOL, CheckResult::Doubtful, 0, 0, "250000000 nym short"),
-            (POOL + 59, CheckResult::Bad, 59, 0, "or 250000000.000059 nym to fund"),
+            (0, Verdict::Good, 0, 35_999, "holds all stakes"),
+            (POOL - 14_000_000_000, Verdict::Doubtful, 0, 2, "249986000 nym short"),
+            (POOL, Verdict::Doubtful, 0, 0, "250000000 nym short"),
+            (POOL + 59, Verdict::Bad, 59, 0, "or 250000000.000059 nym to fund"),
         ] {
             let chain = LocalChain::default();
             let deploy = move |engine: &mut MultiTest| {

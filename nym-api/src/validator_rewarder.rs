@@ -15,12 +15,12 @@ use nym_files::FileError;
 use nym_io::clock::SECONDS_PER_DAY as DAY;
 use nym_io::supervisor;
 use nym_network::Network;
+use nym_program::{Check, Verdict};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountId, AccountKey, ClientError, QueryClient, SigningClient};
 
 use crate::config::{Config, Secret, ValidatorRewarding};
 use crate::context::Context;
-use crate::dkg::{Check, CheckResult};
 use crate::metrics::{Metrics, ValidatorRewards};
 use crate::node;
 use crate::shutdown::Shutdown;
@@ -146,8 +146,8 @@ pub async fn check(config: &Config, chain: &QueryClient, account: &AccountId) ->
         let [balance, owed, ahead] = [balance.amount.u128(), owed, ahead]
             .map(|amount| nyxd_client::display_amount(amount, chain.mix_denom(), &chain.config().chain));
         let detail = format!("{mode}; {account} holds {balance}, owes {owed} and needs {ahead} for a week");
-        Ok::<_, RewarderError>((if suffices { CheckResult::Good } else { CheckResult::Doubtful }, detail))
+        Ok::<_, RewarderError>((if suffices { Verdict::Good } else { Verdict::Doubtful }, detail))
     };
-    let (result, detail) = examine.await.unwrap_or_else(|error| (CheckResult::Bad, error.to_string()));
-    Check { name: "validators", result, detail }
+    let (result, detail) = examine.await.unwrap_or_else(|error| (Verdict::Bad, error.to_string()));
+    Check::new("validators", result, detail)
 }

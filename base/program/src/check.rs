@@ -1,9 +1,12 @@
 //! The result of a check, in `doctor` and in all other reports.
 
-use serde::{Deserialize, Serialize};
+use std::fmt::Display;
 
-/// The result of one check.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// How a check went. A greater one is worse.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
     /// It was seen to work.
@@ -16,8 +19,8 @@ pub enum Verdict {
     Bad,
 }
 
-/// One line of `doctor`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+/// One line of a report. Each report has its own keys in JSON, which scripts read.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Check {
     /// What was checked.
     pub name: &'static str,
@@ -27,6 +30,10 @@ pub struct Check {
     pub detail: String,
     /// The label of a fault that a server's health model knows.
     pub cause: Option<&'static str>,
+    /// The command to run next, unless the detail names it.
+    pub next: Option<String>,
+    /// Figures for programs, with their key in JSON.
+    pub figures: Option<(&'static str, Value)>,
 }
 
 impl Verdict {
@@ -42,9 +49,30 @@ impl Verdict {
     }
 }
 
+#[allow(missing_docs, reason = "they are named after the result or the field that they set")]
 impl Check {
-    /// A check that only one program makes.
-    pub fn new(name: &'static str, result: Verdict, detail: impl std::fmt::Display) -> Self {
-        Self { name, result, detail: detail.to_string(), cause: None }
+    pub fn new(name: &'static str, result: Verdict, detail: impl Display) -> Self {
+        Self { name, result, detail: detail.to_string(), cause: None, next: None, figures: None }
+    }
+
+    pub fn good(name: &'static str, detail: impl Display) -> Self {
+        Self::new(name, Verdict::Good, detail)
+    }
+
+    pub fn unknown(name: &'static str, detail: impl Display) -> Self {
+        Self::new(name, Verdict::Unknown, detail)
+    }
+
+    pub fn doubtful(name: &'static str, detail: impl Display) -> Self {
+        Self::new(name, Verdict::Doubtful, detail)
+    }
+
+    pub fn bad(name: &'static str, detail: impl Display) -> Self {
+        Self::new(name, Verdict::Bad, detail)
+    }
+
+    #[must_use]
+    pub fn with_next(self, command: impl Into<String>) -> Self {
+        Self { next: Some(command.into()), ..self }
     }
 }

@@ -174,13 +174,13 @@ impl Checks {
     }
 
     /// Adds a check.
-    pub fn add(&mut self, check: impl Into<Check>) {
-        self.found.push(check.into());
+    pub fn add(&mut self, check: Check) {
+        self.found.push(check);
     }
 
     /// Adds any number of checks.
-    pub fn extend(&mut self, checks: impl IntoIterator<Item: Into<Check>>) {
-        self.found.extend(checks.into_iter().map(Into::into));
+    pub fn extend(&mut self, checks: impl IntoIterator<Item = Check>) {
+        self.found.extend(checks);
     }
 
     /// Skips the rows that need this one, even if it has not failed.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use ed25519_dalek::SigningKey;
 use nym_api::config::{Config, Options};
-use nym_api::dkg::doctor::{CheckResult, Checkup, check_balance, check_clock, check_contract_versions};
+use nym_api::dkg::doctor::{Checkup, check_balance, check_clock, check_contract_versions};
 use nym_api::{QuorumKind, epochs, health, identity, instance, node, solvency, validator_rewarder};
 use nym_api_requests::KeyGeneration;
 use nym_api_requests::scores::MonitorId;
@@ -206,7 +206,7 @@ impl Api {
 
     async fn check_trust(&self, checks: &mut Checks) {
         let trust = node::check_trust(&self.config, &self.network, &self.chain, self.second_chain.as_ref()).await;
-        if trust.result == CheckResult::Good && self.rpc_in_use().result != Verdict::Good {
+        if trust.result == Verdict::Good && self.rpc_in_use().result != Verdict::Good {
             checks.unknown(trust.name, trust.detail);
         } else {
             checks.add(trust);
@@ -236,7 +236,7 @@ impl Api {
     async fn check_versions(&self, checks: &mut Checks) {
         let versions = check_contract_versions(&self.chain, &self.network).await;
         // On upstream's contracts, the other rows would only repeat the advice to migrate.
-        if self.kind == QuorumKind::Upstream && !self.config.rewarding.enabled && versions.result != CheckResult::Good {
+        if self.kind == QuorumKind::Upstream && !self.config.rewarding.enabled && versions.result != Verdict::Good {
             checks.skip_dependents();
         }
         checks.add(versions);

@@ -4,11 +4,9 @@
 mod ceremony;
 pub(crate) mod versions;
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-#[doc(hidden)]
 pub use ceremony::check_ceremony;
 use cosmwasm_std::{Decimal, Uint128};
 use cw_utils::{Duration as VotingPeriod, ThresholdResponse};
@@ -16,16 +14,13 @@ use ed25519_dalek::VerifyingKey;
 use futures::{StreamExt as _, TryStreamExt as _};
 use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::signed::SignedMessage;
-use nym_program::Verdict;
+use nym_program::{Check, Verdict};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::group::Group;
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, Ledger, QueryClient, display_amount};
-use serde::Serialize;
 use url::Url;
 pub use versions::check_contract_versions;
-
-use super::reader::Reader;
 
 /// Clocks that differ by more make deadlines and spend dates wrong.
 const CLOCK_TOLERANCE: u64 = 30;
@@ -55,138 +50,56 @@ pub struct Checkup {
     pub chain_time: bool,
 }
 
-/// One check.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Check {
-    /// What was checked.
-    pub name: &'static str,
-    /// How it went.
-    pub result: CheckResult,
-    /// What was found, and what to do about it.
-    pub detail: String,
-}
-
-/// How a check went.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum CheckResult {
-    /// All is well.
-    Good,
-    /// A ceremony may work all the same.
-    Doubtful,
-    /// A ceremony will not work for this signer.
-    Bad,
-}
-
-#[doc(hidden)]
-impl From<Check> for nym_program::Check {
-    fn from(check: Check) -> Self {
-        let result = match check.result {
-            CheckResult::Good => Verdict::Good,
-            CheckResult::Doubtful => Verdict::Doubtful,
-            CheckResult::Bad => Verdict::Bad,
-        };
-        Self::new(check.name, result, check.detail)
-    }
-}
-
-impl fmt::Display for Check {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&nym_program::Check::from(self.clone()).result.line(self.name, 12, &self.detail))
-    }
-}
-
 /// Like `1h 5m`.
 pub(crate) fn duration(seconds: u64) -> humantime::FormattedDuration {
     humantime::format_duration(Duration::from_secs(seconds))
 }
 
-fn good(name: &'static str, detail: impl Into<String>) -> Check {
-    Check { name, result: CheckResult::Good, detail: detail.into() }
-}
-
-fn doubtful(name: &'static str, detail: impl Into<String>) -> Check {
-    Check { name, result: CheckResult::Doubtful, detail: detail.into() }
-}
-
-fn bad(name: &'static str, detail: impl Into<String>) -> Check {
-    Check { name, result: CheckResult::Bad, detail: detail.into() }
-}
-
-/// Runs all checks; each answers for itself, whatever becomes of the others.
-pub async fn check_up(queries: &QueryClient, http: &reqwest::Client, checkup: &Checkup) -> Vec<Check> {
-    let mut checks = check_chain(Arc::new(queries.clone()), checkup).await;
-    checks.push(check_balance(queries, checkup).await);
-    checks.push(check_address(http, checkup).await);
-    checks
-}
-
-/// The checks that need only the contracts: clock, versions, membership, voting.
-pub async fn check_chain(ledger: Arc<dyn Ledger>, checkup: &Checkup) -> Vec<Check> {
-    let mut checks = vec![check_clock(ledger.as_ref(), checkup.chain_time).await];
-    let mut reader = Reader::new(ledger, checkup.dkg_contract.clone(), false);
-    match (reader.group().await, reader.multisig().await) {
-        (Ok(group), Ok(multisig)) => {
-            let contracts = [(versions::DKG, Some(checkup.dkg_contract.as_ref()))];
-            checks.extend([
-                versions::check(reader.dkg().ledger().as_ref(), &contracts).await,
-                check_membership(&group, multisig.address(), &checkup.account).await,
-                check_voting(&multisig, &group, reader.dkg()).await,
-            ]);
-            checks.extend(check_governance_key(&multisig, &checkup.account).await);
-        }
-        (Err(error), _) | (_, Err(error)) => {
-            checks.push(bad("contracts", format!("{error}; check the address of the DKG contract")));
-        }
-    }
-    checks
-}
-
-#[doc(hidden)]
+/// Compares this machine's clock with the latest block's, unless the chain's time is the only time.
 pub async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
     let name = "clock";
     let block = match ledger.latest_block().await {
         Ok(block) => block,
-        Err(error) => return bad(name, error.to_string()),
+        Err(error) => return Check::bad(name, error.to_string()),
     };
     if chain_time {
-        return good(name, format!("using the time of block {} instead of the system clock", block.height));
+        return Check::good(name, format!("using the time of block {} instead of the system clock", block.height));
     }
     let now = nym_io::clock::unix_seconds();
     let (behind, ahead) = (now.saturating_sub(block.time), block.time.saturating_sub(now));
     let [age, lag] = [behind, ahead].map(duration);
     if ahead > CLOCK_TOLERANCE {
-        bad(name, format!("this machine is {lag} behind block {}: set up time synchronisation", block.height))
+        Check::bad(name, format!("this machine is {lag} behind block {}: set up time synchronisation", block.height))
     } else if behind > STALLED {
         let advice = "the chain has halted, the RPC node is behind, or this machine's clock is ahead";
-        bad(name, format!("block {} is {age} old: {advice}", block.height))
+        Check::bad(name, format!("block {} is {age} old: {advice}", block.height))
     } else if behind > CLOCK_TOLERANCE {
-        doubtful(name, format!("block {} is {age} old: check the node and this machine's clock", block.height))
+        Check::doubtful(name, format!("block {} is {age} old: check the node and this machine's clock", block.height))
     } else {
-        good(name, format!("within {behind} s of block {}", block.height))
+        Check::good(name, format!("within {behind} s of block {}", block.height))
     }
 }
 
-#[doc(hidden)]
+/// Whether the signer's account holds its minimum.
 pub async fn check_balance(queries: &QueryClient, checkup: &Checkup) -> Check {
     let name = "balance";
     let account = &checkup.account;
     let shown = |amount: u128| display_amount(amount, queries.mix_denom(), &queries.config().chain);
     match queries.balance(account, queries.mix_denom()).await.map(|coin| coin.amount.u128()) {
-        Ok(held) if held >= checkup.minimum_balance => good(name, shown(held)),
+        Ok(held) if held >= checkup.minimum_balance => Check::good(name, shown(held)),
         Ok(held) => {
             let [held, wanted] = [held, checkup.minimum_balance].map(shown);
-            bad(name, format!("{account} holds {held} and should hold {wanted}: fund it"))
+            Check::bad(name, format!("{account} holds {held} and should hold {wanted}: fund it"))
         }
-        Err(error) => bad(name, error.to_string()),
+        Err(error) => Check::bad(name, error.to_string()),
     }
 }
 
-#[doc(hidden)]
+/// Whether the account votes in the group.
 pub async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &AccountId, account: &AccountId) -> Check {
     let name = "membership";
     match group.member(account).await {
-        Ok(Some(weight)) if weight > 0 => good(name, format!("{account} votes with weight {weight}")),
+        Ok(Some(weight)) if weight > 0 => Check::good(name, format!("{account} votes with weight {weight}")),
         Ok(_) => {
             let is_governed = group.admin().await.is_ok_and(|admin| admin.as_deref() == Some(multisig.as_ref()));
             let group = group.address();
@@ -196,27 +109,26 @@ pub async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &Account
                 let add = format!(r#"{{"update_members":{{"add":[{{"addr":"{account}","weight":1}}],"remove":[]}}}}"#);
                 format!("its admin can add it with nym-cli cosmwasm execute {group} '{add}'")
             };
-            bad(name, format!("{account} is not a voting member of group {group}: {remedy}"))
+            Check::bad(name, format!("{account} is not a voting member of group {group}: {remedy}"))
         }
-        Err(error) => bad(name, error.to_string()),
+        Err(error) => Check::bad(name, error.to_string()),
     }
 }
 
 /// `None` where the quorum does not govern.
-#[doc(hidden)]
 pub async fn check_governance_key(multisig: &Multisig<Arc<dyn Ledger>>, account: &AccountId) -> Option<Check> {
     let name = "governance";
     multisig.rules().await.ok()??;
     Some(match multisig.governance_key(account).await.ok()? {
-        Some(key) => good(name, format!("{key} casts this member's manual votes")),
-        None => doubtful(
+        Some(key) => Check::good(name, format!("{key} casts this member's manual votes")),
+        None => Check::doubtful(
             name,
             "the key on this server also casts governance votes: name another with `nym-cli quorum governance-key ADDRESS`",
         ),
     })
 }
 
-#[doc(hidden)]
+/// Whether the multisig can approve the shares of a ceremony.
 pub async fn check_voting(
     multisig: &Multisig<Arc<dyn Ledger>>,
     group: &Group<Arc<dyn Ledger>>,
@@ -226,19 +138,19 @@ pub async fn check_voting(
     let (threshold, config, epoch) =
         match (multisig.threshold().await, multisig.config().await, dkg.current_epoch().await) {
             (Ok(threshold), Ok(config), Ok(epoch)) => (threshold, config, epoch),
-            (Err(error), _, _) | (_, Err(error), _) | (_, _, Err(error)) => return bad(name, error.to_string()),
+            (Err(error), _, _) | (_, Err(error), _) | (_, _, Err(error)) => return Check::bad(name, error.to_string()),
         };
     let dkg = dkg.address();
     if config.coconut_dkg_addr.as_str() != dkg.as_ref() {
         let trusted = &config.coconut_dkg_addr;
-        return bad(name, format!("the multisig trusts {trusted} as DKG contract and not {dkg}: migrate it"));
+        return Check::bad(name, format!("the multisig trusts {trusted} as DKG contract and not {dkg}: migrate it"));
     }
     let weights = match group.members().take(MOST_MEMBERS).map_ok(|member| member.weight).try_collect().await {
         Ok(weights) => weights,
-        Err(error) => return bad(name, error.to_string()),
+        Err(error) => return Check::bad(name, error.to_string()),
     };
     let votes = check_votes(&threshold, weights);
-    if votes.result == CheckResult::Bad {
+    if votes.result == Verdict::Bad {
         return votes;
     }
     let times = epoch.time_configuration;
@@ -247,7 +159,7 @@ pub async fn check_voting(
     match config.max_voting_period {
         VotingPeriod::Time(period) if period < needed => {
             let [period, needed] = [period, needed].map(duration);
-            return doubtful(
+            return Check::doubtful(
                 name,
                 format!(
                     "proposals expire after {period}, but voting may last until {needed} after a share is \
@@ -256,7 +168,7 @@ pub async fn check_voting(
             );
         }
         VotingPeriod::Height(_) => {
-            return bad(name, "the voting period is counted in blocks: key shares cannot be proposed");
+            return Check::bad(name, "the voting period is counted in blocks: key shares cannot be proposed");
         }
         VotingPeriod::Time(_) => {}
     }
@@ -272,7 +184,7 @@ fn check_votes(threshold: &ThresholdResponse, mut weights: Vec<u64>) -> Check {
             (Uint128::from(total_weight).mul_ceil(percentage).u128(), total_weight)
         }
         _ => {
-            return doubtful(
+            return Check::doubtful(
                 name,
                 format!("gateways require a percentage threshold, but the multisig has {threshold:?}"),
             );
@@ -284,7 +196,7 @@ fn check_votes(threshold: &ThresholdResponse, mut weights: Vec<u64>) -> Check {
     let (members, shares) = (weights.len(), (2 * weights.len()).div_ceil(3));
     let fewest: u128 = weights[..shares].iter().copied().map(u128::from).sum();
     if fewest < votes {
-        return bad(
+        return Check::bad(
             name,
             format!(
                 "{shares} of {members} members can sign, but a proposal needs {votes} of {total} votes: give all members \
@@ -294,36 +206,38 @@ fn check_votes(threshold: &ThresholdResponse, mut weights: Vec<u64>) -> Check {
     }
     if 3 * votes < 2 * u128::from(total) {
         let remedy = "`nym-cli quorum propose threshold 2/3`";
-        return doubtful(
+        return Check::doubtful(
             name,
             format!("{votes} of {total} votes can take all funds, which is less than two thirds: {remedy}"),
         );
     }
-    good(name, format!("{votes} of {total} votes decide"))
+    Check::good(name, format!("{votes} of {total} votes decide"))
 }
 
 /// Asks this signer's own nym-api under the address that others will use.
-#[doc(hidden)]
 pub async fn check_address(http: &reqwest::Client, checkup: &Checkup) -> Check {
     let name = "address";
     let Some(address) = &checkup.announce_address else {
-        return bad(name, "no announce address is set: others cannot reach this signer");
+        return Check::bad(name, "no announce address is set: others cannot reach this signer");
     };
     let url = format!("{}/v1/ecash/signer-status", address.as_str().trim_end_matches('/'));
     let body = match tokio::time::timeout(REACH_DEADLINE, fetch(http, &url)).await {
-        Err(_) => return bad(name, format!("{url} does not answer within {} s", REACH_DEADLINE.as_secs())),
+        Err(_) => return Check::bad(name, format!("{url} does not answer within {} s", REACH_DEADLINE.as_secs())),
         Ok(Err(reason)) => {
-            return bad(name, format!("{url} does not answer ({reason}): start nym-api, open its port, check the URL"));
+            return Check::bad(
+                name,
+                format!("{url} does not answer ({reason}): start nym-api, open its port, check the URL"),
+            );
         }
         Ok(Ok(body)) => body,
     };
     // Whoever answers there must sign as this signer does.
     match SignedMessage::<SignerStatusBody>::read_verified(&body, &checkup.identity) {
         Ok(status) if status.body.signer_disabled => {
-            doubtful(name, format!("{address} is this signer, but signing is disabled"))
+            Check::doubtful(name, format!("{address} is this signer, but signing is disabled"))
         }
-        Ok(_) => good(name, format!("{address} is this signer")),
-        Err(reason) => bad(name, format!("the server at {url} is not this signer ({reason}): check the URL")),
+        Ok(_) => Check::good(name, format!("{address} is this signer")),
+        Err(reason) => Check::bad(name, format!("the server at {url} is not this signer ({reason}): check the URL")),
     }
 }
 
@@ -385,18 +299,18 @@ mod tests {
     #[test]
     fn members_who_can_sign_must_be_able_to_decide() {
         for (percentage, weights, expected) in [
-            ("0.67", &[1, 1, 1][..], CheckResult::Bad),
-            ("0.67", &[1; 6], CheckResult::Bad),
-            ("0.67", &[1; 4], CheckResult::Good),
-            ("0.666666666", &[1, 1, 1, 0], CheckResult::Good),
-            ("0.51", &[1; 7], CheckResult::Doubtful),
-            ("0.666666666", &[1], CheckResult::Good),
-            ("0.666666666", &[5, 1, 1], CheckResult::Bad),
+            ("0.67", &[1, 1, 1][..], Verdict::Bad),
+            ("0.67", &[1; 6], Verdict::Bad),
+            ("0.67", &[1; 4], Verdict::Good),
+            ("0.666666666", &[1, 1, 1, 0], Verdict::Good),
+            ("0.51", &[1; 7], Verdict::Doubtful),
+            ("0.666666666", &[1], Verdict::Good),
+            ("0.666666666", &[5, 1, 1], Verdict::Bad),
         ] {
             let (percentage, total_weight) = (percentage.parse().unwrap(), weights.iter().sum());
             let check =
                 check_votes(&ThresholdResponse::AbsolutePercentage { percentage, total_weight }, weights.to_vec());
-            assert_eq!(check.result, expected, "{percentage} of {weights:?}: {check}");
+            assert_eq!(check.result, expected, "{percentage} of {weights:?}: {check:?}");
         }
     }
 
@@ -404,22 +318,22 @@ mod tests {
     async fn the_announced_address_must_be_this_signer() {
         let http = reqwest::Client::new();
         let here = server("200 OK", status_signed_by([1; 32])).await;
-        assert_eq!(check_address(&http, &checkup(Some(here))).await.result, CheckResult::Good);
+        assert_eq!(check_address(&http, &checkup(Some(here))).await.result, Verdict::Good);
 
         let other = server("200 OK", status_signed_by([2; 32])).await;
         let check = check_address(&http, &checkup(Some(other))).await;
-        assert!(check.result == CheckResult::Bad && check.detail.contains("not this signer"), "{check}");
+        assert!(check.result == Verdict::Bad && check.detail.contains("not this signer"), "{check:?}");
 
         for (status, body) in [("500 Internal Server Error", "no"), ("200 OK", "<html>"), ("200 OK", "{}")] {
             let url = server(status, body.into()).await;
-            assert_eq!(check_address(&http, &checkup(Some(url))).await.result, CheckResult::Bad);
+            assert_eq!(check_address(&http, &checkup(Some(url))).await.result, Verdict::Bad);
         }
         let endless = server("200 OK", "x".repeat(1_000_000)).await;
         let check = check_address(&http, &checkup(Some(endless))).await;
-        assert!(check.result == CheckResult::Bad && check.detail.contains("longer than"), "{check}");
+        assert!(check.result == Verdict::Bad && check.detail.contains("longer than"), "{check:?}");
 
         let nobody = "http://127.0.0.1:1/".parse().unwrap();
-        assert_eq!(check_address(&http, &checkup(Some(nobody))).await.result, CheckResult::Bad);
-        assert_eq!(check_address(&http, &checkup(None)).await.result, CheckResult::Bad);
+        assert_eq!(check_address(&http, &checkup(Some(nobody))).await.result, Verdict::Bad);
+        assert_eq!(check_address(&http, &checkup(None)).await.result, Verdict::Bad);
     }
 }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use nym_epochs::{EpochError, History as _, Transition, mixnet_of};
 use nym_network::Network;
+use nym_program::{Check, Verdict};
 use nyxd_client::{AccountId, QueryClient};
 
 use crate::dkg::doctor::{duration, versions};
-use crate::dkg::{Check, CheckResult};
 
 /// Seconds after its end at which an epoch is late, as the alert has it.
 const LATE: u64 = 600;
@@ -18,11 +18,11 @@ pub async fn check(chain: &QueryClient, network: &Network, account: &AccountId, 
     network.details.contracts.mixnet_contract_address.as_ref()?;
     let found = examine(chain, network, account, is_enabled).await;
     let (result, detail) = found.unwrap_or_else(|error| (failure(is_enabled), error.to_string()));
-    Some(Check { name: "epochs", result, detail })
+    Some(Check::new("epochs", result, detail))
 }
 
-fn failure(is_enabled: bool) -> CheckResult {
-    if is_enabled { CheckResult::Bad } else { CheckResult::Doubtful }
+fn failure(is_enabled: bool) -> Verdict {
+    if is_enabled { Verdict::Bad } else { Verdict::Doubtful }
 }
 
 async fn examine(
@@ -30,7 +30,7 @@ async fn examine(
     network: &Network,
     account: &AccountId,
     is_enabled: bool,
-) -> Result<(CheckResult, String), EpochError> {
+) -> Result<(Verdict, String), EpochError> {
     let mixnet = mixnet_of(network, Arc::new(chain.clone()))?;
     let facts = match mixnet.epoch_transition().await {
         Ok(facts) => facts,
@@ -44,9 +44,9 @@ async fn examine(
         }
         Err(error) => return Err(error.into()),
     };
-    let doubt = |detail: String| Ok((CheckResult::Doubtful, detail));
+    let doubt = |detail: String| Ok((Verdict::Doubtful, detail));
     match (facts.turns.iter().any(|turn| turn.rewarder.as_str() == account.as_ref()), is_enabled) {
-        (false, false) => return Ok((CheckResult::Good, "advanced by other rewarders".into())),
+        (false, false) => return Ok((Verdict::Good, "advanced by other rewarders".into())),
         (true, false) => return doubt(format!("{account} is a rewarder and misses its turns: set rewarding.enabled")),
         (false, true) => {
             return doubt(format!(
@@ -84,5 +84,5 @@ async fn examine(
         }
         _ => {}
     }
-    Ok((CheckResult::Good, format!("one of {} rewarders; epoch {} is on time", facts.turns.len(), facts.epoch)))
+    Ok((Verdict::Good, format!("one of {} rewarders; epoch {} is on time", facts.turns.len(), facts.epoch)))
 }

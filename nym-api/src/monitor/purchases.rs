@@ -8,6 +8,7 @@ use cosmwasm_std::Coin;
 use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
 use nym_net::Route;
 use nym_network::Network;
+use nym_program::{Check, Verdict};
 use nym_ticketbooks::{Buyer, Deadlines, HttpApis, Progress, Store, TicketbookError};
 use nyxd_client::ecash::Ecash;
 use nyxd_client::{AccountId, ClientError, Ledger, QueryClient, QuorumContracts};
@@ -18,7 +19,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::budget::{Budget, BudgetError};
 use crate::config::{Config, ConfigError, MonitorPurchases};
-use crate::dkg::{Check, CheckResult};
 use crate::metrics::Metrics;
 use crate::service::Roles;
 use crate::tasks;
@@ -75,10 +75,10 @@ pub async fn check_purchases(config: &Config, chain: &QueryClient, network: &Net
         Ok::<_, PurchaseError>(format!("{left} left; buys ticketbooks at {price}; {spent} of {limit} spent today"))
     };
     let (result, detail) = match examine.await {
-        Ok(detail) => (CheckResult::Good, detail),
-        Err(error) => (CheckResult::Doubtful, format!("the monitor cannot buy tickets: {error}")),
+        Ok(detail) => (Verdict::Good, detail),
+        Err(error) => (Verdict::Doubtful, format!("the monitor cannot buy tickets: {error}")),
     };
-    Check { name: "tickets", result, detail }
+    Check::new("tickets", result, detail)
 }
 
 impl Purchases {

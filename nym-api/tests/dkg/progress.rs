@@ -1,11 +1,11 @@
 //! What operators see: the status of a ceremony, and the check-up before one.
 
-use ed25519_dalek::SigningKey;
-use nym_api::dkg::doctor::check_chain;
+use nym_api::dkg::doctor::{check_clock, check_membership, check_voting};
 use nym_api::dkg::status::{KeyInService, ShareStatus, show};
-use nym_api::dkg::{CheckResult, Checkup, Reader, Status, Store};
+use nym_api::dkg::{Reader, Status, Store};
 use nym_dkg_contract::msg::ExecuteMsg;
 use nym_dkg_contract::types::EpochState;
+use nym_program::Verdict;
 
 use crate::dkg::byzantine::{Byzantine, Malice};
 use crate::dkg::network::Participants;
@@ -117,30 +117,22 @@ async fn nym_4523_the_check_up_says_what_is_missing() {
     let network = Participants::new(2, 503).await;
     let ledger = network.signers[0].ledger();
     let stranger = World::address("stranger");
-    let mut checkup = Checkup {
-        dkg_contract: id(&network.world.dkg),
-        account: stranger.parse().unwrap(),
-        identity: SigningKey::from_bytes(&[1; 32]).verifying_key(),
-        announce_address: None,
-        minimum_balance: 0,
-        chain_time: true,
-    };
-    let bad = |checks: Vec<nym_api::dkg::Check>| -> Vec<(&'static str, String)> {
-        let bad = checks.into_iter().filter(|check| check.result == CheckResult::Bad);
-        bad.map(|check| (check.name, check.detail)).collect()
-    };
-    let found = bad(check_chain(ledger.clone(), &checkup).await);
-    assert!(
-        matches!(&found[..], [("membership", detail)] if detail.contains("its admin can add it with nym-cli cosmwasm execute")),
-        "{found:?}"
-    );
+    let account = stranger.parse().unwrap();
+    let mut reader = Reader::new(ledger.clone(), id(&network.world.dkg), false);
+    let group = reader.group().await.unwrap();
+    let multisig = reader.multisig().await.unwrap();
+    let check = check_membership(&group, multisig.address(), &account).await;
+    assert_eq!(check.result, Verdict::Bad);
+    assert!(check.detail.contains("its admin can add it with nym-cli cosmwasm execute"), "{check:?}");
+
     network.world.update_members(&[&stranger], &[]).await;
-    assert!(bad(check_chain(ledger.clone(), &checkup).await).is_empty());
+    assert_eq!(check_membership(&group, multisig.address(), &account).await.result, Verdict::Good);
+    assert_ne!(check_voting(&multisig, &group, reader.dkg()).await.result, Verdict::Bad);
+    assert_eq!(check_clock(ledger.as_ref(), true).await.result, Verdict::Good);
 
     // The model's blocks are years old.
-    checkup.chain_time = false;
-    let found = bad(check_chain(ledger.clone(), &checkup).await);
-    assert!(matches!(&found[..], [("clock", detail)] if detail.contains("old")), "{found:?}");
-    checkup.dkg_contract = id(&network.world.group);
-    assert!(bad(check_chain(ledger.clone(), &checkup).await).iter().any(|(name, _)| *name == "contracts"));
+    let check = check_clock(ledger.as_ref(), false).await;
+    assert_eq!(check.result, Verdict::Bad);
+    assert!(check.detail.contains("old"), "{check:?}");
+    assert!(Reader::new(ledger, id(&network.world.group), false).group().await.is_err());
 }

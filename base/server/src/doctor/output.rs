@@ -23,25 +23,26 @@ impl Layout {
 
     /// Returns whether no check has failed.
     pub(super) fn print_verdict(self, output: Format, checks: &[Check]) -> bool {
-        let has_passed = |check: &Check| check.result != Verdict::Bad;
-        let to_json = |check: &Check| {
-            let mut json = json!(check);
-            if self == Self::Proxy {
-                json["ok"] = json!(has_passed(check));
-            }
-            json
-        };
-        let ok = checks.iter().all(has_passed);
+        let ok = checks.iter().all(|check| check.result != Verdict::Bad);
         let verdict = verdict(checks);
         let json = json!({
             "ok": ok,
             "verdict": verdict,
-            "checks": Vec::from_iter(checks.iter().map(to_json)),
+            "checks": Vec::from_iter(checks.iter().map(|check| self.json(check))),
             "version": env!("CARGO_PKG_VERSION"),
             "commit": COMMIT,
         });
         output.print(format_args!("verdict: {}", escape(&verdict)), &json);
         ok
+    }
+
+    pub(super) fn json(self, check: &Check) -> Value {
+        let mut json =
+            json!({"name": check.name, "result": check.result, "detail": check.detail, "cause": check.cause});
+        if self == Self::Proxy {
+            json["ok"] = json!(check.result != Verdict::Bad);
+        }
+        json
     }
 
     pub(super) fn line(self, check: &Check) -> String {

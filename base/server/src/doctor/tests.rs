@@ -5,6 +5,7 @@ use std::future::pending;
 use std::sync::mpsc;
 
 use Verdict::{Bad, Doubtful, Good, Unknown};
+use serde_json::json;
 use tokio::time::sleep;
 
 use super::*;
@@ -174,6 +175,19 @@ async fn an_rpc_node_that_hangs_is_named() {
     let check = check_rpc("http://node/", pending::<Result<(), String>>()).await;
     assert_eq!((check.name, check.result, check.cause), ("rpc", Bad, Some(Cause::NodeSilent.label())));
     assert!(check.detail.starts_with("http://node/ does not answer"), "{check:?}");
+}
+
+#[test]
+fn a_check_has_the_keys_that_scripts_read() {
+    assert_eq!(
+        Layout::Width(8).json(&Check::good("rpc", "found")),
+        json!({"name": "rpc", "result": "good", "detail": "found", "cause": null})
+    );
+    let check = Cause::Disk.check("found");
+    assert_eq!(
+        Layout::Proxy.json(&check),
+        json!({"name": "disk", "result": "bad", "detail": check.detail, "cause": "disk", "ok": false})
+    );
 }
 
 #[test]

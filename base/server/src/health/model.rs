@@ -88,7 +88,7 @@ impl Cause {
     pub fn check(self, found: impl Display) -> Check {
         let (label, name, _, remedy) = self.describe();
         let result = if matches!(self, Self::DiskLow | Self::FileLimit) { Verdict::Doubtful } else { Verdict::Bad };
-        Check { name, result, detail: format!("{found}: {remedy}"), cause: Some(label) }
+        Check { cause: Some(label), ..Check::new(name, result, format_args!("{found}: {remedy}")) }
     }
 
     fn describe(self) -> Description {

@@ -11,9 +11,8 @@ use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_net::Route;
-use nym_program::{Check, Verdict};
-use nym_server::doctor as report;
-use nym_server::doctor::Checks;
+use nym_program::Verdict;
+use nym_server::doctor::{self as report, Checks};
 use nym_server::health::{Fact, observe};
 use nyxd_client::QuorumContracts;
 use nyxd_client::dkg::Dkg;
@@ -84,7 +83,7 @@ pub(super) async fn check_address(api: &Api, checks: &mut Checks) -> anyhow::Res
         checks.doubtful("settings", detail);
     }
     let published = Checkup { announce_address: address.clone(), ..checkup.clone() };
-    let mut check = Check::from(doctor::check_address(&http_client(TIMEOUT, &Route::direct())?, &published).await);
+    let mut check = doctor::check_address(&http_client(TIMEOUT, &Route::direct())?, &published).await;
     // The identity key has answered there, but a copy of the signer has that key too.
     if let Some(address) = address.filter(|_| check.result != Verdict::Bad) {
         let answer = observe::ask(&format!("{}/{ROUTE}", address.as_str().trim_end_matches('/'))).await;

@@ -5,11 +5,10 @@ use std::cmp::Ordering;
 use futures::future::BoxFuture;
 use nym_contracts_common::compare_contract_versions;
 use nym_network::Network;
-use nym_program::VERSION;
+use nym_program::{Check, VERSION, Verdict};
 use nyxd_client::mixnet::ContractVersion;
 use nyxd_client::{Ledger, dkg, ecash, group, leases, mixnet, multisig, network_monitors, parse_address, vesting};
 
-use super::{Check, bad, doubtful, good};
 use crate::status::VERSION_KEY;
 
 /// A contract, with the cw2 name and version that it has in this release.
@@ -27,7 +26,7 @@ macro_rules! expected {
     }};
 }
 
-pub(super) const DKG: Expected = expected!("dkg", dkg::contract);
+const DKG: Expected = expected!("dkg", dkg::contract);
 pub(crate) const MIXNET: Expected = expected!("mixnet", mixnet::contract);
 
 /// Reports which of a network's contracts need migrating, and which are newer than this program. Both are warnings, because
@@ -50,7 +49,7 @@ pub fn check_contract_versions<'a>(ledger: &'a dyn Ledger, network: &'a Network)
 }
 
 /// Contracts without an address are skipped.
-pub(super) async fn check(ledger: &dyn Ledger, contracts: &[(Expected, Option<&str>)]) -> Check {
+async fn check(ledger: &dyn Ledger, contracts: &[(Expected, Option<&str>)]) -> Check {
     let mut found = Vec::new();
     for (expected, address) in contracts {
         if let Some(address) = address {
@@ -104,16 +103,17 @@ fn summarise(found: Vec<(Expected, Comparison)>) -> Check {
         problems.push(format!("upgrade nym-api, these contracts are newer: {}", newer.join(", ")));
     }
     if problems.is_empty() {
-        return good("versions", format!("nym-api {VERSION}; the contracts are up to date"));
+        return Check::good("versions", format!("nym-api {VERSION}; the contracts are up to date"));
     }
-    let report = if lacks_dkg { bad } else { doubtful };
-    report("versions", format!("nym-api {VERSION}; {}", problems.join("; ")))
+    let result = if lacks_dkg { Verdict::Bad } else { Verdict::Doubtful };
+    Check::new("versions", result, format!("nym-api {VERSION}; {}", problems.join("; ")))
 }
 
 #[cfg(test)]
 mod tests {
+    use nym_program::Verdict::{Bad, Doubtful, Good};
+
     use super::*;
-    use crate::dkg::CheckResult::{Bad, Doubtful, Good};
 
     #[test]
     fn released_contracts_need_migrating_and_newer_ones_need_a_newer_program() {
@@ -130,7 +130,7 @@ mod tests {
         ] {
             let stored = format!(r#"{{"contract":"{name}","version":"{version}"}}"#);
             let check = summarise(vec![(expected, expected.compare(stored.as_bytes()))]);
-            assert!(check.result == result && check.detail.contains(text), "{stored}: {check}");
+            assert!(check.result == result && check.detail.contains(text), "{stored}: {check:?}");
         }
     }
 }
