@@ -11,7 +11,7 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use nym_files::{FileLock, failed, folder_of, rename_without_replacing};
+use nym_files::{FileLock, failed, folder_of};
 use nym_program::{Exit, Format};
 use nym_server::{Damage, Mode, Parts, Restorable, Restoration, Restored, Table, copy_private, sha256};
 use serde_json::json;
@@ -177,11 +177,7 @@ impl Database {
                 Error::setup(Exit::Other, format_args!("cannot back up to {}: {error}", file.display()))
             })?;
         append_hash(copy.path()).map_err(write_error)?;
-        // An exclusive rename is atomic on FAT too, which has no hard links.
-        let renamed = match copy.into_temp_path().persist_noclobber(file) {
-            Ok(()) => File::open(folder).and_then(|folder| folder.sync_all()),
-            Err(refused) => rename_without_replacing(&refused.path, file),
-        };
-        Ok(renamed.map_err(write_error)?)
+        copy.persist_noclobber(file).map_err(|refused| write_error(refused.error))?;
+        Ok(File::open(folder).and_then(|folder| folder.sync_all()).map_err(write_error)?)
     }
 }

@@ -33,7 +33,6 @@ pub mod step;
 pub mod store;
 
 pub use controller::{Clock, Controller, Pass, Settings};
-pub use doctor::Checkup;
 pub use driver::Pace;
 pub use error::CeremonyError;
 pub use reader::Reader;

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 
 use futures::future::BoxFuture;
 use nym_files::FileError;
-use nym_server::{Mode, NewBackup, Rule};
+use nym_server::{NewBackup, Rule};
 
-use self::files::{HISTORY_DATABASE, IMPORT_STAMP, database};
-pub use self::files::{check_data, own_database, server_folder, table};
-pub use self::restore::restore_as;
+use self::files::{HISTORY_DATABASE, IMPORT_STAMP};
+pub use self::files::{check_data, database, own_database, server_folder, table};
+pub use self::restore::restore;
 use crate::config::{Config, ConfigError, paths};
 use crate::format;
 pub use crate::format::{check_config_format, check_formats};
@@ -64,15 +64,6 @@ pub async fn copy(config: &Config, folder: &Path) -> Result<Config> {
     }
     backup.finish()?;
     Ok(copy)
-}
-
-/// Copies a copy to where it shall run, wherever it was taken. The copy must match its list of hashes, and pass the checks of a
-/// start.
-///
-/// # Errors
-/// As [`copy`], and [`CopyError::Config`] if the folder holds no signer.
-pub async fn restore(backup: &Path, folder: &Path) -> Result<Config> {
-    Ok(Box::pin(restore_as(backup, folder, Mode::New)).await?.0)
 }
 
 /// Corrects the paths in the configuration of a folder that was moved or copied.

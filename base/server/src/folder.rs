@@ -16,35 +16,13 @@ pub const SETTINGS_FILE: &str = "chosen-settings";
 /// The env file of the network that the server was last started on.
 pub const NETWORK_FILE: &str = "saved-network.env";
 
-/// Why a server cannot use its folder. It is the payload of a [`FileError`]'s source.
+/// The payload of a [`FileError`]'s source for a file that the server has had. It names the file that gives it up.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum FolderError {
-    /// The server has had the file. The path is that of the file with which the operator can give it up.
-    #[error(
-        "it is missing or empty, but this server has had it: restore it from a backup, or create the file {} to give it up",
-        .0.display()
-    )]
-    Lost(PathBuf),
-    /// Another process is restoring it.
-    #[error("a restore is running there: wait until it has ended")]
-    RestoreRunning,
-    /// It has the files of two states.
-    #[error("a restore has not ended: wait for it, or start the server to undo it")]
-    RestoreUnfinished,
-}
-
-impl FolderError {
-    /// The one that this error carries.
-    pub fn of(error: &io::Error) -> Option<&Self> {
-        error.get_ref()?.downcast_ref()
-    }
-
-    pub(crate) fn at(self, path: &Path) -> FileError {
-        let kind = if matches!(self, Self::Lost(_)) { ErrorKind::NotFound } else { ErrorKind::ResourceBusy };
-        failed("use", path)(io::Error::new(kind, self))
-    }
-}
+#[error(
+    "it is missing or empty, but this server has had it: restore it from a backup, or create the file {} to give it up",
+    .0.display()
+)]
+pub struct Lost(PathBuf);
 
 /// The records of a server's folder. A failure to write them is logged, so that a full disk prevents no start.
 #[derive(Clone, Debug)]
@@ -74,13 +52,14 @@ impl ServerFolder {
     /// is exchanging the files, so that nobody can tell.
     pub fn check_not_lost(&self, name: &str, path: &Path, is_implied: impl FnOnce() -> bool) -> Result<(), FileError> {
         if self.data.join(JOURNAL).exists() {
-            return Err(FolderError::RestoreUnfinished.at(&self.data));
+            let reason = "a restore has not ended: wait for it, or start the server to undo it";
+            return Err(failed("use", &self.data)(io::Error::new(ErrorKind::ResourceBusy, reason)));
         }
         let waiver = self.waiver(name);
         if !is_missing(path) || waiver.exists() || !(self.has_had(name) || is_implied()) {
             return Ok(());
         }
-        Err(FolderError::Lost(waiver).at(path))
+        Err(failed("use", path)(io::Error::new(ErrorKind::NotFound, Lost(waiver))))
     }
 
     /// Adds those of these files that exist to the inventory.

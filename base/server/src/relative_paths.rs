@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
-use nym_files::write_public;
+use nym_files::{folder_of, write_public};
 
 /// The record, in the server's data folder.
 pub const FILE: &str = "relative_paths.json";
@@ -92,8 +92,4 @@ fn has_files(path: &Path) -> bool {
 
 fn read_record(data: &Path) -> BTreeMap<PathBuf, PathBuf> {
     std::fs::read(data.join(FILE)).ok().and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default()
-}
-
-fn folder_of(path: &Path) -> &Path {
-    path.parent().unwrap_or(path)
 }

@@ -16,7 +16,6 @@ use std::path::{Component, Path, PathBuf};
 use nym_files::{FileError, create_private, failed, folder_of, read};
 
 use crate::backup::{check_hashes, copy_private, create_private_folder, sync_folder};
-use crate::folder::FolderError;
 use crate::table::{Rule, Table};
 
 /// The work folder in each part. That of the first part also holds the staged copy, and is locked while a restore runs.
@@ -233,7 +232,10 @@ impl Site {
         let stage = self.folder.join(self.stage_of(self.parts[0]));
         let Some(opened) = stage.is_dir().then(|| File::open(&stage).ok()).flatten() else { return Ok(None) };
         match opened.try_lock() {
-            Err(TryLockError::WouldBlock) => Err(FolderError::RestoreRunning.at(&self.folder)),
+            Err(TryLockError::WouldBlock) => {
+                let reason = "a restore is running there: wait until it has ended";
+                Err(failed("use", &self.folder)(io::Error::new(ErrorKind::ResourceBusy, reason)))
+            }
             _ => Ok(Some(opened)),
         }
     }

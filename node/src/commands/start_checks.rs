@@ -8,7 +8,7 @@ use nym_files::settings::SettingsError;
 use nym_files::{FileError, KeyFileError, folder_of};
 use nym_network::Network;
 use nym_node::{Earnings, NodeError, NodeFiles, NodeKeys};
-use nym_server::{Damage, FolderError, Rule, SERVER_PARTS, ServerFolder, check_access, repair_ownership};
+use nym_server::{Damage, Lost, Rule, SERVER_PARTS, ServerFolder, check_access, repair_ownership};
 use nyxd_client::ClientError;
 use tracing::subscriber::{NoSubscriber, with_default};
 
@@ -65,7 +65,7 @@ pub(super) fn is_lost_or_damaged(error: &anyhow::Error) -> bool {
     let is_own_file = !error.is::<SavedSettings>();
     error.chain().any(|cause| {
         let system = cause.downcast_ref::<io::Error>();
-        matches!(system.and_then(FolderError::of), Some(FolderError::Lost(_)))
+        system.and_then(io::Error::get_ref).is_some_and(|payload| payload.is::<Lost>())
             || (is_own_file && system.is_some_and(|error| error.kind() == ErrorKind::InvalidData))
             || matches!(cause.downcast_ref(), Some(KeyFileError::Content { .. }))
             || matches!(cause.downcast_ref(), Some(ClientError::Mnemonic { .. }))

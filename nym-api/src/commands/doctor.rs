@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use ed25519_dalek::SigningKey;
 use nym_api::config::{Config, Options};
-use nym_api::dkg::doctor::{Checkup, check_balance, check_clock, check_contract_versions};
+use nym_api::dkg::doctor::{check_balance, check_clock, check_contract_versions};
 use nym_api::{QuorumKind, epochs, health, identity, instance, node, solvency, validator_rewarder};
 use nym_api_requests::KeyGeneration;
 use nym_api_requests::scores::MonitorId;
@@ -22,7 +22,7 @@ use nym_program::{Check, Exit, Format, Verdict};
 use nym_server::doctor::{self, Checks, Layout, Server};
 use nym_server::health::observe::{self, Process};
 use nym_server::health::{Cause, Report};
-use nyxd_client::{AccountKey, QueryClient, redacted};
+use nyxd_client::{AccountId, AccountKey, QueryClient, redacted};
 use tokio::sync::OnceCell;
 use url::Url;
 
@@ -48,10 +48,16 @@ struct Api {
     chain: QueryClient,
     second_chain: Option<QueryClient>,
     /// `None` without an account.
-    checkup: Option<Checkup>,
+    member: Option<Member>,
     is_signer: bool,
     keeps_history: bool,
     keys_in_service: OnceCell<Option<KeyGeneration>>,
+}
+
+/// The server's account, and the contract in which it is a dealer.
+struct Member {
+    account: AccountId,
+    dkg_contract: AccountId,
 }
 
 pub(super) async fn run(instance: &Instance, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
@@ -70,7 +76,7 @@ impl Server for Api {
 
     fn table(&self) -> Vec<Row> {
         let signs = self.is_signer;
-        let has_account = self.checkup.is_some();
+        let has_account = self.member.is_some();
         let monitors = self.config.network_monitor.enabled;
         let is_upstream = self.kind == QuorumKind::Upstream;
         vec![
@@ -127,21 +133,17 @@ impl Api {
             options.history.enabled || process.report.is_some() && observe::json::<Coverage>(&status).await.is_some();
         let signs = config.ecash_signer.enabled || config.ecash_signer.storage_paths.ecash_key_path.exists();
         ensure!(config.base.mnemonic.is_some() || !signs, Missing::Account);
-        let checkup = match &config.base.mnemonic {
-            Some(mnemonic) => Some(Checkup {
+        let member = match &config.base.mnemonic {
+            Some(mnemonic) => Some(Member {
                 dkg_contract: node::dkg_contract(&network)?,
                 account: AccountKey::from_mnemonic(mnemonic.expose(), 0, chain.prefix())?.address().clone(),
-                identity: identity.verifying_key(),
-                announce_address: config.ecash_signer.announce_address.clone(),
-                minimum_balance: config.ecash_signer.debug.minimum_balance.into(),
-                chain_time: config.base.chain_time,
             }),
             None => None,
         };
         // A server that has another role and announces no address is not advised to join the quorum.
         let has_other_role =
             config.ecash_signer.announce_address.is_none() && (config.validator_rewarder.enabled || keeps_history);
-        let is_signer = signs || checkup.is_some() && !has_other_role;
+        let is_signer = signs || member.is_some() && !has_other_role;
         // Every nym-api reports a signer's checks, and the others never observe some of them.
         if let Some(report) = process.report.as_mut().filter(|_| !is_signer) {
             report.checks.retain(|entry| entry.result != Verdict::Unknown);
@@ -159,12 +161,12 @@ impl Api {
             identity,
             process,
             chain,
-            checkup,
+            member,
         })
     }
 
-    fn checkup(&self) -> Result<&Checkup, Missing> {
-        self.checkup.as_ref().ok_or(Missing::Account)
+    fn member(&self) -> Result<&Member, Missing> {
+        self.member.as_ref().ok_or(Missing::Account)
     }
 
     /// A short answer of the running server.
@@ -195,7 +197,7 @@ impl Api {
         let write_has_failed = self.report().is_some_and(|report| report.has(Cause::Disk));
         let database = &self.config.node_status_api.storage_paths.database_path;
         checks.add(health::disk(database, write_has_failed.then_some(false)).judge());
-        checks.extend(self.process.check_database(&start_checks::own_database(&self.config)));
+        checks.extend(self.process.check_database(&instance::own_database(&self.config)));
     }
 
     async fn check_second_rpc(&self, checks: &mut Checks) {
@@ -218,7 +220,8 @@ impl Api {
     }
 
     async fn check_balance(&self, checks: &mut Checks) -> anyhow::Result<()> {
-        checks.add(check_balance(&self.chain, self.checkup()?).await);
+        let minimum = self.config.ecash_signer.debug.minimum_balance.into();
+        checks.add(check_balance(&self.chain, &self.member()?.account, minimum).await);
         Ok(())
     }
 
@@ -229,7 +232,7 @@ impl Api {
     }
 
     async fn check_purchases(&self, checks: &mut Checks) -> anyhow::Result<()> {
-        checks.add(nym_api::check_purchases(&self.config, &self.chain, &self.network, &self.checkup()?.account).await);
+        checks.add(nym_api::check_purchases(&self.config, &self.chain, &self.network, &self.member()?.account).await);
         Ok(())
     }
 
@@ -243,7 +246,7 @@ impl Api {
     }
 
     async fn check_epochs(&self, checks: &mut Checks) -> anyhow::Result<()> {
-        let account = &self.checkup()?.account;
+        let account = &self.member()?.account;
         checks.extend(epochs::check(&self.chain, &self.network, account, self.config.rewarding.enabled).await);
         Ok(())
     }
@@ -258,7 +261,7 @@ impl Api {
     }
 
     async fn check_validators(&self, checks: &mut Checks) -> anyhow::Result<()> {
-        checks.add(validator_rewarder::check(&self.config, &self.chain, &self.checkup()?.account).await);
+        checks.add(validator_rewarder::check(&self.config, &self.chain, &self.member()?.account).await);
         Ok(())
     }
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use nym_api::config::{Config, ConfigError, Options, Secret};
-pub(super) use nym_api::instance::own_database;
+use nym_api::instance::{database, own_database};
 use nym_api::{identity, instance};
 use nym_files::folder_of;
 use nym_network::{Network, NetworkChoice, NetworkError, variable};
@@ -128,8 +128,4 @@ fn check_settings(config: &Config) -> anyhow::Result<()> {
     config.check()?;
     check_words(config)?;
     Ok(Options::load(config)?.history.check()?)
-}
-
-fn database(config: &Config) -> &Path {
-    &config.node_status_api.storage_paths.database_path
 }

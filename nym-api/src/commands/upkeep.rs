@@ -59,7 +59,7 @@ impl Restore {
     pub(super) async fn run(self, output: Format) -> anyhow::Result<ExitCode> {
         let mode = Mode::of(self.replace, self.dry_run);
         let folder = std::path::absolute(self.instance.folder())?;
-        let (config, restored) = Box::pin(instance::restore_as(&self.backup, &folder, mode)).await?;
+        let (config, restored) = Box::pin(instance::restore(&self.backup, &folder, mode)).await?;
         let id = &config.base.id;
         let folder = folder.to_string_lossy();
         let earlier: Vec<_> = restored.earlier.iter().map(|place| place.to_string_lossy()).collect();

@@ -33,23 +33,6 @@ const MOST_ANSWER: usize = 64 * 1024;
 /// Members of the group that are read.
 const MOST_MEMBERS: usize = 1024;
 
-/// Whose setup is checked.
-#[derive(Clone, Debug)]
-pub struct Checkup {
-    /// Address of the DKG contract.
-    pub dkg_contract: AccountId,
-    /// The signer's account.
-    pub account: AccountId,
-    /// The key that its nym-api signs with.
-    pub identity: VerifyingKey,
-    /// Where it says that it is reached.
-    pub announce_address: Option<Url>,
-    /// What its account should hold at least, in base units.
-    pub minimum_balance: u128,
-    /// Whether the chain's time is the only time: then clocks are not compared.
-    pub chain_time: bool,
-}
-
 /// Like `1h 5m`.
 pub(crate) fn duration(seconds: u64) -> humantime::FormattedDuration {
     humantime::format_duration(Duration::from_secs(seconds))
@@ -60,7 +43,7 @@ pub async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
     let name = "clock";
     let block = match ledger.latest_block().await {
         Ok(block) => block,
-        Err(error) => return Check::bad(name, error.to_string()),
+        Err(error) => return Check::bad(name, error),
     };
     if chain_time {
         return Check::good(name, format!("using the time of block {} instead of the system clock", block.height));
@@ -80,18 +63,17 @@ pub async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
     }
 }
 
-/// Whether the signer's account holds its minimum.
-pub async fn check_balance(queries: &QueryClient, checkup: &Checkup) -> Check {
+/// Whether the signer's account holds its `minimum`, in base units.
+pub async fn check_balance(queries: &QueryClient, account: &AccountId, minimum: u128) -> Check {
     let name = "balance";
-    let account = &checkup.account;
     let shown = |amount: u128| display_amount(amount, queries.mix_denom(), &queries.config().chain);
     match queries.balance(account, queries.mix_denom()).await.map(|coin| coin.amount.u128()) {
-        Ok(held) if held >= checkup.minimum_balance => Check::good(name, shown(held)),
+        Ok(held) if held >= minimum => Check::good(name, shown(held)),
         Ok(held) => {
-            let [held, wanted] = [held, checkup.minimum_balance].map(shown);
+            let [held, wanted] = [held, minimum].map(shown);
             Check::bad(name, format!("{account} holds {held} and should hold {wanted}: fund it"))
         }
-        Err(error) => Check::bad(name, error.to_string()),
+        Err(error) => Check::bad(name, error),
     }
 }
 
@@ -111,7 +93,7 @@ pub async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &Account
             };
             Check::bad(name, format!("{account} is not a voting member of group {group}: {remedy}"))
         }
-        Err(error) => Check::bad(name, error.to_string()),
+        Err(error) => Check::bad(name, error),
     }
 }
 
@@ -138,7 +120,7 @@ pub async fn check_voting(
     let (threshold, config, epoch) =
         match (multisig.threshold().await, multisig.config().await, dkg.current_epoch().await) {
             (Ok(threshold), Ok(config), Ok(epoch)) => (threshold, config, epoch),
-            (Err(error), _, _) | (_, Err(error), _) | (_, _, Err(error)) => return Check::bad(name, error.to_string()),
+            (Err(error), _, _) | (_, Err(error), _) | (_, _, Err(error)) => return Check::bad(name, error),
         };
     let dkg = dkg.address();
     if config.coconut_dkg_addr.as_str() != dkg.as_ref() {
@@ -147,7 +129,7 @@ pub async fn check_voting(
     }
     let weights = match group.members().take(MOST_MEMBERS).map_ok(|member| member.weight).try_collect().await {
         Ok(weights) => weights,
-        Err(error) => return Check::bad(name, error.to_string()),
+        Err(error) => return Check::bad(name, error),
     };
     let votes = check_votes(&threshold, weights);
     if votes.result == Verdict::Bad {
@@ -215,9 +197,9 @@ fn check_votes(threshold: &ThresholdResponse, mut weights: Vec<u64>) -> Check {
 }
 
 /// Asks this signer's own nym-api under the address that others will use.
-pub async fn check_address(http: &reqwest::Client, checkup: &Checkup) -> Check {
+pub async fn check_address(http: &reqwest::Client, address: Option<&Url>, identity: &VerifyingKey) -> Check {
     let name = "address";
-    let Some(address) = &checkup.announce_address else {
+    let Some(address) = address else {
         return Check::bad(name, "no announce address is set: others cannot reach this signer");
     };
     let url = format!("{}/v1/ecash/signer-status", address.as_str().trim_end_matches('/'));
@@ -232,7 +214,7 @@ pub async fn check_address(http: &reqwest::Client, checkup: &Checkup) -> Check {
         Ok(Ok(body)) => body,
     };
     // Whoever answers there must sign as this signer does.
-    match SignedMessage::<SignerStatusBody>::read_verified(&body, &checkup.identity) {
+    match SignedMessage::<SignerStatusBody>::read_verified(&body, identity) {
         Ok(status) if status.body.signer_disabled => {
             Check::doubtful(name, format!("{address} is this signer, but signing is disabled"))
         }
@@ -274,15 +256,9 @@ mod tests {
         url
     }
 
-    fn checkup(announce_address: Option<Url>) -> Checkup {
-        Checkup {
-            dkg_contract: AccountId::new("n", &[1; 32]).unwrap(),
-            account: AccountId::new("n", &[2; 20]).unwrap(),
-            identity: SigningKey::from_bytes(&[1; 32]).verifying_key(),
-            announce_address,
-            minimum_balance: 1,
-            chain_time: false,
-        }
+    async fn check_at(address: Option<Url>) -> Check {
+        check_address(&reqwest::Client::new(), address.as_ref(), &SigningKey::from_bytes(&[1; 32]).verifying_key())
+            .await
     }
 
     fn status_signed_by(key: [u8; 32]) -> String {
@@ -316,24 +292,23 @@ mod tests {
 
     #[tokio::test]
     async fn the_announced_address_must_be_this_signer() {
-        let http = reqwest::Client::new();
         let here = server("200 OK", status_signed_by([1; 32])).await;
-        assert_eq!(check_address(&http, &checkup(Some(here))).await.result, Verdict::Good);
+        assert_eq!(check_at(Some(here)).await.result, Verdict::Good);
 
         let other = server("200 OK", status_signed_by([2; 32])).await;
-        let check = check_address(&http, &checkup(Some(other))).await;
+        let check = check_at(Some(other)).await;
         assert!(check.result == Verdict::Bad && check.detail.contains("not this signer"), "{check:?}");
 
         for (status, body) in [("500 Internal Server Error", "no"), ("200 OK", "<html>"), ("200 OK", "{}")] {
             let url = server(status, body.into()).await;
-            assert_eq!(check_address(&http, &checkup(Some(url))).await.result, Verdict::Bad);
+            assert_eq!(check_at(Some(url)).await.result, Verdict::Bad);
         }
         let endless = server("200 OK", "x".repeat(1_000_000)).await;
-        let check = check_address(&http, &checkup(Some(endless))).await;
+        let check = check_at(Some(endless)).await;
         assert!(check.result == Verdict::Bad && check.detail.contains("longer than"), "{check:?}");
 
         let nobody = "http://127.0.0.1:1/".parse().unwrap();
-        assert_eq!(check_address(&http, &checkup(Some(nobody))).await.result, Verdict::Bad);
-        assert_eq!(check_address(&http, &checkup(None)).await.result, Verdict::Bad);
+        assert_eq!(check_at(Some(nobody)).await.result, Verdict::Bad);
+        assert_eq!(check_at(None).await.result, Verdict::Bad);
     }
 }

@@ -97,6 +97,7 @@ pub fn own_database(config: &Config) -> PathBuf {
     imported.unwrap_or_else(|| database(config).to_owned())
 }
 
-pub(super) fn database(config: &Config) -> &Path {
+/// The database that the configuration names.
+pub fn database(config: &Config) -> &Path {
     &config.node_status_api.storage_paths.database_path
 }

@@ -28,8 +28,11 @@ struct Signer<'a> {
     current: OnceLock<Config>,
 }
 
-/// As [`restore`](super::restore), in any mode.
-pub async fn restore_as(backup: &Path, folder: &Path, mode: Mode) -> Result<(Config, Restored)> {
+/// Restores a backup, wherever it was taken, and returns the configuration in `folder`.
+///
+/// # Errors
+/// [`CopyError`]; then the folder is as it was.
+pub async fn restore(backup: &Path, folder: &Path, mode: Mode) -> Result<(Config, Restored)> {
     let (saved, has_base) = Config::load_noting_base(&config_file(backup))?;
     if !is_signer(&in_folder(&saved, backup), has_base) {
         let reason = "is not a backup of a signer: it has no signer's identity key, key share or database";

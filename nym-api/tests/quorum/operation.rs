@@ -63,7 +63,8 @@ async fn a_backup_taken_while_tickets_are_recorded_serves_elsewhere() {
 
     network.stop_signer(1).await;
     network.folders[0] = TempDir::new().unwrap();
-    let restored = instance::restore(&moved, network.folders[0].path()).await.unwrap();
+    let (restored, _) =
+        Box::pin(instance::restore(&moved, network.folders[0].path(), nym_server::Mode::New)).await.unwrap();
     assert_eq!(restored, config(&network.folders[0], 1));
     network.start_signer(1).await;
     let api = network.api(1);

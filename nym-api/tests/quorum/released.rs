@@ -184,7 +184,7 @@ async fn the_service_records_its_format_and_refuses_a_newer_one() {
 #[tokio::test]
 async fn a_backup_is_restored() {
     let (backup, signer) = (SECOND.unpack("backup"), TempDir::new().unwrap());
-    instance::restore(backup.path(), signer.path()).await.unwrap();
+    Box::pin(instance::restore(backup.path(), signer.path(), nym_server::Mode::New)).await.unwrap();
     SECOND.assert_signer(signer.path()).await;
 }
 

@@ -116,7 +116,9 @@ async fn a_backup_from_before_a_resharing_restores_the_current_share() {
 
     network.stop_signer(1).await;
     std::fs::remove_dir_all(network.folders[0].path().join("data")).unwrap();
-    instance::restore(&elsewhere.path().join("backup"), network.folders[0].path()).await.unwrap();
+    Box::pin(instance::restore(&elsewhere.path().join("backup"), network.folders[0].path(), nym_server::Mode::New))
+        .await
+        .unwrap();
     network.start_signer(1).await;
     assert_eq!(network.signer(1).generations().secret(network.epoch).as_deref(), Some(network.secret(1)));
 }

@@ -151,13 +151,6 @@ impl Cause {
     }
 }
 
-impl Answer {
-    /// `None` unless a process with this health model answers.
-    pub fn report(&self) -> Option<&Report> {
-        if let Self::Report(report) = self { Some(report) } else { None }
-    }
-}
-
 impl Fact {
     /// The verdict. It is good only for what was seen to work.
     pub fn judge(&self) -> Check {

@@ -31,7 +31,7 @@ impl Process {
     pub async fn find(lock: &Path, bound: SocketAddr, route: &str) -> Self {
         let address = local_url(bound);
         let (is_locked, answer) = (is_locked(lock), ask(&format!("{address}{route}")).await);
-        let report = answer.report().cloned();
+        let report = if let Answer::Report(report) = &answer { Some(report.clone()) } else { None };
         let check = Fact::Process { is_locked, address, answer }.judge();
         Self { report: report.filter(|_| check.result == Verdict::Good), check }
     }

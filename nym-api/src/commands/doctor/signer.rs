@@ -5,7 +5,7 @@ use std::sync::Arc;
 use anyhow::anyhow;
 use futures::future::join_all;
 use nym_api::config::Options;
-use nym_api::dkg::{Checkup, Reader, doctor};
+use nym_api::dkg::{Reader, doctor};
 use nym_api::identity;
 use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::Signer;
@@ -28,16 +28,16 @@ impl Api {
 
     /// This signer among those of a key.
     pub(super) fn among<'a>(&self, keys: &'a KeyGeneration) -> Option<&'a Signer> {
-        let account = &self.checkup.as_ref()?.account;
+        let account = &self.member.as_ref()?.account;
         keys.signers.iter().find(|signer| signer.owner == account.as_ref())
     }
 
     fn dkg(&self) -> anyhow::Result<Dkg> {
-        Ok(Dkg::new(self.chain.clone(), self.checkup()?.dkg_contract.clone()))
+        Ok(Dkg::new(self.chain.clone(), self.member()?.dkg_contract.clone()))
     }
 
     fn reader(&self) -> anyhow::Result<Reader> {
-        Ok(Reader::new(Arc::new(self.chain.clone()), self.checkup()?.dkg_contract.clone(), false))
+        Ok(Reader::new(Arc::new(self.chain.clone()), self.member()?.dkg_contract.clone(), false))
     }
 }
 
@@ -48,13 +48,13 @@ pub(super) async fn check_contracts(api: &Api, checks: &mut Checks) -> anyhow::R
 }
 
 pub(super) async fn check_identity(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
-    let checkup = api.checkup()?;
-    checks.add(identity::check(&api.chain, &checkup.dkg_contract, &checkup.account, &checkup.identity).await);
+    let member = api.member()?;
+    checks.add(identity::check(&api.chain, &member.dkg_contract, &member.account, &api.identity.verifying_key()).await);
     Ok(())
 }
 
 pub(super) async fn check_membership(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
-    let account = &api.checkup()?.account;
+    let account = &api.member()?.account;
     let mut reader = api.reader()?;
     let multisig = reader.multisig().await?;
     checks.add(doctor::check_membership(&reader.group().await?, multisig.address(), account).await);
@@ -70,20 +70,24 @@ pub(super) async fn check_voting(api: &Api, checks: &mut Checks) -> anyhow::Resu
 
 /// Others use the address on the chain. Before the first key generation there is only that of the settings.
 pub(super) async fn check_address(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
-    let checkup = api.checkup()?;
-    let dealer = api.dkg()?.dealer(&checkup.account).await?.details;
+    let configured = &api.config.ecash_signer.announce_address;
+    let dealer = api.dkg()?.dealer(&api.member()?.account).await?.details;
     let registered = dealer.and_then(|dealer| dealer.announce_address.parse::<Url>().ok());
     let in_service = api.keys_in_service().await.ok().flatten().and_then(|keys| api.among(keys));
-    let address = registered.or(in_service.map(|signer| signer.api.clone())).or(checkup.announce_address.clone());
-    if let (Some(published), Some(configured)) = (&address, &checkup.announce_address)
+    let address = registered.or(in_service.map(|signer| signer.api.clone())).or(configured.clone());
+    if let (Some(published), Some(configured)) = (&address, configured)
         && published != configured
     {
         let advice = "set it to the address at which this signer answers, and restart";
         let detail = format!("the chain has {published}, but ecash_signer.announce_address is {configured}: {advice}");
         checks.doubtful("settings", detail);
     }
-    let published = Checkup { announce_address: address.clone(), ..checkup.clone() };
-    let mut check = doctor::check_address(&http_client(TIMEOUT, &Route::direct())?, &published).await;
+    let mut check = doctor::check_address(
+        &http_client(TIMEOUT, &Route::direct())?,
+        address.as_ref(),
+        &api.identity.verifying_key(),
+    )
+    .await;
     // The identity key has answered there, but a copy of the signer has that key too.
     if let Some(address) = address.filter(|_| check.result != Verdict::Bad) {
         let answer = observe::ask(&format!("{}/{ROUTE}", address.as_str().trim_end_matches('/'))).await;
@@ -97,7 +101,7 @@ pub(super) async fn check_address(api: &Api, checks: &mut Checks) -> anyhow::Res
 }
 
 pub(super) async fn check_ceremony(api: &Api, checks: &mut Checks) -> anyhow::Result<()> {
-    checks.add(doctor::check_ceremony(&api.config, &api.dkg()?, &api.checkup()?.account).await?);
+    checks.add(doctor::check_ceremony(&api.config, &api.dkg()?, &api.member()?.account).await?);
     Ok(())
 }
 

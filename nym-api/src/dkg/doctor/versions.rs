@@ -44,19 +44,15 @@ pub fn check_contract_versions<'a>(ledger: &'a dyn Ledger, network: &'a Network)
         (expected!("names", leases::names), &addresses.name_service_contract_address),
         (expected!("services", leases::services), &addresses.service_provider_directory_contract_address),
     ];
-    let contracts = contracts.map(|(expected, address)| (expected, address.as_deref()));
-    Box::pin(async move { check(ledger, &contracts).await })
-}
-
-/// Contracts without an address are skipped.
-async fn check(ledger: &dyn Ledger, contracts: &[(Expected, Option<&str>)]) -> Check {
-    let mut found = Vec::new();
-    for (expected, address) in contracts {
-        if let Some(address) = address {
-            found.push((*expected, expected.compare_deployed(ledger, address).await));
+    Box::pin(async move {
+        let mut found = Vec::new();
+        for (expected, address) in contracts {
+            if let Some(address) = address {
+                found.push((expected, expected.compare_deployed(ledger, address).await));
+            }
         }
-    }
-    summarise(found)
+        summarise(found)
+    })
 }
 
 /// The deployed version and how it compares with the expected one, or why it is unknown.

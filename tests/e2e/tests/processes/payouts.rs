@@ -315,7 +315,7 @@ async fn a_signer_is_restored(month: &mut Month) {
     }
     month.network.signer(1).kill().await;
     fs::remove_dir_all(&home).unwrap();
-    instance::restore(&backup, &home).await.unwrap();
+    Box::pin(instance::restore(&backup, &home, nym_server::Mode::New)).await.unwrap();
     month.network.signer(1).start().await.unwrap();
     month.network.await_keys(0).await;
     month.ordinary_day().await;

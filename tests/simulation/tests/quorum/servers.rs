@@ -175,7 +175,7 @@ impl Signer {
         if loses_share_backup {
             let _may_be_missing = std::fs::remove_dir_all(self.folder.with_extension("shares"));
         }
-        instance::restore(backup, &self.folder).await.unwrap();
+        Box::pin(instance::restore(backup, &self.folder, nym_server::Mode::New)).await.unwrap();
     }
 
     /// Whether its folder and its share backup have the share of an epoch.
