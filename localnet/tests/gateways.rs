@@ -14,7 +14,6 @@ use mixnet_rig::vpn::{Gateways, paid_gateway};
 use nym_ecash::TicketType;
 use nym_network::{ApiUrl, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys, Tickets};
-use nym_node_requests::spent_query::{Request, SPENT_QUERY_PATH, SpentQuery, TicketQuery, TicketStatus};
 use nym_node_requests::{Authentication, ClientMessage, GatewayMessage, TypedError};
 use nym_packets::SessionKey;
 use nym_sdk::mixnet::{MixnetClientBuilder, MixnetMessageSender, StoragePaths};
@@ -82,60 +81,6 @@ async fn clients_pay_with_tickets_of_their_folder_and_are_told_what_is_missing()
     }
     let store = Store::open(&paths.credential_database_path).await.unwrap();
     assert_eq!(store.ticketbooks().await.unwrap()[0].left(), 49, "what is paid for lasts longer than a connection");
-    network.discard().await.unwrap();
-}
-
-/// The gateway gets no lists of spent tickets here, so it has to query the signer.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_gateway_answers_the_deprecated_query_for_a_spent_ticket() {
-    let mut network = Localnet::deploy(Setup { signers: 1, nodes: Some(0), ..Setup::default() }).await.unwrap();
-    network.start_signers().await.unwrap();
-    let signer = network.signers[0].url().clone();
-    let allow = |request: &mut crate::upstream::proxy::Passing| {
-        request.keeps_headers = true;
-        !request.path.contains("spent-tickets")
-    };
-    let api = crate::upstream::proxy::proxy(signer, allow, |_, answer| answer).await;
-    network.signer(1).stop().await;
-    network.signer(1).configure(|config| config.ecash_signer.announce_address = Some(api)).unwrap();
-    network.signer(1).start().await.unwrap();
-    network.make_keys().await.unwrap();
-    let (folder, user) =
-        (tempfile::tempdir().unwrap(), network.user(&network.accounts.users[0], "payer").await.unwrap());
-    user.buy(TYPE).await.unwrap();
-    let held = user.buyer.store.ticketbooks().await.unwrap().remove(0);
-    let first = Gateway::start(&network, &network.accounts.providers[0], folder.path()).await;
-    let second = Gateway::start(&network, &network.accounts.providers[1], folder.path()).await;
-    let identity = second.keys.verifying_key();
-    let url = format!("http://{}{SPENT_QUERY_PATH}", second.config.clients_address);
-    let post = async |body: &[u8]| reqwest::Client::new().post(&url).body(body.to_vec()).send().await.unwrap();
-    let serial = |index| held.book.wallet().serial_number(index).unwrap();
-    let prepare = async |index, challenge| {
-        let (query, body) = SpentQuery::new(&identity, Request::Token, &mut OsRng);
-        let token = query.token(&post(&body).await.bytes().await.unwrap()).unwrap();
-        let ticket = TicketQuery { serial: serial(index), epoch_id: held.epoch_id, challenge };
-        SpentQuery::new(&identity, Request::Status(token, ticket), &mut OsRng)
-    };
-    let status = async |index, challenge| {
-        let (query, body) = prepare(index, challenge).await;
-        query.status(&post(&body).await.bytes().await.unwrap()).unwrap_or(TicketStatus::Unanswered)
-    };
-
-    eventually("the gateway's keys", async || status(0, None).await == TicketStatus::Unspent(vec![])).await;
-    for gateway in [&first, &second] {
-        assert_eq!(Client::register(gateway).await.pay(gateway, &payment(&user, gateway).await).await, granted(WORTH));
-    }
-    for index in [0, 1] {
-        eventually("the gateway's answer", async || status(index, None).await == TicketStatus::Spent).await;
-    }
-    let is_attested = async || matches!(status(2, Some([5; 32])).await, TicketStatus::Unspent(all) if all[0].is_valid(&serial(2), &[5; 32]));
-    eventually("the signer's attestation", is_attested).await;
-
-    for index in [0, 1, 2] {
-        let (_, body) = prepare(index, Some([5; 32])).await;
-        assert_eq!(post(&body).await.content_length(), Some(125), "spent or not");
-        assert_eq!(post(&body).await.status(), 429, "a replay");
-    }
     network.discard().await.unwrap();
 }
 

@@ -3,7 +3,6 @@
 pub(crate) mod acks;
 pub(crate) mod clients;
 pub(crate) mod connection;
-mod deprecated_queries;
 pub(crate) mod keys;
 pub(crate) mod ledger;
 pub(crate) mod payer;

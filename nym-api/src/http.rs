@@ -2,7 +2,6 @@
 
 mod answer;
 mod decoded;
-mod deprecated;
 mod directory;
 mod ecash;
 mod epochs;
@@ -157,7 +156,6 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(governance::governance_feed))
         .routes(route!(topology::whole))
         .routes(route!(topology::diff))
-        .merge(deprecated::routes())
         .merge(history::routes())
         .merge(node_status::routes())
         .merge(legacy::routes())

@@ -5,7 +5,6 @@
 
 mod aggregates;
 mod batches;
-mod deprecated_attestations;
 mod payees;
 mod shards;
 mod spent_tickets;

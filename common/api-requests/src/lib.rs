@@ -16,7 +16,6 @@
 //! # }
 //! ```
 
-pub mod attestations;
 pub mod client;
 mod clock;
 pub mod directory;

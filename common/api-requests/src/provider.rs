@@ -214,11 +214,6 @@ impl SpentTickets {
         self.0.is_loading()
     }
 
-    /// Whether the lists were read to their end in the last five minutes.
-    pub fn is_current(&self) -> bool {
-        self.0.is_current()
-    }
-
     /// Whether a ticket may have been spent: ask the signers before serving it.
     pub fn is_suspect(&self, serial: &SerialNumber) -> bool {
         self.0.is_suspect(serial)

@@ -31,7 +31,6 @@ mod features;
 mod machine;
 mod registration;
 mod services;
-pub mod spent_query;
 mod statistics;
 mod vpn;
 

@@ -14,8 +14,6 @@ pub struct Passing {
     pub body: Vec<u8>,
     /// If set, this is the answer and the request is not forwarded.
     pub answer: Option<String>,
-    /// Whether the answer keeps its headers, among them the error codes that only our nym-api sends.
-    pub keeps_headers: bool,
 }
 
 /// Forwards the requests that `allow` accepts, answers 404 to the others, and lets `change` alter each answer.
@@ -27,20 +25,18 @@ pub async fn proxy(
     let (hooks, http) = (Arc::new((allow, change)), reqwest::Client::new());
     let forward = move |method: Method, uri: Uri, headers: HeaderMap, body: Bytes| async move {
         let agent = headers.get("user-agent").map(|agent| agent.to_str().unwrap().to_owned()).unwrap_or_default();
-        let mut request =
-            Passing { path: uri.path().to_owned(), agent, body: body.into(), answer: None, keeps_headers: false };
+        let mut request = Passing { path: uri.path().to_owned(), agent, body: body.into(), answer: None };
         if !hooks.0(&mut request) {
             return Err(StatusCode::NOT_FOUND);
         }
         if let Some(answer) = request.answer {
-            return Ok((StatusCode::OK, HeaderMap::new(), answer.into()));
+            return Ok((StatusCode::OK, answer.into()));
         }
         let onward =
             http.request(method, to.join(&uri.to_string()).unwrap()).header("content-type", "application/json");
         let answer = onward.body(request.body).send().await.map_err(|_| StatusCode::BAD_GATEWAY)?;
         let status = answer.status();
-        let headers = if request.keeps_headers { answer.headers().clone() } else { HeaderMap::new() };
-        Ok((status, headers, hooks.1(&request.path, answer.bytes().await.map_err(|_| StatusCode::BAD_GATEWAY)?)))
+        Ok((status, hooks.1(&request.path, answer.bytes().await.map_err(|_| StatusCode::BAD_GATEWAY)?)))
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();

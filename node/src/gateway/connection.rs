@@ -58,7 +58,7 @@ pub(crate) async fn listen(
 ) {
     // Who is behind a proxy is known only after the upgrade, so the connections are shared out once more then.
     let (peer, clients) = (|address| peer_among(&proxies, address), Places::new(MOST_CONNECTIONS));
-    let router = requests::router(gateway.clone(), cache);
+    let router = requests::router(cache);
     // Tunnels come on top, so that they take no connection from mixnet clients.
     accept_as(peer, listener, MOST_CONNECTIONS + MAX_TUNNELS, std::future::pending(), |stream, address| {
         let (peer, router, relay) = (peer(address.ip()), router.clone(), relay.clone());

@@ -1,6 +1,5 @@
 //! Taking tickets for bandwidth, and the tasks that turn them into payouts (`docs/protocol/payouts.md`).
 
-mod deprecated_queries;
 mod encoded;
 mod falls;
 mod payouts;
@@ -107,7 +106,6 @@ pub(crate) struct Payments {
     pub(crate) keys: Arc<Keys>,
     spent: SpentTickets,
     encoded: encoded::Encoded,
-    lookups: deprecated_queries::Lookups,
     /// Held during a refresh of `spent`.
     refreshing: tokio::sync::Mutex<()>,
     /// Until when payments wait for that refresh.
@@ -205,7 +203,6 @@ impl Payments {
             watcher,
             spent: SpentTickets::default(),
             encoded: encoded::Encoded::default(),
-            lookups: deprecated_queries::Lookups::new(),
             refreshing: tokio::sync::Mutex::default(),
             spent_deadline: Mutex::new(Instant::now()),
             waiting: Semaphore::new(MOST_WAITING),

@@ -7,8 +7,6 @@ use axum::extract::Path;
 use axum::routing::get;
 use nym_topology::Cache;
 
-use super::deprecated_queries;
-use super::session::Gateway;
 use crate::http::topology::file;
 
 /// Bytes that [`is_request`] needs.
@@ -16,11 +14,9 @@ pub(super) const PREFIX_LENGTH: usize = 16;
 
 /// Whether a connection that begins like this is for these routes. A WebSocket may have any other path but the relay's.
 pub(super) fn is_request(prefix: &[u8]) -> bool {
-    prefix.starts_with(b"GET /api/v1/topo") || prefix.starts_with(b"POST ")
+    prefix.starts_with(b"GET /api/v1/topo")
 }
 
-pub(super) fn router(gateway: Arc<Gateway>, cache: Arc<Cache>) -> Router {
-    Router::new()
-        .route("/api/v1/topology/{*path}", get(move |Path(path): Path<String>| file(cache.clone(), path)))
-        .merge(deprecated_queries::router(gateway))
+pub(super) fn router(cache: Arc<Cache>) -> Router {
+    Router::new().route("/api/v1/topology/{*path}", get(move |Path(path): Path<String>| file(cache.clone(), path)))
 }

@@ -165,7 +165,6 @@ impl Tasks {
         let quorum_keys = quorum_keys.map(|(keys, schedule)| self.follow_quorum(keys, schedule));
         if let Some(payments) = &payments {
             self.background.spawn("spent tickets", payments.clone().follow_spent_tickets());
-            self.background.spawn("ticket lookups", idle(payments.clone().send_lookups()));
             self.background.spawn("ticket presentation", idle(payments.clone().present_tickets()));
             self.background.spawn("payouts", payments.clone().collect_payouts());
         }

@@ -73,8 +73,6 @@ async fn an_api_without_a_share_names_the_signers() {
     ] {
         assert_refused(answer, ErrorCode::NotASigner, signer.as_str());
     }
-    let request = reqwest::Client::new().post(format!("{}v1/ecash/unspent-attestations", api.base()));
-    assert!(request.json(&[0; 0]).send().await.unwrap().text().await.unwrap().contains("is not a signer"));
 }
 
 #[tokio::test]

@@ -1,7 +1,6 @@
 //! Shards of spent tickets and what is aggregated of them.
 
 use ed25519_dalek::VerifyingKey;
-use nym_api_requests::attestations::{Attestation, AttestationRequest, AttestationResponse};
 use nym_api_requests::filter::SpentTicketsFollower;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
@@ -67,38 +66,4 @@ async fn an_aggregate_survives_restart_and_rotation() {
     network.lead_ceremony(network.dealers.clone(), false).await;
     network.refresh().await;
     assert_eq!(aggregated(&network).await, 1);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_signer_attests_the_unspent_ones_of_up_to_256_tickets() {
-    let network = DealtQuorum::start(1).await;
-    let mut book = network.buy(&SecretKeyUser::random(&mut OsRng), TicketType::V1MixnetEntry).await;
-    let spent = book.spend(network.today());
-    network.api(1).verify_ecash_ticket(&ticket(&spent)).await.unwrap().verified.unwrap();
-    let url = network.signer(1).url().join("v1/ecash/unspent-attestations").unwrap();
-    let ask = async |tickets: &[AttestationRequest]| {
-        let request = reqwest::Client::new().post(url.clone()).header("content-type", "application/json");
-        let response = request.body(serde_json::to_string(tickets).unwrap()).send().await.unwrap();
-        (response.status(), response.text().await.unwrap())
-    };
-    let mut tickets =
-        Vec::from_iter((0..=u8::MAX).map(|n| AttestationRequest { serial: [n; 48], challenge: [!n; 32] }));
-    tickets[1].serial = spent.payment.serial_numbers()[0];
-
-    let (status, text) = ask(&tickets).await;
-    assert_eq!(status, 200, "{text}");
-    let answers: Vec<AttestationResponse> = serde_json::from_str(&text).unwrap();
-    assert_eq!((answers.len(), answers[1]), (256, AttestationResponse::Spent));
-    let signer: [u8; 32] = bs58::decode(network.signer(1).identity()).into_vec().unwrap().try_into().unwrap();
-    for index in [0, 2, 255] {
-        let AttestationResponse::Unspent { signature } = answers[index] else { panic!("{index} counts as spent") };
-        assert!(Attestation { signer, signature }.is_valid(&tickets[index].serial, &tickets[index].challenge));
-    }
-
-    tickets.push(tickets[0]);
-    let (status, text) = ask(&tickets).await;
-    assert!(status.is_client_error() && text.contains("at most 256 tickets"), "{status}: {text}");
-
-    let document: serde_json::Value = serde_json::from_str(&nym_api::openapi_json()).unwrap();
-    assert_eq!(document["paths"]["/v1/ecash/unspent-attestations"]["post"]["deprecated"], true);
 }

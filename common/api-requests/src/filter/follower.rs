@@ -8,7 +8,6 @@ use ed25519_dalek::VerifyingKey;
 use futures::future::join_all;
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
 use super::bits::{BLOOM_CAPACITY, MAX_FINGERPRINTS};
 use super::shard::BLOCK;
@@ -22,8 +21,6 @@ const READ_TIMEOUT: Duration = Duration::from_secs(25);
 const AGGREGATES: usize = 2;
 /// An API that delivers fewer entries in [`READ_TIMEOUT`] without reaching the end counts as silent.
 const MIN_PROGRESS: usize = 25 * BLOCK;
-/// How long a complete filter is recent enough to tell a client that its ticket is unspent.
-const MAX_AGE: Duration = Duration::from_secs(300);
 
 /// Why a refresh ended early. What was read until then is used.
 #[derive(Debug, thiserror::Error)]
@@ -64,8 +61,8 @@ enum Download {
     NotStarted,
     /// The first download of long lists is under way.
     Loading,
-    /// A refresh last reached the end of its lists at this time.
-    Complete(Instant),
+    /// A refresh has reached the end of its lists.
+    Complete,
 }
 
 impl Filters {
@@ -227,17 +224,13 @@ impl MergedAggregates {
             return Err(error);
         }
         if is_complete && answered > 0 {
-            filters.lock().download = Download::Complete(Instant::now());
+            filters.lock().download = Download::Complete;
         }
         Ok(())
     }
 
     pub(crate) fn is_loading(&self) -> bool {
         self.filters.lock().download == Download::Loading
-    }
-
-    pub(crate) fn is_current(&self) -> bool {
-        matches!(self.filters.lock().download, Download::Complete(at) if at.elapsed() < MAX_AGE)
     }
 
     pub(crate) fn is_suspect(&self, serial: &[u8; 48]) -> bool {

@@ -86,14 +86,14 @@ async fn a_signer_that_stalls_does_not_keep_the_filter_loading() {
     let apis = [api(1, 0, 7, (1, 0)).await, api(2, 1, fingerprint(&SPENT), RELIABLE).await];
     let mut merged = MergedAggregates::default();
     merged.refresh(&apis, today()).await.unwrap();
-    assert!(merged.is_current() && merged.is_suspect(&SPENT) && !merged.is_suspect(&UNSPENT));
+    assert!(!merged.is_loading() && merged.is_suspect(&SPENT) && !merged.is_suspect(&UNSPENT));
 }
 
 #[tokio::test]
 async fn the_shard_of_a_released_signer_is_read_once_its_aggregate_may_lack_tickets() {
     for (blocks, is_read) in [(1, false), (128, true)] {
         let (apis, mut merged) = ([api(1, blocks, 7, RELIABLE).await], MergedAggregates::default());
-        while !merged.is_current() {
+        while merged.filters.lock().download != Download::Complete {
             merged.refresh(&apis, today()).await.unwrap();
         }
         assert_eq!(merged.is_suspect(&SPENT), is_read);
