@@ -109,11 +109,7 @@ async fn deploy(
         network.send_for(&creator.address, messages, "contract deployment").await?;
     }
     if is_new && name == "ecash" {
-        match network.quorum_of(creator).ecash.adopt_shared_key().await {
-            // `--contracts` can name those of an earlier release.
-            Err(error) if error.is_unknown_message() => detail += ", without the shared key",
-            adopted => drop(adopted?),
-        }
+        network.quorum_of(creator).ecash.adopt_shared_key().await?;
     }
     if let Some(before) = replaced {
         detail += &format!(", migrated from {before} to {}", version(queries, address).await?);

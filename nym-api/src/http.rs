@@ -117,7 +117,6 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(memory::process))
         .routes(route!(memory::status))
         .routes(route!(memory::deposits))
-        .routes(route!(memory::ticket))
         .routes(route!(memory::tickets))
         .routes(route!(payouts::payout_verdicts))
         .routes(route!(payouts::unpaid_tickets));

@@ -29,7 +29,7 @@ use nym_api_requests::{Consumed, ErrorCode};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use nyxd_client::TimeBounds;
 use parking_lot::Mutex;
-use peers::{FORMER_RETENTION_DAYS, History};
+use peers::History;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use trust::{Event, Trust};
 pub(crate) use votes::EarlierVotes;
@@ -44,6 +44,8 @@ use crate::metrics::Metrics;
 use crate::storage::{GenerationMemory, Recollection, Result, Storage};
 use crate::workers::{Busy, Workers};
 
+/// Days for which a database of an earlier release kept tickets, whatever its settings.
+const FORMER_RETENTION_DAYS: u32 = 7;
 /// Seconds after which no earlier request can be signed, and no earlier ticketbook spent: a ticketbook's week, and a day.
 const FORGETTABLE: i64 = (VALIDITY_DAYS as i64 + 1) * 86_400;
 /// Pages of which an attempt is remembered.
@@ -305,11 +307,6 @@ impl State {
         let mut trust = self.trust.lock();
         *trust = trust.next(event);
         *trust
-    }
-
-    /// Whether tickets may have been forgotten that can still be spent again.
-    fn is_lost(&self, now: i64) -> bool {
-        self.trust().lost_at().is_some_and(|lost_at| now < lost_at.saturating_add(FORGETTABLE))
     }
 
     /// Held by a request for a deposit that waits for other signers' word.

@@ -89,7 +89,7 @@ impl ClientError {
         StatusCode::from_u16(self.server()?.status).ok()
     }
 
-    /// Whether the server does not have the route, as with an earlier release.
+    /// Whether the server does not have the route, as with upstream's nym-api.
     pub fn is_unknown_route(&self) -> bool {
         self.server().is_some_and(|error| error.status == 404 && error.code.is_none())
     }
@@ -264,11 +264,6 @@ impl NymApiClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn spent_tickets_segment(&self, kind: ShardKind, day: EcashDay, from: u64) -> Result<Vec<u8>> {
-        Ok(self.segment(kind, day, from).await?.0)
-    }
-
-    /// Also returns whether the response has [`crate::filter::COMPLETE_HEADER`].
-    pub(crate) async fn segment(&self, kind: ShardKind, day: EcashDay, from: u64) -> Result<(Vec<u8>, bool)> {
         let list = match kind {
             ShardKind::Signer => "shard",
             ShardKind::Aggregate => "aggregate",
@@ -276,8 +271,7 @@ impl NymApiClient {
         let path = format!("v1/ecash/spent-tickets/{day}/{list}");
         // A week's lists take more requests than a signer's proxy allows at once.
         let (url, response) = self.get_with_retries(&path, &[("from", from.to_string())]).await?;
-        let is_complete = response.headers().contains_key(crate::filter::COMPLETE_HEADER);
-        Ok((read(response, MAX_SEGMENT_LENGTH, &url).await?, is_complete))
+        read(response, MAX_SEGMENT_LENGTH, &url).await
     }
 
     /// Honours `Retry-After`.

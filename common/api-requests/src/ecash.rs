@@ -132,9 +132,6 @@ enum Verdict {
     Err(TicketRejection),
 }
 
-/// Begins the part of a refusal to vote that names tickets which the signer does not have on record.
-pub const UNKNOWN_TICKETS: &str = "not verified here, so present them first";
-
 /// Why a signer does not accept a ticket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -166,7 +163,7 @@ pub enum TicketRejection {
 pub struct PresentedTicket {
     /// Whether it was accepted, and why not.
     pub verified: Result<(), TicketRejection>,
-    /// Whether it can be redeemed, for tickets on record; signers of earlier releases do not tell.
+    /// Whether it can be redeemed, for tickets on record; upstream's signers do not tell.
     pub payable: Option<Payable>,
 }
 

@@ -27,13 +27,11 @@ pub const VERSION: u8 = 1;
 pub const WITNESSES: usize = 2;
 /// Bytes of an entry.
 pub const ENTRY_LENGTH: usize = 5;
-/// A header of segments. An API that does not send it leaves tickets out of an aggregate of over 2²⁰ entries.
-pub(crate) const COMPLETE_HEADER: &str = "nym-complete-lists";
 
 /// The headers with which a segment is served. A whole block changes only if the signer is restored from a backup.
-pub fn segment_headers(segment: &[u8]) -> [(&'static str, &'static str); 3] {
+pub fn segment_headers(segment: &[u8]) -> [(&'static str, &'static str); 2] {
     let caching = if segment.len() == shard::WHOLE_BLOCK_LENGTH { "public, max-age=300" } else { "no-store" };
-    [("content-type", "application/octet-stream"), ("cache-control", caching), (COMPLETE_HEADER, "1")]
+    [("content-type", "application/octet-stream"), ("cache-control", caching)]
 }
 
 /// What stands for a ticket: the first 40 bits of a hash of its serial number.

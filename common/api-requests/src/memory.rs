@@ -4,7 +4,7 @@
 mod tickets;
 
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
-use nym_ecash::{EcashDay, PayInfo, SerialNumber, TicketType};
+use nym_ecash::{EcashDay, PayInfo, TicketType};
 use reqwest::Method;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -203,48 +203,6 @@ pub struct DepositsQuestion {
     pub time: i64,
 }
 
-/// Body of the question of `memory/ticket`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-#[serde(rename_all = "camelCase")]
-pub struct TicketQuestion {
-    /// Identity key of the signer that asks, base58.
-    pub identity: String,
-    /// The ticket's serial number, base58.
-    pub serial_number: String,
-    /// The asker's time, unix seconds.
-    pub time: i64,
-}
-
-impl TicketQuestion {
-    /// The serial number, if it is one.
-    pub fn serial(&self) -> Option<SerialNumber> {
-        base58(&self.serial_number)
-    }
-}
-
-/// Body of the answer of `memory/ticket`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-#[serde(rename_all = "camelCase")]
-pub struct TicketMemory {
-    /// The signature of the question that is answered, so that an answer serves once.
-    #[serde(with = "crate::encoding::signature_base58")]
-    #[cfg_attr(feature = "openapi", schema(value_type = String))]
-    pub question: Signature,
-    /// [`payment_digest`] of the payment on record, base58; absent when the ticket was not seen.
-    pub payment: Option<String>,
-    /// Whether the signer has promised its vote for the provider's money.
-    pub is_claimed: bool,
-}
-
-/// Base58 takes quadratic time: only what can be `N` bytes is decoded.
-pub(crate) fn base58<const N: usize>(text: &str) -> Option<[u8; N]> {
-    let mut bytes = [0; N];
-    let decoded = if text.len() > 2 * N { None } else { bs58::decode(text).onto(&mut bytes).ok() };
-    (decoded == Some(N)).then_some(bytes)
-}
-
 impl NymApiClient {
     /// How much a signer has recorded, and what it heard of others.
     ///
@@ -261,17 +219,6 @@ impl NymApiClient {
     pub async fn deposit_memory(&self, question: &SignedMessage<DepositsQuestion>) -> Result<Vec<u8>, ClientError> {
         let request = self.request(Method::POST, "v1/ecash/memory/deposits")?.json(question);
         Ok(self.send(request, MAX_PAGE_LENGTH).await?.1)
-    }
-
-    /// Which payment of a ticket a signer has on record. Signers answer signers.
-    ///
-    /// # Errors
-    /// [`ClientError`].
-    pub async fn ticket_memory(
-        &self,
-        question: &SignedMessage<TicketQuestion>,
-    ) -> Result<SignedMessage<TicketMemory>, ClientError> {
-        self.post("v1/ecash/memory/ticket", question).await
     }
 }
 
@@ -329,14 +276,5 @@ mod tests {
         let digest = request_digest(&[1; 48], &[2; 96], day, TicketType::V1MixnetExit);
         assert_eq!(digest[..8], [0x01, 0xb5, 0x08, 0xa2, 0x83, 0xd1, 0x1c, 0xdb]);
         assert_eq!(payment_digest(&PayInfo([3; 72]))[..8], [0x48, 0xf4, 0xe9, 0x23, 0x73, 0xdf, 0xbf, 0xd7]);
-    }
-
-    #[test]
-    fn serial_numbers_have_their_length() {
-        let question = |serial_number: String| TicketQuestion { identity: String::new(), serial_number, time: 0 };
-        assert_eq!(question(bs58::encode([9; 48]).into_string()).serial(), Some([9; 48]));
-        for text in [bs58::encode([9; 47]).into_string(), "1".repeat(100), "0".into(), String::new()] {
-            assert_eq!(question(text).serial(), None);
-        }
     }
 }

@@ -135,7 +135,6 @@ impl VerdictsQuery {
 /// Response of `payouts/verdicts`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-#[non_exhaustive]
 pub struct Verdicts {
     /// One for each ticket, in the order of the query.
     pub tickets: Vec<TicketVerdict>,
@@ -145,19 +144,6 @@ pub struct Verdicts {
     /// Empty if the signer votes for no dated payout.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub served_by: Vec<Option<u64>>,
-}
-
-impl Verdicts {
-    /// A response.
-    pub fn new(tickets: Vec<TicketVerdict>, takes_small_batch: bool) -> Self {
-        Self { tickets, takes_small_batch, served_by: Vec::new() }
-    }
-
-    /// The same with a time for each ticket.
-    #[must_use]
-    pub fn with_times(self, served_by: Vec<Option<u64>>) -> Self {
-        Self { served_by, ..self }
-    }
 }
 
 /// Body of `payouts/unpaid`, signed by the provider.

@@ -3,13 +3,12 @@
 
 pub(crate) mod batches;
 pub(crate) mod payee;
-mod released;
 
 use std::time::Duration;
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use futures::future::join_all;
-use nym_ecash::{CredentialSpendingData, EcashDay, SerialNumber};
+use nym_ecash::{EcashDay, SerialNumber};
 use nym_net::Route;
 use nyxd_client::ecash::contract::types::Payment;
 use nyxd_client::{QuorumContracts, SigningClient};
@@ -90,31 +89,12 @@ impl ProviderClient {
         KeyGeneration::accepted(&self.quorum.dkg).await
     }
 
-    /// Shows a ticket to a signer, which records it for this provider.
+    /// Shows a ticket to a signer, which records it for this provider. `credential` is a [`nym_ecash::CredentialSpendingData`],
+    /// or its JSON where that is encoded once for all signers.
     ///
     /// # Errors
     /// When it gives no verdict, or the chain does not tell its name.
-    pub async fn present(
-        &self,
-        credential: CredentialSpendingData,
-        signer: &Signer,
-    ) -> Result<PresentedTicket, ProviderError> {
-        self.present_any(&credential, signer).await
-    }
-
-    /// The same with a payment that was encoded once for all signers. For this project's programs alone.
-    ///
-    /// # Errors
-    /// As [`Self::present`].
-    pub async fn present_encoded(
-        &self,
-        credential: &serde_json::value::RawValue,
-        signer: &Signer,
-    ) -> Result<PresentedTicket, ProviderError> {
-        self.present_any(credential, signer).await
-    }
-
-    async fn present_any(&self, credential: impl Serialize, signer: &Signer) -> Result<PresentedTicket, ProviderError> {
+    pub async fn present(&self, credential: impl Serialize, signer: &Signer) -> Result<PresentedTicket, ProviderError> {
         /// `VerifyEcashTicketBody`, with either form of the payment.
         #[derive(Serialize)]
         struct Body<C> {
@@ -185,10 +165,6 @@ impl ProviderClient {
 /// the original refreshes.
 #[derive(Clone, Debug, Default)]
 pub struct SpentTickets(MergedAggregates);
-
-// Released with these auto traits, which its fields do not have.
-impl std::panic::UnwindSafe for SpentTickets {}
-impl std::panic::RefUnwindSafe for SpentTickets {}
 
 impl SpentTickets {
     /// Reads what was spent since the last time. What is known stays if nobody answers.

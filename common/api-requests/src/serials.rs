@@ -28,7 +28,24 @@ pub(crate) mod one {
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<SerialNumber, D::Error> {
-        crate::memory::base58(&String::deserialize(deserializer)?)
-            .ok_or_else(|| D::Error::custom("a serial number must be the base58 of 48 bytes"))
+        let text = String::deserialize(deserializer)?;
+        let mut serial = [0; 48];
+        // Base58 takes quadratic time, so a long text is not decoded.
+        if text.len() > 2 * serial.len() || bs58::decode(text).onto(&mut serial).ok() != Some(serial.len()) {
+            return Err(D::Error::custom("a serial number must be the base58 of 48 bytes"));
+        }
+        Ok(serial)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn serial_numbers_have_their_length() {
+        let read = |text: String| super::one::deserialize(serde_json::Value::String(text)).ok();
+        assert_eq!(read(bs58::encode([9; 48]).into_string()), Some([9; 48]));
+        for text in [bs58::encode([9; 47]).into_string(), "1".repeat(100), "0".into(), String::new()] {
+            assert_eq!(read(text), None);
+        }
     }
 }

@@ -284,13 +284,8 @@ impl Loss {
 
 impl Account {
     fn payee_warning(&self) -> Option<String> {
-        let PayeeRecord { statement, wanted, replaced, .. } = self.payee.as_ref()?;
+        let PayeeRecord { statement, replaced, .. } = self.payee.as_ref()?;
         let paid = &statement.account;
-        if wanted != paid {
-            return Some(format!(
-                "payouts go to {paid} instead of {wanted} until the network upgrades its ecash contract and signers"
-            ));
-        }
         match (&self.payee_setting, replaced) {
             (Some(setting), _) if setting != paid => Some(format!(
                 "payouts go to {paid} instead of the configured {setting}: `nym-cli ecash state-payee` changes that"

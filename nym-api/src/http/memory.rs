@@ -6,9 +6,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use nym_api_requests::SignedMessage;
-use nym_api_requests::memory::{
-    DepositsQuestion, MemoryStatus, TicketMemory, TicketQuestion, TicketsMemory, TicketsQuestion,
-};
+use nym_api_requests::memory::{DepositsQuestion, MemoryStatus, TicketsMemory, TicketsQuestion};
 
 use super::decoded::Decoded;
 use super::ecash::OutputQuery;
@@ -46,18 +44,6 @@ pub(super) async fn deposits(
 ) -> ApiResult<Response> {
     let page = roles.memory.deposit_memory(question).await?;
     Ok(([(header::CONTENT_TYPE, "application/octet-stream")], page).into_response())
-}
-
-/// Which payment of a ticket is on record. For signers only.
-#[utoipa::path(post, path = "/memory/ticket", tag = "among signers", params(OutputQuery),
-    request_body = SignedMessage<TicketQuestion>,
-    responses((status = 200, body = SignedMessage<TicketMemory>), Refusal, BodyRefusal))]
-pub(super) async fn ticket(
-    State(roles): State<Arc<Roles>>,
-    Query(query): Query<OutputQuery>,
-    Decoded(question): Decoded<SignedMessage<TicketQuestion>>,
-) -> ApiResult<Response> {
-    Ok(query.output.unwrap_or_default().write(&roles.memory.ticket_memory(question).await?))
 }
 
 /// The payments and promised votes on record for several tickets. For signers only.

@@ -8,7 +8,7 @@ use std::time::Instant;
 use ed25519_dalek::VerifyingKey;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, TryStreamExt};
-use nym_api_requests::memory::{TicketEntry, TicketQuestion, TicketsQuestion};
+use nym_api_requests::memory::{TicketEntry, TicketsQuestion};
 use nym_api_requests::payouts::RETENTION_DAYS;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, SignedMessage};
@@ -20,9 +20,6 @@ use super::inheritance::{Tally, Witnesses};
 use super::{Memory, keys_changing};
 use crate::chain::Retired;
 use crate::error::ApiResult;
-
-/// Days for which earlier releases kept tickets, whatever their settings.
-pub(super) const FORMER_RETENTION_DAYS: u32 = 7;
 
 /// The signers of one generation.
 pub(super) struct Peers {
@@ -195,31 +192,12 @@ impl Memory {
         question: &SignedMessage<TicketsQuestion>,
     ) -> Result<Answer, String> {
         let key = VerifyingKey::from_bytes(&identity).map_err(|_| "it registered no ed25519 identity")?;
-        let (peer, asked) = (self.context.peer(address), &question.body);
-        let (is_authentic, complete_from, tickets) =
-            match (peer.tickets_memory(question).await, &asked.serial_numbers[..]) {
-                (Ok(answer), _) => {
-                    let is_authentic = answer.body.question == question.signature && answer.is_signed_by(&key);
-                    (is_authentic, answer.body.complete_from, answer.body.tickets)
-                }
-                // Earlier releases answer for one ticket, and do not name the proposal. No proposal has the id 0.
-                (Err(error), [serial]) if error.is_unknown_route() => {
-                    let serial_number = bs58::encode(serial).into_string();
-                    let single = TicketQuestion { identity: asked.identity.clone(), serial_number, time: asked.time };
-                    let single = SignedMessage::sign(single, &self.context.identity);
-                    let answer = peer.ticket_memory(&single).await.map_err(|error| error.to_string())?;
-                    let is_authentic = answer.body.question == single.signature && answer.is_signed_by(&key);
-                    let kept_from =
-                        EcashDay::containing(asked.time).and_then(|today| today.minus_days(FORMER_RETENTION_DAYS));
-                    let entry = TicketEntry::new(answer.body.payment, answer.body.is_claimed.then_some(0));
-                    (is_authentic, kept_from.map_err(|error| error.to_string())?, vec![entry])
-                }
-                (Err(error), _) => return Err(error.to_string()),
-            };
-        if !is_authentic || tickets.len() != asked.serial_numbers.len() {
+        let answer = self.context.peer(address).tickets_memory(question).await.map_err(|error| error.to_string())?;
+        let is_authentic = answer.body.question == question.signature && answer.is_signed_by(&key);
+        if !is_authentic || answer.body.tickets.len() != question.body.serial_numbers.len() {
             return Err(format!("the response of {address} does not match the request or its identity key"));
         }
-        Ok(Answer { identity: Some(identity), complete_from, tickets })
+        Ok(Answer { identity: Some(identity), complete_from: answer.body.complete_from, tickets: answer.body.tickets })
     }
 }
 

@@ -3,8 +3,7 @@
 
 use ed25519_dalek::VerifyingKey;
 use nym_api_requests::memory::{
-    DepositPage, DepositsQuestion, TicketEntry, TicketMemory, TicketQuestion, TicketsMemory, TicketsQuestion,
-    payment_digest,
+    DepositPage, DepositsQuestion, TicketEntry, TicketsMemory, TicketsQuestion, payment_digest,
 };
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{ErrorCode, SignedMessage};
@@ -12,7 +11,7 @@ use nym_ecash::SerialNumber;
 use nyxd_client::MAX_CLOCK_SKEW;
 use serde::Serialize;
 
-use super::{Memory, PAGE, incomplete, keys_changing};
+use super::{Memory, PAGE, keys_changing};
 use crate::error::{ApiError, ApiResult};
 
 impl Memory {
@@ -45,25 +44,6 @@ impl Memory {
         };
         let key = self.context.identity.clone();
         Ok(self.workers.run(move || page.sign(&key)).await?)
-    }
-
-    /// Which payment of a ticket is on record here. Signers of earlier releases ask this.
-    pub(crate) async fn ticket_memory(
-        &self,
-        question: SignedMessage<TicketQuestion>,
-    ) -> ApiResult<SignedMessage<TicketMemory>> {
-        let asker = self.require_signers_question(&question, &question.body.identity, question.body.time).await?;
-        let _question = self.state.question_of(asker, 1)?;
-        let serial = question
-            .body
-            .serial()
-            .ok_or_else(|| ApiError::refused(ErrorCode::Malformed, "serialNumber must be the base58 of 48 bytes"))?;
-        let TicketEntry { payment, proposal, .. } = self.entries(&[serial]).await?.pop().unwrap_or_default();
-        if payment.is_none() && self.state.is_lost(self.context.now().await) {
-            return Err(incomplete("this signer has lost records: use the other signers".into()));
-        }
-        let memory = TicketMemory { question: question.signature, payment, is_claimed: proposal.is_some() };
-        Ok(SignedMessage::sign(memory, &self.context.identity))
     }
 
     /// The payments and promised votes on record for several tickets.

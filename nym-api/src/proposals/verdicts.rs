@@ -26,7 +26,8 @@ impl Proposals {
         require_signature(&query, &provider)?;
         let VerdictsQuery { payee_statement, requester, serial_numbers: serials, .. } = query.body;
         if self.storage.stated_payee(&provider).await? == Stated::Unknown {
-            return Ok(Verdicts::new(vec![TicketVerdict::Unknown; serials.len()], true));
+            let tickets = vec![TicketVerdict::Unknown; serials.len()];
+            return Ok(Verdicts { tickets, takes_small_batch: true, served_by: Vec::new() });
         }
         let (payee, today) = (payee_statement.account.clone(), Some(self.context.today().await?));
         let mut terms = Terms { payee, provider: Some(provider), today, ..Terms::default() };
@@ -61,7 +62,7 @@ impl Proposals {
         // Only its own provider learns when a ticket was spent.
         let own = |serial: &SerialNumber| records.get(serial).filter(|ticket| *ticket.pay_info.provider() == provider);
         let times = serials.iter().map(|serial| own(serial).map(|ticket| ticket.served_by)).collect();
-        Ok(Verdicts::new(verdicts.collect(), takes_small_batch).with_times(times))
+        Ok(Verdicts { tickets: verdicts.collect(), takes_small_batch, served_by: times })
     }
 
     /// Lists the tickets that a provider can still be paid for, as far as this signer knows.

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use nym_api_requests::ecash::UNKNOWN_TICKETS;
 use nym_api_requests::payouts::{Delay, LARGE_BATCH, SMALL_BATCHES_PER_DAY, TicketVerdict, Unpayable};
 use nym_ecash::SerialNumber;
 use sqlx::SqliteConnection;
@@ -27,7 +26,7 @@ pub enum Obstacle {
 /// Why a signer does not vote for a ticket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Flaw {
-    /// It is not on record, or is paid or expired. Released gateways leave only such tickets out of their next batch.
+    /// It is not on record, or is paid or expired.
     Unknown,
     /// It has no coin-index proof.
     Unproven,
@@ -83,7 +82,9 @@ impl fmt::Display for Obstacle {
 impl fmt::Display for Flaw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unknown => write!(f, "{UNKNOWN_TICKETS}, unless they are already paid or expired"),
+            Self::Unknown => {
+                f.write_str("not verified here, so present them first, unless they are already paid or expired")
+            }
             Self::Unproven => f.write_str("without a coin-index proof, so never paid"),
             Self::Ended => f.write_str("issued under revoked keys, so never paid"),
             Self::Forgotten => {

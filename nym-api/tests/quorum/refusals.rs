@@ -12,8 +12,7 @@ use nym_api_requests::ErrorCode::{self, DateOutOfRange, KeysChanging, Malformed,
 use nym_api_requests::ecash::{BatchRedeemTicketsBody, TicketRejection, VerifyEcashTicketBody};
 use nym_api_requests::issued::IssuedTicketbooksRequestBody;
 use nym_api_requests::memory::{
-    DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion, TicketEntry, TicketQuestion, TicketsMemory,
-    TicketsQuestion,
+    DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion, TicketEntry, TicketsMemory, TicketsQuestion,
 };
 use nym_api_requests::payouts::VerdictsQuery;
 use nym_api_requests::{ClientError, SignedMessage};
@@ -200,16 +199,12 @@ async fn a_deposit_is_withheld_only_for_a_signed_request_of_the_blacklisted_key(
 }
 
 #[tokio::test]
-async fn questions_about_records_need_a_signer_a_serial_number_and_complete_records() {
+async fn questions_about_records_need_a_signer_and_are_told_of_a_loss() {
     let mut network = DealtQuorum::start(2).await;
     let (api, key, own) = (network.api(1), first_identity(&network), network.signer(1).identity());
-    let question = |identity: &str, serial_number: &str| {
-        let (identity, serial_number) = (identity.into(), serial_number.into());
-        SignedMessage::sign(TicketQuestion { identity, serial_number, time: NOON }, &key)
-    };
-    let serial = bs58::encode([1; 48]).into_string();
-    assert_refused(api.ticket_memory(&question("short", &serial)).await, Malformed, "identity must be");
-    assert_refused(api.ticket_memory(&question(&own, "short")).await, Malformed, "serialNumber must be");
+    let question =
+        |identity: &str| SignedMessage::sign(TicketsQuestion::new(identity.into(), vec![[1; 48]], NOON), &key);
+    assert_refused(api.tickets_memory(&question("short")).await, Malformed, "identity must be");
     let several = SignedMessage::sign(TicketsQuestion::new(own.clone(), vec![[1; 48]], NOON), &provider());
     assert_refused(api.tickets_memory(&several).await, Malformed, "not signed by the identity");
     let (identity, asked) = (own.clone(), own.clone());
@@ -219,7 +214,8 @@ async fn questions_about_records_need_a_signer_a_serial_number_and_complete_reco
     network.buy(&user(), TYPE).await;
     network.gather().await;
     with_database(&mut network, 1, |database| std::fs::remove_file(database).unwrap()).await;
-    assert_refused(network.api(1).ticket_memory(&question(&own, &serial)).await, MemoryIncomplete, "has lost records");
+    let answer = network.api(1).tickets_memory(&question(&own)).await.unwrap();
+    assert_eq!(answer.body.complete_from, network.today().plus_days(1).unwrap());
 }
 
 #[tokio::test]

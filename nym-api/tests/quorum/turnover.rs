@@ -305,7 +305,7 @@ async fn a_ticket_that_stays_undecided_keeps_no_other_from_newcomers() {
     let ([first, second], other) = (book.spend_twice(network.today()), book.spend(network.today()));
     network.api(3).verify_ecash_ticket(&ticket(&first)).await.unwrap().verified.unwrap();
     let former = change(&mut network, 4, [1, 2], Former::Stay).await;
-    let (silent, questions) = tarpit("memory/ticket").await;
+    let (silent, questions) = tarpit("memory/tickets").await;
     network.chain.announce(vec![Dealer { api: silent.clone(), ..former[0].dealer.clone() }]).await;
     eventually("news of the silent one", async || {
         network.signer(1).keys().refresh().await.unwrap();

@@ -4,7 +4,7 @@ use cosmwasm_std::{Addr, coin};
 use cw3::Status;
 use ed25519_dalek::SigningKey;
 use nym_api::storage::TicketRecord;
-use nym_api_requests::ecash::{BatchRedeemTicketsBody, TicketRejection, UNKNOWN_TICKETS};
+use nym_api_requests::ecash::{BatchRedeemTicketsBody, TicketRejection};
 use nym_api_requests::payouts::TicketVerdict::{Claimed, Never, NotYet, Paid, Payable, Unknown};
 use nym_api_requests::payouts::{
     Approval, Delay, LARGE_BATCH, MAX_QUERY, PAYABLE_DAYS, SMALL_BATCHES_PER_DAY, TicketVerdict, UnpaidQuery,
@@ -143,9 +143,8 @@ async fn a_provider_learns_the_state_of_each_ticket() {
     pass_days(&network, 1).await;
     assert_eq!(verdicts(&network, 1, &spent).await, [paid, Never(Unpayable::Expired), late, late]);
     assert!(api.unpaid_tickets(&unpaid(provider())).await.unwrap().tickets.is_empty());
-    // Released gateways search a refusal for this reason, and leave out the tickets named under it.
     let refused = api.batch_redeem_ecash_tickets(&payout(&network, &serials(&spent), GATEWAY).await).await.unwrap_err();
-    let named = refused.server().unwrap().message.split("; ").find(|part| part.starts_with(UNKNOWN_TICKETS)).unwrap();
+    let named = refused.server().unwrap().message.split("; ").find(|part| part.starts_with("not verified")).unwrap();
     assert!(spent.iter().all(|spent| named.contains(&bs58::encode(serial(spent)).into_string())), "{refused}");
 }
 

@@ -8,7 +8,7 @@ const PROBES: u32 = 7;
 /// Size of a day's Bloom filter: 4 MiB, 32 bits per ticket when it is full.
 pub const BITS_PER_DAY: usize = BLOCKS * WORDS * 64;
 /// Fingerprints that the Bloom filter takes. With more, its false positives would grow quickly.
-pub(super) const BLOOM_CAPACITY: u64 = 1 << 20;
+const BLOOM_CAPACITY: u64 = 1 << 20;
 /// Fingerprints of a day. A filter with so many reports every ticket as a suspect, and takes no more memory.
 pub(super) const MAX_FINGERPRINTS: u64 = 1 << 24;
 /// The same for one block's list, which has 240 at most on average. Inserting into a very long one would be slow.

@@ -9,7 +9,7 @@ use futures::future::join_all;
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use parking_lot::Mutex;
 
-use super::bits::{BLOOM_CAPACITY, MAX_FINGERPRINTS};
+use super::bits::MAX_FINGERPRINTS;
 use super::shard::BLOCK;
 use super::{DayFilter, ShardError, ShardKind, ShardReader, fingerprint, is_kept};
 use crate::client::{ClientError, NymApiClient};
@@ -76,7 +76,7 @@ impl Filters {
 #[derive(Clone, Debug)]
 struct Source {
     identity: VerifyingKey,
-    readers: HashMap<(EcashDay, ShardKind), ShardReader>,
+    readers: HashMap<EcashDay, ShardReader>,
 }
 
 impl Source {
@@ -91,15 +91,12 @@ impl Source {
         today: EcashDay,
         filters: &Mutex<Filters>,
     ) -> Result<(usize, bool), FollowError> {
-        self.readers.retain(|(day, _), _| is_kept(*day, today));
+        self.readers.retain(|day, _| is_kept(*day, today));
         filters.lock().days.retain(|day, _| is_kept(*day, today));
         let mut news = 0;
         let reading = async {
             for day in (0..u32::from(VALIDITY_DAYS)).rev().filter_map(|back| today.minus_days(back).ok()) {
-                // Release `5f2fba63` leaves out what its overfull Bloom filter matches. Its own shard has those tickets.
-                if self.read_list(api, (day, ShardKind::Aggregate), filters, &mut news).await? {
-                    self.read_list(api, (day, ShardKind::Signer), filters, &mut news).await?;
-                }
+                self.read_day(api, day, filters, &mut news).await?;
             }
             Ok::<_, FollowError>(())
         };
@@ -107,22 +104,18 @@ impl Source {
         Ok((news, ended.is_some()))
     }
 
-    /// Returns whether an aggregate of this length may lack tickets.
-    async fn read_list(
+    async fn read_day(
         &mut self,
         api: &NymApiClient,
-        (day, kind): (EcashDay, ShardKind),
+        day: EcashDay,
         filters: &Mutex<Filters>,
         news: &mut usize,
-    ) -> Result<bool, FollowError> {
-        let beginning = ShardReader::new(kind, day, self.identity);
-        let (reader, mut started_over) = (self.readers.entry((day, kind)).or_insert_with(|| beginning.clone()), false);
+    ) -> Result<(), FollowError> {
+        let beginning = ShardReader::new(ShardKind::Aggregate, day, self.identity);
+        let (reader, mut started_over) = (self.readers.entry(day).or_insert_with(|| beginning.clone()), false);
         while reader.position() < MAX_FINGERPRINTS {
-            let read = match api.segment(kind, day, reader.position()).await {
-                Ok((segment, is_complete)) => reader
-                    .accept(&segment)
-                    .map(|entries| (entries, is_complete))
-                    .map_err(|source| FollowError::Shard { day, source }),
+            let read = match api.spent_tickets_segment(ShardKind::Aggregate, day, reader.position()).await {
+                Ok(segment) => reader.accept(&segment).map_err(|source| FollowError::Shard { day, source }),
                 Err(error) => Err(error.into()),
             };
             // An API that was restored from a backup has another list, or a shorter one. What it confirmed before
@@ -131,9 +124,9 @@ impl Source {
                 (*reader, started_over) = (beginning.clone(), true);
                 continue;
             }
-            let (entries, is_complete) = read?;
+            let entries = read?;
             if entries.is_empty() {
-                return Ok(!is_complete && reader.position() > BLOOM_CAPACITY);
+                break;
             }
             *news += entries.len();
             let mut filters = filters.lock();
@@ -143,7 +136,7 @@ impl Source {
             let filter = filters.days.entry(day).or_default();
             entries.into_iter().for_each(|entry| _ = filter.insert(entry));
         }
-        Ok(false)
+        Ok(())
     }
 }
 
@@ -154,9 +147,6 @@ pub struct SpentTicketsFollower {
     source: Source,
     filters: Mutex<Filters>,
 }
-
-// Released with this auto trait, which its lock does not have.
-impl std::panic::RefUnwindSafe for SpentTicketsFollower {}
 
 impl SpentTicketsFollower {
     /// Nothing read; `identity` is the API's ed25519 key as the chain has it.

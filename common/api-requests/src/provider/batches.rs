@@ -5,7 +5,7 @@ use nym_ecash::SerialNumber;
 use nyxd_client::ecash::contract::types::Payment;
 use nyxd_client::{Ledger, parse_address};
 
-use super::{ProviderClient, ProviderError, released};
+use super::{ProviderClient, ProviderError};
 use crate::ecash::BatchRedeemTicketsBody;
 use crate::payouts::{
     Approval, LARGE_BATCH, MAX_QUERY, TicketVerdict, UnpaidQuery, UnpaidTickets, Verdicts, VerdictsQuery,
@@ -33,41 +33,41 @@ pub enum BatchStatus {
 pub enum VoteAnswer {
     /// It has stored the vote and will cast it.
     Promised,
-    /// These tickets are in the way. Signers without the verdict route name at most 100.
+    /// These tickets are in the way.
     Refused(Vec<(SerialNumber, TicketVerdict)>),
     /// The account has had too many batches in the last 24 hours.
     TooSoon,
 }
 
 impl ProviderClient {
-    /// A signer's verdict on each ticket, in order; `None` if its release has no such route.
+    /// A signer's verdict on each ticket, in order.
     ///
     /// # Errors
     /// When the signer gives no complete answer, or there is no payee yet.
-    pub async fn verdicts(&self, serials: &[SerialNumber], signer: &Signer) -> Result<Option<Verdicts>, ProviderError> {
+    pub async fn verdicts(&self, serials: &[SerialNumber], signer: &Signer) -> Result<Verdicts, ProviderError> {
         let (api, statement) = (self.api(signer), self.required_statement().await?);
         let (mut tickets, mut times) = (Vec::with_capacity(serials.len()), Vec::with_capacity(serials.len()));
         loop {
             let part = serials.iter().skip(tickets.len()).take(MAX_QUERY).copied().collect();
             let query =
                 SignedMessage::sign(VerdictsQuery::new(statement.clone(), self.account(), part), &self.identity);
-            let Some(verdicts) = if_served(api.payout_verdicts(&query).await)? else { return Ok(None) };
+            let verdicts = api.payout_verdicts(&query).await?;
             tickets.extend(verdicts.tickets);
             times.extend(verdicts.served_by);
             times.resize(tickets.len(), None);
             if tickets.len() == serials.len() {
-                return Ok(Some(Verdicts::new(tickets, verdicts.takes_small_batch).with_times(times)));
+                return Ok(Verdicts { tickets, takes_small_batch: verdicts.takes_small_batch, served_by: times });
             }
         }
     }
 
-    /// A page of this provider's tickets that a signer has not seen paid; `None` if its release has no such route.
+    /// A page of this provider's tickets that a signer has not seen paid.
     ///
     /// # Errors
     /// When the signer does not answer.
-    pub async fn unpaid_tickets(&self, after: u64, signer: &Signer) -> Result<Option<UnpaidTickets>, ProviderError> {
+    pub async fn unpaid_tickets(&self, after: u64, signer: &Signer) -> Result<UnpaidTickets, ClientError> {
         let query = SignedMessage::sign(UnpaidQuery::new(self.identity(), after), &self.identity);
-        Ok(if_served(self.api(signer).unpaid_tickets(&query).await)?)
+        self.api(signer).unpaid_tickets(&query).await
     }
 
     /// Reads the state of a batch from the chain.
@@ -79,20 +79,12 @@ impl ProviderClient {
     }
 
     /// Proposes to pay the payee for a batch and returns the proposal's id. While a proposal for the batch can still pay,
-    /// the contract returns that one.
-    ///
-    /// # Errors
-    /// When the transaction fails, for instance for lack of fee money or because of a [`Self::pending_proposal`].
-    pub async fn propose_batch(&self, serials: &[SerialNumber]) -> Result<u64, nyxd_client::ClientError> {
-        self.propose_dated_batch(serials, None).await
-    }
-
-    /// As [`Self::propose_batch`]. With a time, the tickets are paid what they were worth then; signers vote only if their
+    /// the contract returns that one. With a time, the tickets are paid what they were worth then; signers vote only if their
     /// [`Verdicts::served_by`] is no later.
     ///
     /// # Errors
-    /// As [`Self::propose_batch`].
-    pub async fn propose_dated_batch(
+    /// When the transaction fails, for instance for lack of fee money or because of a [`Self::pending_proposal`].
+    pub async fn propose_batch(
         &self,
         serials: &[SerialNumber],
         served_by: Option<Timestamp>,
@@ -137,43 +129,19 @@ impl ProviderClient {
         let Err(error) = self.api(signer).redeem_approved(&batch, Approval::sign(&batch, &self.identity)).await else {
             return Ok(VoteAnswer::Promised);
         };
-        let refusal = match error.server() {
-            Some(refusal) if matches!(refusal.code, Some(ErrorCode::Redemption | ErrorCode::NoPayeeStatement)) => {
-                refusal
-            }
-            _ => return Err(error.into()),
-        };
-        let (mut tickets, is_too_soon) = match self.verdicts(serials, signer).await? {
-            Some(verdicts) => (
-                serials.iter().copied().zip(verdicts.tickets).collect(),
-                !verdicts.takes_small_batch && serials.len() < LARGE_BATCH,
-            ),
-            None => (self.named_in(&refusal.message, serials).await?, released::is_too_soon(&refusal.message)),
-        };
+        let code = error.server().and_then(|refusal| refusal.code);
+        if !matches!(code, Some(ErrorCode::Redemption | ErrorCode::NoPayeeStatement)) {
+            return Err(error.into());
+        }
+        let verdicts = self.verdicts(serials, signer).await?;
+        let is_too_soon = !verdicts.takes_small_batch && serials.len() < LARGE_BATCH;
+        let mut tickets: Vec<_> = serials.iter().copied().zip(verdicts.tickets).collect();
         tickets.retain(|(_, verdict)| ![TicketVerdict::Payable, TicketVerdict::Claimed(proposal_id)].contains(verdict));
         match (tickets.is_empty(), is_too_soon) {
             (false, _) => Ok(VoteAnswer::Refused(tickets)),
             (true, true) => Ok(VoteAnswer::TooSoon),
             (true, false) => Err(error.into()),
         }
-    }
-
-    /// The tickets that a released signer's refusal names. It calls paid tickets claimed, so the chain is asked.
-    async fn named_in(
-        &self,
-        refusal: &str,
-        serials: &[SerialNumber],
-    ) -> Result<Vec<(SerialNumber, TicketVerdict)>, nyxd_client::ClientError> {
-        let mut tickets = Vec::new();
-        for (mut verdict, named) in released::named_tickets(refusal) {
-            if let TicketVerdict::Claimed(id) = verdict
-                && self.quorum.multisig.proposal(id).await?.status == cw3::Status::Executed
-            {
-                verdict = TicketVerdict::Paid(id);
-            }
-            tickets.extend(named.into_iter().filter(|serial| serials.contains(serial)).map(|serial| (serial, verdict)));
-        }
-        Ok(tickets)
     }
 
     pub(super) async fn status_of(&self, commitment: &str) -> Result<BatchStatus, nyxd_client::ClientError> {
@@ -195,12 +163,5 @@ impl ProviderClient {
 
     fn batch(&self, serials: &[SerialNumber], proposal_id: u64) -> BatchRedeemTicketsBody {
         BatchRedeemTicketsBody::new(serials.iter().map(|serial| serial.to_vec()).collect(), proposal_id, self.account())
-    }
-}
-
-fn if_served<T>(response: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
-    match response {
-        Err(error) if error.is_unknown_route() => Ok(None),
-        other => other.map(Some),
     }
 }

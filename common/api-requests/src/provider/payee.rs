@@ -9,13 +9,11 @@ use nyxd_client::{
     AccountId, ClientError as ChainError, Ledger, SigningClient, chain_time, machine_time, parse_address,
 };
 use reqwest::Method;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::ProviderClient;
-use crate::payouts::{Verdicts, VerdictsQuery};
 use crate::quorum::Signer;
-use crate::{ClientError, ErrorCode, KeyGeneration, PayeeStatement, SignedMessage};
+use crate::{ClientError, ErrorCode, KeyGeneration, PayeeStatement};
 
 /// Seconds after which a statement is renewed: new signers refuse one that is 30 days old.
 const RENEW_AFTER: i64 = 7 * 86_400;
@@ -32,8 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 pub struct PayeeRecord {
     /// Names the account that is paid now.
     pub statement: PayeeStatement,
-    /// The operator's choice. While the contract or the signers are too old to pay it, the provider's own account is paid
-    /// instead, so that no ticket expires.
+    /// The operator's choice. A record of a release up to 0.4.0 can have a statement for the provider's own account instead.
     pub wanted: String,
     /// The configured payee, or the default one, at the last refresh.
     pub setting: String,
@@ -89,17 +86,16 @@ impl ProviderClient {
         let stated = refused.or(latest.as_ref()).map(|statement| statement.account.as_str());
         let default = self.default_payee().await?;
         let (wanted, replaced) = choose(setting.as_deref(), &default, stored.as_ref(), stated);
-        let account = if wanted == own || self.can_pay_others(probe, in_service).await? { &wanted } else { &own };
         let statement = match latest {
-            Some(latest) if latest.account == *account && latest.issued_at > now - RENEW_AFTER => latest,
+            Some(latest) if latest.account == wanted && latest.issued_at > now - RENEW_AFTER => latest,
             // A renewal could override a statement that the silent signers hold, and payouts do not need it.
-            Some(latest) if latest.account == *account && answers < in_service.threshold => latest,
+            Some(latest) if latest.account == wanted && answers < in_service.threshold => latest,
             _ if answers < in_service.threshold => {
                 return Err(no_payee(format!("{answers} signers answered, and {} are needed", in_service.threshold)));
             }
             latest => {
                 let earliest = latest.map_or(0, |latest| latest.issued_at.saturating_add(1));
-                PayeeStatement::sign(&self.identity, &chain_id, account, earliest.max(now - BACKDATED))
+                PayeeStatement::sign(&self.identity, &chain_id, &wanted, earliest.max(now - BACKDATED))
             }
         };
         let record = PayeeRecord { statement, wanted, setting: setting.unwrap_or(default), replaced };
@@ -165,7 +161,7 @@ impl ProviderClient {
     ) -> (Vec<PayeeStatement>, usize) {
         let mut asked = FuturesUnordered::new();
         for signer in &generation.signers {
-            asked.push(self.ask::<PayeeStatement, _>(signer, "v1/ecash/payee-statement", probe));
+            asked.push(self.held_statement(signer, probe));
         }
         let (mut held, mut without) = (Vec::new(), 0);
         while held.len() < generation.threshold {
@@ -174,7 +170,6 @@ impl ProviderClient {
                     held.push(statement);
                 }
                 Some(Err(ClientError::Server(error))) if error.code == Some(ErrorCode::PayeeStatement) => without += 1,
-                Some(Err(error)) if error.is_unknown_route() => without += 1,
                 Some(_) => {}
                 None => break,
             }
@@ -183,46 +178,16 @@ impl ProviderClient {
         (held, answers)
     }
 
-    /// False if the contract, or a signer whose vote is needed, is known to pay only the requesting account.
-    async fn can_pay_others(&self, probe: PayeeStatement, generation: &KeyGeneration) -> Result<bool, ChainError> {
-        if !self.quorum.ecash.supports_payees().await? {
-            return Ok(false);
-        }
-        let query = SignedMessage::sign(VerdictsQuery::new(probe, self.account(), Vec::new()), &self.identity);
-        let mut asked = FuturesUnordered::new();
-        for signer in &generation.signers {
-            asked.push(self.ask::<Verdicts, _>(signer, "v1/ecash/payouts/verdicts", &query));
-        }
-        let (mut current, mut older) = (0, 0);
-        while current < generation.threshold {
-            match asked.next().await {
-                Some(Ok(_)) => current += 1,
-                Some(Err(error)) => older += usize::from(error.is_unknown_route()),
-                None => break,
-            }
-        }
-        Ok(current >= generation.threshold || older == 0)
-    }
-
-    async fn ask<T: DeserializeOwned, B: Serialize + Sync>(
-        &self,
-        signer: &Signer,
-        route: &str,
-        body: &B,
-    ) -> Result<T, ClientError> {
+    async fn held_statement(&self, signer: &Signer, probe: &PayeeStatement) -> Result<PayeeStatement, ClientError> {
         let api = self.api(signer);
-        api.json(api.request(Method::POST, route)?.timeout(TIMEOUT).json(body)).await
+        api.json(api.request(Method::POST, "v1/ecash/payee-statement")?.timeout(TIMEOUT).json(probe)).await
     }
 }
 
 impl PayeeRecord {
     fn log(&self) {
-        let Self { statement: PayeeStatement { account, .. }, wanted, replaced, .. } = self;
-        if account != wanted {
-            tracing::warn!(
-                "tickets are paid to {account}, not {wanted}, until the contract and the signers are upgraded"
-            );
-        } else if let Some(replaced) = replaced {
+        let Self { statement: PayeeStatement { account, .. }, replaced, .. } = self;
+        if let Some(replaced) = replaced {
             tracing::warn!("tickets are paid to {account}, no longer to {replaced}: configure a payee to change that");
         } else {
             tracing::info!("tickets are paid to {account}");
@@ -278,10 +243,19 @@ mod tests {
             ("set over a statement", Some("set"), ["cold", "cold", "own"], "cold", "set"),
             ("setting removed", None, ["set"; 3], "set", "own"),
             ("new fee account", None, ["cold", "cold", "old"], "cold", "cold"),
-            ("older contract", Some("set"), ["own", "set", "set"], "own", "set"),
+            ("not paid yet", Some("set"), ["own", "set", "set"], "own", "set"),
         ] {
             assert_eq!(choose(setting, "own", Some(&record(stored)), Some(stated)), (expected.into(), None), "{case}");
         }
         assert_eq!(choose(None, "own", None, Some("old")), ("own".into(), Some("old".into())));
+    }
+
+    #[test]
+    fn a_stored_choice_that_no_statement_names_yet_is_adopted() {
+        let statement = PayeeStatement::sign(&SigningKey::from_bytes(&[1; 32]), "nyx", "own", 7);
+        let stored =
+            serde_json::json!({ "statement": statement, "wanted": "cold", "setting": "own", "replaced": null });
+        let stored: PayeeRecord = serde_json::from_value(stored).expect("a stored record");
+        assert_eq!(choose(None, "own", Some(&stored), Some("own")), ("cold".into(), None));
     }
 }

@@ -6,17 +6,17 @@ use std::sync::Arc;
 use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, MAX_BATCH};
 use nym_ecash::SerialNumber;
 
-use super::{Ledger, Opinion, SignerId, Stage, Ticket};
+use super::{Ledger, Stage, Ticket};
 
 const HOUR: i64 = 3600;
 /// From a payout until all waiting tickets are due. Less than a day, so that no day is skipped.
 const PAYOUT_INTERVAL: i64 = 23 * HOUR;
 /// A batch that has no live proposal after this long is formed anew, because its verdicts are stale.
 const PROPOSE_WITHIN: i64 = HOUR;
-/// Signers without the verdict route vote once in 24 hours,
-const OLD_SIGNER_INTERVAL: i64 = 24 * HOUR + 600;
+/// Upstream's signers vote once in 24 hours,
+const UPSTREAM_INTERVAL: i64 = 24 * HOUR + 600;
 /// and keep tickets for so many days.
-const OLD_SIGNER_DAYS: u32 = 8;
+const UPSTREAM_DAYS: u32 = 8;
 
 /// The tickets of one payout. The contract allows an account one undecided proposal, so one batch at a time is proposed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,22 +85,11 @@ impl Ledger {
         Some(Candidates { serials: page.into_iter().map(|(_, serial)| *serial).collect(), due, next: last + 1 })
     }
 
-    /// The offer to expect from a signer that has no verdict route.
-    pub(crate) fn presumed_offer(&self, serials: &[SerialNumber], signer: SignerId, now: i64) -> Offer {
-        let votes = self.has_passed(OLD_SIGNER_INTERVAL, now);
-        let is_payable = |ticket: &Ticket| {
-            ticket.waiting().is_some_and(|waiting| waiting.opinion(signer) == Some(Opinion::Accepted))
-                && self.totals.today.is_none_or(|today| ticket.age(today) <= OLD_SIGNER_DAYS)
-        };
-        let payable = serials.iter().map(|serial| votes && self.ticket(serial).is_some_and(is_payable)).collect();
-        Offer { payable, takes_small_batch: true, served_by: Vec::new() }
-    }
-
     /// The confirmed tickets that upstream's signers still have, if a day has passed since the last redemption.
     pub(crate) fn due_for_redemption(&self, now: i64) -> Vec<SerialNumber> {
-        let is_kept = |ticket: &Ticket| self.totals.today.is_none_or(|today| ticket.age(today) < OLD_SIGNER_DAYS);
+        let is_kept = |ticket: &Ticket| self.totals.today.is_none_or(|today| ticket.age(today) < UPSTREAM_DAYS);
         let due = self.confirmed().filter(|serial| self.ticket(serial).is_some_and(is_kept));
-        due.take(if self.has_passed(OLD_SIGNER_INTERVAL, now) { MAX_BATCH } else { 0 }).collect()
+        due.take(if self.has_passed(UPSTREAM_INTERVAL, now) { MAX_BATCH } else { 0 }).collect()
     }
 
     /// Counts all confirmed tickets as paid, without income.

@@ -258,7 +258,7 @@ fn tickets_from_before_a_fall_of_the_price_are_batched_apart() {
         takes_small_batch: true,
         served_by: times.iter().copied().map(Some).collect(),
     };
-    // The third signer is of a release that tells no times.
+    // The third signer tells no times.
     let offers = [offer(&[10, 20, 20, 40]), offer(&[10, 20, 35, 40]), offer(&[])];
     for (falls, tickets) in [(&[][..], 4), (&[5], 4), (&[10, 30], 1), (&[30], 2), (&[35], 3), (&[40], 4)] {
         let expected: Vec<_> = (0..tickets).map(serial).collect();
@@ -278,12 +278,6 @@ fn the_limits_of_signers_are_respected_before_a_fee_is_spent() {
             served_by: Vec::new(),
         });
         assert_eq!(choose(&ledger.candidates(0).unwrap(), &offers, 3, false).len(), expected);
-    }
-    let mut ledger = ledger(1, "abc");
-    ledger.note_payout_time(0);
-    for (signer, today, expected) in [('a', 1, false), ('a', 2, true), ('d', 2, false), ('a', 9, false)] {
-        ledger.advance_to(day(today));
-        assert_eq!(ledger.presumed_offer(&[serial(0)], id(signer), i64::from(today) * DAY).payable, [expected]);
     }
 }
 

@@ -49,7 +49,7 @@ impl Payments {
         if answers.len() - silent < generation.threshold {
             return Err(Obstacle::NoVoters(Vec::new()));
         }
-        let offers: Vec<_> = answers.into_iter().flatten().flatten().map(offer).collect();
+        let offers: Vec<_> = answers.into_iter().flatten().map(offer).collect();
         let left = self.provider.quorum().ecash.pool().await?.left.amount;
         let may_wait = self.oldest(serials).is_some_and(|oldest| now < i64::from(oldest) + PATIENCE);
         for fall in falls {

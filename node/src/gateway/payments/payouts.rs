@@ -198,7 +198,7 @@ impl Task {
             if candidates.serials.is_empty() {
                 continue;
             }
-            match self.select(&candidates, &generation, now).await {
+            match self.select(&candidates, &generation).await {
                 Ok(serials) => {
                     let waiting = ledger.lock().earnings().waiting;
                     let is_partial = (1..LARGE_BATCH).contains(&serials.len()) && (serials.len() as u64) < waiting;
@@ -219,12 +219,7 @@ impl Task {
     }
 
     /// Asks the signers for verdicts, until the answers cover all candidates or everyone has answered.
-    async fn select(
-        &self,
-        candidates: &Candidates,
-        generation: &KeyGeneration,
-        now: i64,
-    ) -> Result<Vec<SerialNumber>, Obstacle> {
+    async fn select(&self, candidates: &Candidates, generation: &KeyGeneration) -> Result<Vec<SerialNumber>, Obstacle> {
         let (Payments { provider, ledger, .. }, serials) = (&*self.payments, &candidates.serials);
         let falls: Vec<_> = self.falls(serials).await?.iter().map(|fall| fall.until.seconds()).collect();
         let mut answers = FuturesUnordered::new();
@@ -235,7 +230,7 @@ impl Task {
         while let Some((owner, answer)) = answers.next().await {
             let (id, mut ledger) = (SignerId::of(owner), ledger.lock());
             match answer {
-                Ok(Some(verdicts)) => {
+                Ok(verdicts) => {
                     for (serial, verdict) in serials.iter().zip(&verdicts.tickets) {
                         ledger.note_verdict(*serial, id, *verdict);
                     }
@@ -243,10 +238,6 @@ impl Task {
                     let objection = objection.or_else(|| (!verdicts.takes_small_batch).then(|| TOO_SOON.to_owned()));
                     reasons.extend(objection.map(|objection| format!("{owner}: {objection}")));
                     offers.push(offer(verdicts));
-                }
-                Ok(None) => {
-                    reasons.push(format!("{owner}: its release votes once a day, for recent tickets"));
-                    offers.push(ledger.presumed_offer(serials, id, now));
                 }
                 Err(error) => reasons.push(format!("{owner}: {error}")),
             }
@@ -327,7 +318,7 @@ impl Task {
         if !store.write(Vec::new()).await {
             return Err(Obstacle::Storage);
         }
-        let proposal = provider.propose_dated_batch(serials, served_by).await.map_err(|error| {
+        let proposal = provider.propose_batch(serials, served_by).await.map_err(|error| {
             let account = &ledger.lock().account;
             match &account.balance {
                 Some(balance) if balance.amount.is_zero() => Obstacle::NoFunds(account.address.clone()),

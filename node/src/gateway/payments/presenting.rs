@@ -103,7 +103,7 @@ impl Payments {
             };
             transcode(&bytes).ok_or(Failure::Ticket)
         };
-        let opinion = match self.provider.present_encoded(slot.get_or_try_init(load).await?, signer).await {
+        let opinion = match self.provider.present(slot.get_or_try_init(load).await?, signer).await {
             Ok(answer) if answer.is_on_record() => Opinion::Accepted,
             Ok(answer) if answer.is_too_late() => return Err(Failure::Ticket),
             Ok(_) => Opinion::Refused,
@@ -140,11 +140,12 @@ impl Payments {
             let today = self.ledger.lock().today();
             if today != done {
                 match self.read_unpaid(&signer).await {
-                    Ok(()) => (done, failures) = (today, 0),
-                    Err(error) => {
+                    // Upstream's signers have no such list.
+                    Err(error) if !error.is_unknown_route() => {
                         tracing::debug!(%error, signer = signer.owner, "cannot list the unpaid tickets");
                         failures = failures.saturating_add(1);
                     }
+                    _ => (done, failures) = (today, 0),
                 }
             }
             sleep(if failures == 0 { self.pace.idle } else { self.pace.backoff(failures).max(self.pace.schedule) })
@@ -152,10 +153,10 @@ impl Payments {
         }
     }
 
-    async fn read_unpaid(&self, signer: &Signer) -> Result<(), ProviderError> {
+    async fn read_unpaid(&self, signer: &Signer) -> Result<(), ClientError> {
         let (id, mut after, mut lacking) = (SignerId::of(&signer.owner), 0, 0);
         for _ in 0..MOST_PAGES {
-            let Some(page) = self.provider.unpaid_tickets(after, signer).await? else { break };
+            let page = self.provider.unpaid_tickets(after, signer).await?;
             let mut ledger = self.ledger.lock();
             for ticket in page.tickets {
                 lacking += usize::from(ledger.note_unpaid(ticket.serial, ticket.spent, id));

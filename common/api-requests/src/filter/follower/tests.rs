@@ -19,17 +19,15 @@ fn today() -> EcashDay {
     EcashDay::containing(1_700_000_000).unwrap()
 }
 
-/// An API of release `5f2fba63` whose aggregate of today has so many blocks and then `last`, and whose shard has [`SPENT`]. It refuses
-/// every `period`th request with `status`, or never answers it if that is 0.
+/// An API whose aggregate of today has so many blocks and then `last`. It refuses every `period`th request with `status`, or never
+/// answers it if that is 0.
 async fn api(seed: u8, blocks: usize, last: u64, (period, status): (usize, u16)) -> (VerifyingKey, NymApiClient) {
     let (key, requests) = (SigningKey::from_bytes(&[seed; 32]), Arc::new(AtomicUsize::new(1)));
     let identity = key.verifying_key();
     let mut log = ShardLog::new(ShardKind::Aggregate, today(), &identity);
     (0..(blocks * BLOCK) as u64).map(|entry| entry << 24).chain([last]).for_each(|entry| log.append(entry));
-    let mut shard = ShardLog::new(ShardKind::Signer, today(), &identity);
-    shard.append(fingerprint(&SPENT));
     let log = Arc::new(log);
-    let serve = move |Path((day, list)): Path<(String, String)>, Query(query): Query<HashMap<String, u64>>| async move {
+    let serve = move |Path(day): Path<String>, Query(query): Query<HashMap<String, u64>>| async move {
         if requests.fetch_add(1, Ordering::Relaxed) % period == 0 {
             if status == 0 {
                 std::future::pending::<()>().await;
@@ -38,18 +36,12 @@ async fn api(seed: u8, blocks: usize, last: u64, (period, status): (usize, u16))
         }
         let day = day.parse().unwrap();
         let empty = ShardLog::new(ShardKind::Aggregate, day, &identity);
-        let log = if day != today() {
-            &empty
-        } else if list == "shard" {
-            &shard
-        } else {
-            &log
-        };
+        let log = if day == today() { &*log } else { &empty };
         log.segment(query["from"], BLOCK, &key).unwrap().into_response()
     };
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
-    let router = axum::Router::new().route("/v1/ecash/spent-tickets/{day}/{list}", axum::routing::get(serve));
+    let router = axum::Router::new().route("/v1/ecash/spent-tickets/{day}/aggregate", axum::routing::get(serve));
     tokio::spawn(async { axum::serve(listener, router).await });
     (identity, NymApiClient::over(crate::client::http_client(10 * READ_TIMEOUT, &Route::direct()).unwrap(), url))
 }
@@ -87,15 +79,4 @@ async fn a_signer_that_stalls_does_not_keep_the_filter_loading() {
     let mut merged = MergedAggregates::default();
     merged.refresh(&apis, today()).await.unwrap();
     assert!(!merged.is_loading() && merged.is_suspect(&SPENT) && !merged.is_suspect(&UNSPENT));
-}
-
-#[tokio::test]
-async fn the_shard_of_a_released_signer_is_read_once_its_aggregate_may_lack_tickets() {
-    for (blocks, is_read) in [(1, false), (128, true)] {
-        let (apis, mut merged) = ([api(1, blocks, 7, RELIABLE).await], MergedAggregates::default());
-        while merged.filters.lock().download != Download::Complete {
-            merged.refresh(&apis, today()).await.unwrap();
-        }
-        assert_eq!(merged.is_suspect(&SPENT), is_read);
-    }
 }

@@ -97,7 +97,7 @@ impl Adversary {
                 serials.push(take_ticket(&provider, keys, world).await?);
             }
             serials.reverse();
-            payouts.push((provider.propose_batch(&serials).await?, serials.clone(), provider));
+            payouts.push((provider.propose_batch(&serials, None).await?, serials.clone(), provider));
         }
         let requests = payouts.iter().flat_map(|(proposal, serials, provider)| {
             keys.signers.iter().map(|signer| provider.ask_for_vote(serials, *proposal, signer))
