@@ -49,7 +49,7 @@ const HEADER_PATIENCE: Duration = Duration::from_secs(10);
 const LIFETIME: Duration = Duration::from_secs(60);
 /// Where people read about the routes.
 const PAGE: &str = "/api/v1/swagger";
-/// Routes of old readers, with those that replaced them.
+/// Upstream's older routes, with those that replaced them.
 const OLD_ROUTES: [(&str, &str); 5] = [
     ("/hardware", "/api/v1/system-info"),
     ("/description", "/api/v1/description"),

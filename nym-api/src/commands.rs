@@ -43,7 +43,7 @@ pub(crate) struct Cli {
     /// Network env file; `init` saves its path in the configuration
     #[arg(short, long, global = true, env = "NYMAPI_CONFIG_ENV_FILE_ARG", value_name = "FILE")]
     config_env_file: Option<PathBuf>,
-    /// Kept for scripts of earlier releases; there is no banner
+    /// Upstream's; there is no banner
     #[arg(long, global = true, hide = true)]
     no_banner: bool,
     #[command(flatten)]
@@ -127,9 +127,6 @@ enum DkgCommand {
         /// Keep running and print every change
         #[arg(long)]
         watch: bool,
-        /// As `--output json`, for scripts of earlier releases
-        #[arg(long, hide = true)]
-        json: bool,
     },
 }
 
@@ -181,8 +178,8 @@ impl Cli {
             Command::Config { command: ConfigCommand::Show(instance) } => show(&instance, output).await,
             Command::Config { command: ConfigCommand::Check(instance) } => check(&instance, output).await,
             Command::Doctor(instance) => doctor::run(&instance, env_file, output).await,
-            Command::Dkg { command: DkgCommand::Status { instance, watch, json } } => {
-                dkg_status(&instance, env_file, watch, json || output == Format::Json).await
+            Command::Dkg { command: DkgCommand::Status { instance, watch } } => {
+                dkg_status(&instance, env_file, watch, output == Format::Json).await
             }
             Command::Score(score) => score.run(&epochs::published(env_file).await?, output).await,
             Command::Rewards(rewards) => rewards.run(env_file, output).await,

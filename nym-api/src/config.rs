@@ -40,7 +40,7 @@ use zeroize::Zeroizing;
 
 use crate::format;
 
-/// Names of earlier releases, with those that replaced them.
+/// Names in upstream's older files, with those that replaced them.
 const EARLIER: [(&str, &str); 3] =
     [("coconut_signer", "ecash_signer"), ("coconut_key_path", "ecash_key_path"), ("topology_cacher", "describe_cache")];
 /// What earlier releases wrote as `local_validator` where none was named.
@@ -119,9 +119,9 @@ pub struct Base {
     #[serde(skip)]
     pub local_validator_is_presumed: bool,
     /// CometBFT RPC of a node that somebody else runs. Deposits, keys in service and proposals count only where both nodes
-    /// say the same. For a list with fallbacks, use [`Self::second_validators`].
+    /// say the same. Further URLs are its fallbacks, in the order in which they are tried.
     #[serde(with = "validators")]
-    pub second_validator: Option<Url>,
+    pub second_validator: Vec<Url>,
     /// Where HTTP is served.
     pub bind_address: SocketAddr,
     /// Where `/metrics` is served; beside everything else if there is no address of its own.
@@ -179,7 +179,7 @@ impl Default for Base {
             network_env_file: PathBuf::new(),
             local_validator: None,
             local_validator_is_presumed: false,
-            second_validator: None,
+            second_validator: Vec::new(),
             bind_address: SocketAddr::from(([0, 0, 0, 0], 8000)),
             metrics_address: None,
             reverse_proxies: nym_admission::localhost().into(),
@@ -353,9 +353,9 @@ impl Config {
     fn check_urls(&self) -> Result<(), ConfigError> {
         const ANNOUNCED: &str = "ecash_signer.announce_address";
         let invalid = |key: &str, advice: &str| ConfigError::Invalid(format!("{key} cannot be used: {advice}"));
-        let (seconds, announced) = (self.base.second_validators(), self.ecash_signer.announce_address.as_ref());
+        let announced = self.ecash_signer.announce_address.as_ref();
         let own = self.base.local_validator.iter().map(|url| ("base.local_validator", url));
-        let nodes = own.chain(seconds.iter().map(|url| ("base.second_validator", url)));
+        let nodes = own.chain(self.base.second_validator.iter().map(|url| ("base.second_validator", url)));
         for (key, url) in nodes.chain(announced.map(|url| (ANNOUNCED, url))) {
             http_url(url.as_str()).map_err(|advice| invalid(key, advice))?;
         }

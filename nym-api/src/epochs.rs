@@ -20,7 +20,6 @@ use nym_io::supervisor;
 use nyxd_client::Changes;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::mixnet::contract::types::{EpochId, Holder};
-use prometheus::IntGauge;
 
 use crate::metrics::EpochMetrics;
 use crate::service::Roles;
@@ -40,7 +39,6 @@ pub(crate) struct Rewarder {
     pub(crate) dkg: Dkg,
     pub(crate) roles: Roles,
     pub(crate) metrics: EpochMetrics,
-    pub(crate) unpaid_epochs: IntGauge,
     /// The shortest time between two looks at the chain.
     pub(crate) look: Duration,
 }

@@ -179,7 +179,7 @@ impl Issuance {
         Ok(blacklisting.is_some_and(|entry| entry.is_final()).then_some(public_key))
     }
 
-    /// Clients of earlier releases ask for signatures with the keys of the chain's current epoch, and make another request
+    /// Upstream's clients ask for signatures with the keys of the chain's current epoch, and make another request
     /// after every failure. Signing with other keys would bind the deposit to a request that such a client has lost.
     async fn require_settled_keys(&self, epoch_id: u64, arrival: Instant) -> ApiResult<()> {
         let mut settled = self.settled.lock().await;

@@ -13,8 +13,6 @@ pub struct Metrics {
     pub epoch: IntGauge,
     /// Of the rewarder.
     pub epochs: EpochMetrics,
-    /// Epochs that ended without approvals and are not paid yet. Programs may construct [`EpochMetrics`], so it gets no more fields.
-    pub(crate) unpaid_epochs: IntGauge,
     /// Ticketbooks signed, by type.
     pub issued: IntCounterVec,
     /// Answers that were repeated to the same request.
@@ -190,6 +188,8 @@ pub struct EpochMetrics {
     pub current: IntGauge,
     /// Seconds since it should have ended.
     pub overdue: IntGauge,
+    /// Epochs that ended without approvals and are not paid yet.
+    pub unpaid: IntGauge,
     /// Gas of this member's transitions.
     pub gas: IntCounter,
     /// Its attempts that failed.
@@ -209,6 +209,7 @@ impl EpochMetrics {
         Self {
             current: gauge("current", "the mixnet's epoch, counted since the network began"),
             overdue: gauge("overdue_seconds", "seconds since the current epoch should have ended"),
+            unpaid: gauge("unpaid", "epochs that ended without enough approvals and are not paid yet"),
             gas: counter("gas_total", "gas used by this rewarder to advance epochs"),
             failures: counter("failures_total", "failed attempts of this rewarder to advance an epoch"),
             unaudited: gauge("audits_missing", "epochs among the last 24 that are not verified"),
@@ -231,13 +232,6 @@ impl Metrics {
                 IntGauge::new("nym_api_keys_in_service_epoch", "epoch of the keys in service, -1 before the first"),
             ),
             epochs: EpochMetrics::new(&registry),
-            unpaid_epochs: register(
-                &registry,
-                IntGauge::new(
-                    "nym_api_epoch_unpaid",
-                    "epochs that ended without enough approvals and are not paid yet",
-                ),
-            ),
             issued: counters("ticketbooks_issued_total", "ticketbooks signed", "type"),
             repeated_signatures: counter("signatures_repeated_total", "answers repeated to the same request"),
             blacklisted_requests: counter("blacklisted_requests_total", "requests under blacklisted keys"),

@@ -34,7 +34,7 @@ const CONNECT_PATIENCE: Duration = Duration::from_secs(5);
 /// # Errors
 /// [`ClientError`] if no node is named anywhere, or its address is none.
 pub fn connect(config: &Config, network: &Network) -> Result<QueryClient, ClientError> {
-    if config.base.local_validator.is_none() && config.base.second_validator.is_none() {
+    if config.base.local_validator.is_none() && config.base.second_validator.is_empty() {
         return QueryClient::from_network(network);
     }
     let (mut first, second) = endpoints(config, network);
@@ -58,7 +58,7 @@ pub fn connect_second(config: &Config, network: &Network) -> Result<Option<Query
 pub(crate) fn connect_each(config: &Config, network: &Network) -> Vec<QueryClient> {
     let public = network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone());
     let mut urls: Vec<Url> =
-        public.chain(config.base.local_validator.clone()).chain(config.base.second_validators()).collect();
+        public.chain(config.base.local_validator.clone()).chain(config.base.second_validator.clone()).collect();
     urls.iter_mut().for_each(|url| url.set_fragment(None));
     urls.sort();
     urls.dedup();
@@ -179,9 +179,9 @@ fn endpoints(config: &Config, network: &Network) -> (Vec<Url>, Vec<Url>) {
         Some(url) => vec![url.clone()],
         None => network.details.endpoints.iter().map(|endpoint| endpoint.nyxd_url.clone()).collect(),
     };
-    let mut second = config.base.second_validators();
+    let mut second = config.base.second_validator.clone();
     // The network's URLs may carry its trust anchor.
-    first.iter_mut().for_each(|url| url.set_fragment(None));
+    first.iter_mut().chain(&mut second).for_each(|url| url.set_fragment(None));
     if first.iter().any(|url| !second.contains(url)) {
         first.retain(|url| !second.contains(url));
     } else if second.len() > 1 {
@@ -356,7 +356,7 @@ mod tests {
         let foreign = connect(&config, &network()).unwrap();
         let check_alone = check(&foreign, None).await;
         assert!(check_alone.result == Verdict::Doubtful && check_alone.detail.contains("local_validator"));
-        config.base.second_validator = Some("https://rpc.example/".parse().unwrap());
+        config.base.second_validator = vec!["https://rpc.example/".parse().unwrap()];
         let second = connect_second(&config, &network()).unwrap();
         assert_eq!(check(&foreign, second.as_ref()).await.result, Verdict::Good);
         for private in ["http://127.0.0.1:26657", "http://[::1]:26657", "http://192.168.1.4:26657", "http://[fd00::7]/"]

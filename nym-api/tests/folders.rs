@@ -198,6 +198,20 @@ async fn an_aged_folder_of_upstreams_starts_and_writes_only_into_itself() {
 
 /// With a read-only root, the folders that SQLite would choose do not exist or refuse its files.
 #[test]
+fn both_of_upstreams_variables_set_the_announce_address() {
+    let address = "https://signer.example/";
+    for variable in ["NYMAPI_ANNOUNCE_ADDRESS_ARG", "NYMAPI_ANNOUNCE_ADDRESS_NYM_ARG"] {
+        let machine = Machine::new();
+        let mut init = Command::new(env!("CARGO_BIN_EXE_nym-api"));
+        init.args(INIT.split(' ')).arg("one").env_clear().env("HOME", machine.0.path()).env(variable, address);
+        let output = init.current_dir(machine.0.path()).stdin(Stdio::null()).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let config = Config::load(&machine.path("one/config/config.toml")).unwrap();
+        assert_eq!(config.ecash_signer.announce_address.unwrap().as_str(), address);
+    }
+}
+
+#[test]
 fn sqlite_needs_no_temporary_folder_of_the_system() {
     let machine = Machine::new();
     machine.types(&format!("{INIT} one"), 0);

@@ -13,7 +13,7 @@ use crate::Authentication;
 pub enum ClientMessage {
     /// Which protocol do you speak?
     SupportedProtocol,
-    /// A message of the registration; old clients have another name for the first one.
+    /// A message of the registration; upstream's older clients have another name for the first one.
     #[serde(alias = "registerHandshakeInitRequest")]
     HandshakePayload(HandshakePayload),
     /// The registration has failed on the client's side.
@@ -35,7 +35,7 @@ pub enum ClientMessage {
     },
     /// Bandwidth for nothing, where the gateway gives it.
     ClaimFreeTestnetBandwidth,
-    /// Anything else: what only old clients send, and what is newer than this crate.
+    /// Anything else: what only upstream's older clients send, and what is newer than this crate.
     #[serde(other)]
     Unsupported,
 }

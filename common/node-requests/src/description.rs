@@ -54,7 +54,7 @@ pub struct HostKeys {
     #[serde(with = "base58")]
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub ed25519_identity: [u8; 32],
-    /// The current packet key, for old readers.
+    /// The current packet key, for upstream's older readers.
     #[serde(with = "base58")]
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub x25519_sphinx: [u8; 32],

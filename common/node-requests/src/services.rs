@@ -28,7 +28,7 @@ pub struct ClientInterfaces {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Wireguard {
-    /// The same as `tunnel_port`, for old readers.
+    /// The same as `tunnel_port`, for upstream's older readers.
     pub port: u16,
     /// For the tunnel.
     pub tunnel_port: u16,

@@ -47,7 +47,7 @@ pub struct EgressStats {
     pub ack_packets_sent: u64,
 }
 
-/// `/metrics/mixing`: the same as older readers know it.
+/// `/metrics/mixing`: the same as upstream's older readers know it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[allow(missing_docs, reason = "the names say all that there is")]

@@ -16,7 +16,7 @@ use crate::counters::{Counters, DropReason};
 /// Between two looks of [`MixingClock`].
 const TICK: Duration = Duration::from_secs(30);
 
-/// Remembers the last counts that it gave out, for old readers who want to know what came since.
+/// Remembers the last counts that it gave out, for upstream's older readers who want to know what came since.
 pub(crate) struct MixingClock(Mutex<[(OffsetDateTime, [u64; 3]); 2]>);
 
 impl Default for MixingClock {

@@ -22,15 +22,11 @@ pub(super) struct Score {
     /// Absolute number of a past epoch [default: the current epoch]
     #[arg(long)]
     epoch: Option<u32>,
-    /// As `--output json`, for scripts of earlier releases
-    #[arg(long, hide = true)]
-    json: bool,
 }
 
 impl Score {
     pub(super) async fn run(self, published: &Published, output: Format) -> anyhow::Result<ExitCode> {
         let audit = published.explain(self.explain, self.epoch).await?;
-        let output = if self.json { Format::Json } else { output };
         output.print(&audit, &serde_json::to_value(&audit)?);
         Ok(if audit.differences.is_empty() { ExitCode::SUCCESS } else { Exit::Difference.into() })
     }

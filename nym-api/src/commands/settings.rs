@@ -39,11 +39,8 @@ pub(super) struct Settings {
     #[arg(long, env = "NYMAPI_HISTORY_DATABASE_URL", hide_env_values = true, value_name = "URL")]
     history_database_url: Option<Secret>,
     /// Public URL of this signer, such as https://signer.example/
-    #[arg(long, env = "NYMAPI_ANNOUNCE_ADDRESS_ARG", value_name = "URL", value_parser = http_url)]
+    #[arg(long, env = announce_variable(), value_name = "URL", value_parser = http_url)]
     announce_address: Option<Url>,
-    /// The same under the name that `init` had in earlier releases
-    #[arg(long = "announce-address-nym", env = "NYMAPI_ANNOUNCE_ADDRESS_NYM_ARG", hide = true, value_name = "URL", value_parser = http_url)]
-    announce_address_nym: Option<Url>,
     /// Directory, best on another disk, that gets each key share as soon as it is made; saved for later starts, and
     /// an empty value turns the copies off
     #[arg(long, env = "NYMAPI_SHARE_BACKUP", value_name = "DIR", value_parser = OsStringValueParser::new().map(absolute))]
@@ -72,6 +69,12 @@ pub(super) struct Settings {
     /// Upstream's, as the previous one
     #[arg(long, env = "ADDRESS_CACHE_CAPACITY", hide = true)]
     address_cache_capacity: Option<u64>,
+}
+
+/// The variable of `--announce-address`. Upstream's `init` and `run` have one each, and either serves both commands here.
+fn announce_variable() -> &'static str {
+    let names = ["NYMAPI_ANNOUNCE_ADDRESS_ARG", "NYMAPI_ANNOUNCE_ADDRESS_NYM_ARG"];
+    names.into_iter().find(|name| std::env::var_os(name).is_some()).unwrap_or(names[0])
 }
 
 impl Settings {
@@ -107,7 +110,7 @@ impl Settings {
             (base.local_validator, base.local_validator_is_presumed) = (Some(url), false);
         }
         if !self.second_validator.is_empty() {
-            base.set_second_validators(&self.second_validator);
+            base.second_validator = self.second_validator;
         }
         base.metrics_address = self.metrics_address.or(base.metrics_address);
         if let Some(address) = self.bind_address {
@@ -118,8 +121,7 @@ impl Settings {
         base.chain_time |= self.chain_time;
         config.network_monitor.enabled = self.enable_monitor.unwrap_or(config.network_monitor.enabled);
         let signer = &mut config.ecash_signer;
-        signer.announce_address =
-            self.announce_address.or(self.announce_address_nym).or(signer.announce_address.take());
+        signer.announce_address = self.announce_address.or(signer.announce_address.take());
     }
 }
 

@@ -47,7 +47,7 @@ async fn try_all(Announcement { host, mix_port, websockets, roles, .. }: Announc
     let wss = async {
         let port = websockets.wss_port.filter(|_| roles.gateway_enabled)?;
         let address = SocketAddr::new(*host.ip_address.first()?, port);
-        // Released nodes know no further purpose.
+        // Nodes of 0.4.0 know no further purpose.
         Some(CheckedPort { purpose: PortPurpose::Clients, address, failure: check_wss(&host, port).await.err() })
     };
     let (mut checked, wss) = tokio::join!(join_all(attempts), wss);

@@ -98,8 +98,7 @@ impl Controller {
         if settings.format_1 {
             tracing::warn!(
                 "key generation uses format 1 (ecash_signer.debug.dkg_format_1), in which a member can submit copies \
-                 of others' keys and dealings; disable it on all signers together once none runs upstream 1.21 or \
-                 commit ccd6d9b"
+                 of others' keys and dealings; disable it on all signers together once none runs upstream 1.21"
             );
         }
         Ok(Self {

@@ -53,7 +53,7 @@ impl Rewarder {
             if watched.keys().next_back().copied() != facts.epoch.checked_sub(1)
                 && let Ok(Some(approvals)) = self.mixnet.epoch_approvals().await
             {
-                self.unpaid_epochs.set(approvals.unpaid_epochs.into());
+                self.metrics.unpaid.set(approvals.unpaid_epochs.into());
             }
 
             let epochs = facts.epoch.saturating_sub(WATCHED)..facts.epoch;

@@ -47,7 +47,7 @@ pub(super) struct OutputQuery {
 #[into_params(parameter_in = Query)]
 pub(super) struct SigningQuery {
     /// Whether the client keeps its request and can come again with the same one, so that it may be signed while new keys
-    /// are made. Without it nothing is signed then, as clients of earlier releases expect.
+    /// are made. Without it nothing is signed then, as upstream's clients expect.
     keeps_request: Option<bool>,
     /// The DKG epoch whose keys are to sign. Other keys sign nothing, and the deposit stays unused.
     epoch_id: Option<u64>,
@@ -262,7 +262,7 @@ pub(super) async fn batch_redeem_ecash_tickets(
     Ok(query.output.unwrap_or_default().write(&BatchRedeemTicketsResponse { proposal_accepted: true }))
 }
 
-/// The filter of earlier releases: gone. See `spent-tickets`.
+/// Upstream's former filter: gone. See `spent-tickets`.
 #[utoipa::path(get, path = "/double-spending-filter-v1", tag = "ecash",
     responses((status = 410, body = String)))]
 pub(super) async fn double_spending_filter_v1(_: State<Arc<Roles>>) -> ApiError {

@@ -236,7 +236,6 @@ impl Tasks {
                 history: ConfirmedHistory { first, second },
                 roles: roles.clone(),
                 metrics: metrics.epochs.clone(),
-                unpaid_epochs: metrics.unpaid_epochs.clone(),
                 look: config.rewarding.debug.epoch_polling_rate,
             });
             self.workers.spawn_together(vec![

@@ -75,7 +75,7 @@ pub struct DescribedKeys {
     #[serde(with = "key_base58")]
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub ed25519: [u8; 32],
-    /// The current packet key, for old readers.
+    /// The current packet key, for upstream's older readers.
     #[serde(with = "key_base58")]
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub x25519: [u8; 32],

@@ -67,7 +67,7 @@ impl Processes {
             let change = |config: &mut nym_api::Config| {
                 config.base.local_validator = Some(chain.url());
                 // The first compares two nodes, which are one here, so that they never disagree.
-                config.base.second_validator = (place == 0).then(|| chain.url());
+                config.base.second_validator = Vec::from_iter((place == 0).then(|| chain.url()));
                 config.ecash_signer.debug.workers = 1;
                 if place == 1 {
                     // Short of money, which stops nobody from starting.

@@ -310,7 +310,7 @@ impl Client {
 
     /// What an operator sees.
     fn nym_api_status(&self, network: &Processes) -> String {
-        let arguments = ["-c", &self.env_file, "dkg", "status", "--json", "--folder", &self.signer_home];
+        let arguments = ["-c", &self.env_file, "dkg", "status", "--output=json", "--folder", &self.signer_home];
         let output = command("nym-api").unwrap().args(arguments).output().unwrap();
         assert!(output.status.success(), "{}", text(&output.stderr));
         assert_eq!(network.signers.len(), 4);
