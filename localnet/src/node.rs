@@ -10,7 +10,7 @@ use ed25519_dalek::SigningKey;
 use nym_exits::{Exit, Policy};
 use nym_files::{ED25519, write_private};
 use nym_network::ListedGateway;
-use nym_node::{About, Config, DropReason, ExitAddresses, GatewayOptions, Mode, NodeKeys, Shown, Tickets, Vpn};
+use nym_node::{About, Config, DropReason, ExitAddresses, Mode, NodeKeys, Shown, Tickets, Vpn};
 use nym_node_requests::{Announcement, Signed};
 use nym_topology::Sources;
 use serde::Deserialize;
@@ -240,23 +240,23 @@ async fn start_here(
     };
     let look = look(network);
     let policy = Policy::new(EXIT_POLICY.parse().expect("these are rules"));
+    let is_residential = country(network, operator) == RESIDENTIAL.0;
     let vpn = Some(Vpn {
         policy: Some(policy.clone()),
         is_free: setup.no_quorum,
         operator: Some(operator.role.clone()),
         ticket_bytes: setup.vpn_ticket_bytes,
+        bridge_address: Some(([127, 0, 0, 1], 0).into()),
+        is_residential,
+        region: is_residential.then(|| RESIDENTIAL.1.to_owned()),
         ..Vpn::local()
     });
     let exits = vec![Exit::network_requester(policy.clone()), Exit::ip_packet_router(policy)];
     let mut config =
         Config { clients_file, exits, vpn, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
     config.loops_per_minute = if setup.node_count() > MOST_WITH_LOOPS { 0 } else { LOOPS_PER_MINUTE };
-    let mut options = GatewayOptions::default();
-    options.network = Some(network.details()?);
-    (options.vpn.bridge_address, options.vpn.is_residential) =
-        (Some(([127, 0, 0, 1], 0).into()), country(network, operator) == RESIDENTIAL.0);
-    options.vpn.region = options.vpn.is_residential.then(|| RESIDENTIAL.1.to_owned());
-    let node = nym_node::Node::start_with(config, NodeKeys::of(key), options).await?;
+    config.network = Some(network.details()?);
+    let node = nym_node::Node::start(config, NodeKeys::of(key)).await?;
     let addresses = Addresses { http: node.http_address(), mixnet: node.mixnet_address() };
     Ok((Running::Here(node), addresses))
 }

@@ -1,9 +1,7 @@
 //! What a node is told.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
 use nym_admission::AddressRange;
@@ -76,12 +74,6 @@ pub struct Config {
     pub local: bool,
     /// What its operator has it say.
     pub about: About,
-}
-
-/// Further settings, mostly of a gateway, for [`Node::start_with`](crate::Node::start_with).
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct GatewayOptions {
     /// The account that receives ticket payouts. The one in [`Config::tickets`] then only pays the fees.
     pub payee: Option<AccountId>,
     /// Reverse proxies in front of [`Config::clients_address`]; by default `127.0.0.1` and `::1`. For their connections, the
@@ -97,12 +89,10 @@ pub struct GatewayOptions {
     pub landing_page: Option<PathBuf>,
     /// The attestation URL and attester key that `/network/upgrade-mode-status` shows. They are never used.
     pub upgrade_mode: Option<(String, String)>,
-    /// What a VPN gateway offers beyond WireGuard.
-    pub vpn: VpnOptions,
     /// Whether a node without Sphinx keys waits for its chain and contracts, instead of failing. Meanwhile its HTTP port answers
     /// with 503, and systemd is told that it has started.
     pub waits_for_network: bool,
-    /// The release that the node announces in place of [`release_for_network`](crate::release_for_network). Scores depend on it.
+    /// The release that the node announces in place of [`release_to_announce`](crate::release_to_announce). Scores depend on it.
     pub announced_version: Option<String>,
     /// The account that `/api/v2/auxiliary-details` names. Without one that route answers 404.
     pub account: Option<AccountId>,
@@ -111,64 +101,11 @@ pub struct GatewayOptions {
     pub network: Option<NymNetworkDetails>,
     /// Whether the node announces the network's release also if that is newer than those it was checked against.
     pub follows_network_version: bool,
-    /// The wrapper keeps this type unwind-safe, as it was released.
-    pub(crate) signer: Option<Arc<AssertUnwindSafe<SigningClient>>>,
-    /// Upstream's directory contract. The node keeps its entries there up to date, if it has [a signer](Self::set_signer).
+    /// A client of the node's own account, which pays for its directory entries. With it, the node also exports the factors of
+    /// its score on upstream's contracts. A gateway must use a clone of the client in [`Config::tickets`].
+    pub signer: Option<SigningClient>,
+    /// Upstream's directory contract. The node keeps its entries there up to date, if it has a [`Config::signer`].
     pub directory_contract: Option<AccountId>,
-}
-
-/// Further settings of a VPN gateway.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct VpnOptions {
-    /// Where its built-in QUIC bridge listens, UDP.
-    pub bridge_address: Option<SocketAddr>,
-    /// The port at which others reach that, where a router maps it.
-    pub bridge_port: Option<u16>,
-    /// The name that clients show in the QUIC handshake; by default [`Config::hostname`].
-    pub bridge_host: Option<String>,
-    /// A separate bridge in front of its WireGuard port, such as upstream's. It is announced if there is no built-in one.
-    pub external_bridge: Option<nym_node_requests::BridgeParameters>,
-    /// Whether its address belongs to a consumer's internet connection.
-    pub is_residential: bool,
-    /// The part of its country that it stands in.
-    pub region: Option<String>,
-    /// Whether an exit forwards packets through the kernel, which `deploy/systemd/nym-node-forwarding` sets up.
-    pub uses_kernel: bool,
-    /// What an exit's peers may have otherwise.
-    pub limits: nym_exits::flows::Limits,
-    /// On upstream's contracts, an exit also gives the internet to peers that paid with an entry ticket.
-    pub is_always_exit: bool,
-}
-
-impl GatewayOptions {
-    /// Gives the node a client of its own account, which pays for its directory entries. With it, the node also exports the
-    /// factors of its score on upstream's contracts. A gateway must use a clone of the client in [`Config::tickets`].
-    pub fn set_signer(&mut self, signer: SigningClient) {
-        self.signer = Some(Arc::new(AssertUnwindSafe(signer)));
-    }
-}
-
-impl Default for GatewayOptions {
-    fn default() -> Self {
-        Self {
-            payee: None,
-            trusted_proxies: nym_admission::localhost().into(),
-            upstream_database: None,
-            verloc_address: None,
-            verloc_port: None,
-            landing_page: None,
-            upgrade_mode: None,
-            vpn: VpnOptions::default(),
-            waits_for_network: false,
-            announced_version: None,
-            account: None,
-            network: None,
-            follows_network_version: false,
-            signer: None,
-            directory_contract: None,
-        }
-    }
 }
 
 /// What an operator has a node say, beside what follows from its work.
@@ -207,7 +144,7 @@ pub struct Shown {
 #[derive(Clone, Debug)]
 pub struct Tickets {
     /// The quorum's contracts, with the account that requests payouts. It also receives them, unless there is a
-    /// [payee](GatewayOptions::payee).
+    /// [payee](Config::payee).
     pub quorum: QuorumContracts<SigningClient>,
     /// Bandwidth is given for tickets only, never for nothing.
     pub enforce_zk_nyms: bool,
@@ -245,6 +182,24 @@ pub struct Vpn {
     pub ticket_bytes: Option<u64>,
     /// What it has done. Clones share them.
     pub counters: nym_exits::Counters,
+    /// Where its built-in QUIC bridge listens, UDP.
+    pub bridge_address: Option<SocketAddr>,
+    /// The port at which others reach that, where a router maps it.
+    pub bridge_port: Option<u16>,
+    /// The name that clients show in the QUIC handshake; by default [`Config::hostname`].
+    pub bridge_host: Option<String>,
+    /// A separate bridge in front of its WireGuard port, such as upstream's. It is announced if there is no built-in one.
+    pub external_bridge: Option<nym_node_requests::BridgeParameters>,
+    /// Whether its address belongs to a consumer's internet connection.
+    pub is_residential: bool,
+    /// The part of its country that it stands in.
+    pub region: Option<String>,
+    /// Whether an exit forwards packets through the kernel, which `deploy/systemd/nym-node-forwarding` sets up.
+    pub uses_kernel: bool,
+    /// What an exit's peers may have otherwise.
+    pub limits: nym_exits::flows::Limits,
+    /// On upstream's contracts, an exit also gives the internet to peers that paid with an entry ticket.
+    pub is_always_exit: bool,
 }
 
 impl Vpn {
@@ -263,6 +218,15 @@ impl Vpn {
             most_sockets: None,
             ticket_bytes: None,
             counters: nym_exits::Counters::default(),
+            bridge_address: None,
+            bridge_port: None,
+            bridge_host: None,
+            external_bridge: None,
+            is_residential: false,
+            region: None,
+            uses_kernel: false,
+            limits: Default::default(),
+            is_always_exit: false,
         }
     }
 }
@@ -290,6 +254,20 @@ impl Config {
             loops_per_minute: 60,
             local: true,
             about: About::default(),
+            payee: None,
+            trusted_proxies: nym_admission::localhost().into(),
+            upstream_database: None,
+            verloc_address: None,
+            verloc_port: None,
+            landing_page: None,
+            upgrade_mode: None,
+            waits_for_network: false,
+            announced_version: None,
+            account: None,
+            network: None,
+            follows_network_version: false,
+            signer: None,
+            directory_contract: None,
         }
     }
 }

@@ -1,6 +1,5 @@
 //! What a node counts: packets that went their way, and why others did not.
 
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -92,9 +91,8 @@ pub struct Counters {
     pub(crate) from_nodes: Open,
     pub(crate) from_clients: Open,
     pub(crate) relayed: Open,
-    /// The wrappers keep the auto traits that this type was released with.
-    pub(crate) sessions: AssertUnwindSafe<Mutex<Sessions>>,
-    pub(crate) relay: AssertUnwindSafe<nym_exits::Counters>,
+    pub(crate) sessions: Mutex<Sessions>,
+    pub(crate) relay: nym_exits::Counters,
 }
 
 /// Counts the guards that it has handed out and that still exist.

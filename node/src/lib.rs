@@ -53,7 +53,7 @@ mod verloc;
 mod vpn;
 mod waiting;
 
-pub use config::{About, Config, GatewayOptions, Mode, Shown, Tickets, Vpn, VpnOptions};
+pub use config::{About, Config, Mode, Shown, Tickets, Vpn};
 pub use counters::{Counters, DropReason, LoopCounts};
 pub use description::COMPATIBLE_RELEASE;
 pub use earnings::Earnings;

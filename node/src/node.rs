@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use self::tasks::Tasks;
-use crate::config::{Config, GatewayOptions};
+use crate::config::Config;
 use crate::counters::Counters;
 use crate::data_plane::DataPlane;
 use crate::gateway::ledger::SharedLedger;
@@ -61,20 +61,8 @@ impl Node {
     /// [`NodeError::Listen`], [`NodeError::NoPublicIp`], [`NodeError::Clients`], [`NodeError::PacketKey`], [`NodeError::Thread`];
     /// [`NodeError::Topology`] if nobody tells which packet key to make.
     pub fn start(config: Config, keys: NodeKeys) -> BoxFuture<'static, Result<Self, NodeError>> {
-        Self::start_with(config, keys, GatewayOptions::default())
-    }
-
-    /// Starts a node with further settings for its gateway.
-    ///
-    /// # Errors
-    /// As [`Self::start`].
-    pub fn start_with(
-        config: Config,
-        keys: NodeKeys,
-        options: GatewayOptions,
-    ) -> BoxFuture<'static, Result<Self, NodeError>> {
         // Boxed: so all of a node is compiled here, optimised, and not once more in every program and test that starts one.
-        Box::pin(start::start(config, keys, options))
+        Box::pin(start::start(config, keys))
     }
 
     /// The public key that it is bonded with, and that clients find it by.

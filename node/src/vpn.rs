@@ -34,7 +34,7 @@ use crate::gateway::payments::Payments;
 use crate::gateway::store::Store;
 use crate::keys::{ServiceKeys, WIREGUARD};
 use crate::mixing::next_hops::NextHops;
-use crate::{Config, ExitAddresses, NodeError, VpnOptions, config};
+use crate::{Config, ExitAddresses, NodeError, config};
 
 /// The published record has to name one. Published gateways drop what comes there, and this one does not listen.
 const DATA_PORT: u16 = 51264;
@@ -68,7 +68,6 @@ impl Ports {
     /// `None` for a node without a VPN.
     pub(crate) async fn open(
         config: &Config,
-        options: VpnOptions,
         secrets: &ServiceKeys,
         next_hops: Arc<NextHops>,
     ) -> Result<Option<Self>, NodeError> {
@@ -81,7 +80,7 @@ impl Ports {
         }
         let (control, control_address) =
             crate::node::listen("registration with the VPN", settings.control_address).await?;
-        let (tunnels, metadata) = start_tunnels(settings, &options, secrets)?;
+        let (tunnels, metadata) = start_tunnels(settings, secrets)?;
         let (keys, authenticator) = (secrets.lp(), ExitAddresses::with(secrets).authenticator);
         let announced = Vpn {
             tunnel_port: settings.tunnel_port.unwrap_or(tunnels.address().port()),
@@ -97,10 +96,11 @@ impl Ports {
             operator: settings.operator.clone(),
         };
         let lewes = Signed::new(published_record(&keys, announced.control_port), &secrets.identity);
-        let bridge = Bridge::open(config, &options, secrets, tunnels.address())?;
-        let declared = Declaration::new(options.is_residential, options.region.as_deref(), bridge.is_some());
+        let bridge = Bridge::open(config, settings, secrets, tunnels.address())?;
+        let declared = Declaration::new(settings.is_residential, settings.region.as_deref(), bridge.is_some());
         let declared = Signed::new(declared, &secrets.identity);
-        let bridges = bridge.as_ref().map(|bridge| bridge.parameters.clone()).or(options.external_bridge);
+        let bridges =
+            bridge.as_ref().map(|bridge| bridge.parameters.clone()).or_else(|| settings.external_bridge.clone());
         Ok(Some(Self {
             peers: Arc::new(Peers::new(tunnels, settings, config.clients_file.is_some())),
             told: Told {
@@ -116,7 +116,7 @@ impl Ports {
             metadata,
             secrets: secrets.clone(),
             keys,
-            listed: Listed::new(next_hops, config.public_ips.clone(), config.local, options.is_always_exit),
+            listed: Listed::new(next_hops, config.public_ips.clone(), config.local, settings.is_always_exit),
             policy: settings.policy.clone(),
         }))
     }
@@ -155,27 +155,26 @@ pub(crate) fn wireguard_secret(secrets: &ServiceKeys) -> StaticSecret {
 
 fn start_tunnels(
     vpn: &config::Vpn,
-    options: &VpnOptions,
     secrets: &ServiceKeys,
 ) -> Result<(Tunnels, mpsc::Receiver<MetadataConnection>), NodeError> {
     let address = vpn.tunnel_address;
     let mut settings = Settings::new(address, wireguard_secret(secrets), vpn.policy.clone());
-    (settings.counters, settings.limits) = (vpn.counters.clone(), options.limits);
+    (settings.counters, settings.limits) = (vpn.counters.clone(), vpn.limits);
     // Relays get as many as flows of datagrams.
     for limit in [&mut settings.limits.most_connections, &mut settings.limits.most_datagram_flows] {
         *limit = vpn.most_sockets.map_or(*limit, |sockets| (sockets / 3).min(*limit));
     }
-    if settings.limits.most_connections < options.limits.most_connections
-        && vpn.policy.is_some()
-        && !options.uses_kernel
-    {
+    if settings.limits.most_connections < vpn.limits.most_connections && vpn.policy.is_some() && !vpn.uses_kernel {
         let connections = settings.limits.most_connections;
         tracing::warn!(
             "the open file limit restricts the VPN to {connections} connections: raise it with `ulimit -n 262144`"
         );
     }
-    Tunnels::start_with(settings, options.uses_kernel.then(|| VPN_DEVICE.to_owned()))
-        .map_err(|source| NodeError::Listen { what: "WireGuard", address, source })
+    Tunnels::start_with(settings, vpn.uses_kernel.then(|| VPN_DEVICE.to_owned())).map_err(|source| NodeError::Listen {
+        what: "WireGuard",
+        address,
+        source,
+    })
 }
 
 fn published_record(keys: &Keys, control_port: u16) -> LewesDetails {

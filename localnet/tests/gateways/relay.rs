@@ -7,7 +7,7 @@ use localnet::{Localnet, Setup, free_port};
 use nym_api_requests::NymApiClient;
 use nym_net::{RelayOptions, Route};
 use nym_network::ListedGateway;
-use nym_node::{Config, GatewayOptions, Mode, Node, NodeKeys};
+use nym_node::{Config, Mode, Node, NodeKeys};
 use nyxd_client::QueryClient;
 use rand::rngs::OsRng;
 use test_support::{Interference, eventually};
@@ -26,10 +26,10 @@ async fn gateways_with_and_without_tickets_relay_to_the_chain_and_to_a_new_signe
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let front = test_support::Relay::start(listener, clients_address, Interference::None).unwrap();
         let listed = ListedGateway::new([1; 32], Host::Ipv4(Ipv4Addr::LOCALHOST), front.address.port(), false);
-        let (details, mut options) = (details.clone().with_gateways(&[listed]), GatewayOptions::default());
-        options.network = Some(details.clone());
-        let config = Config { clients_address, tickets, ..Config::local(Mode::EntryGateway) };
-        let node = Node::start_with(config, NodeKeys::generate(&mut OsRng), options).await.unwrap();
+        let details = details.clone().with_gateways(&[listed]);
+        let config =
+            Config { clients_address, tickets, network: Some(details.clone()), ..Config::local(Mode::EntryGateway) };
+        let node = Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap();
         gateways.push((node, details, front));
     }
     network.start_signers().await.unwrap();

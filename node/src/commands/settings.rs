@@ -11,7 +11,7 @@ pub(super) use file::{edit, extra_file};
 use nym_admission::AddressRange;
 use nym_files::settings::{self, SettingsError};
 use nym_files::{Secret, check_host, country, empty_is_none, quote};
-use nym_node::{About, Config, GatewayOptions, Mode, NodeFiles, Shown};
+use nym_node::{About, Config, Mode, NodeFiles, Shown};
 use nym_node_requests::NodeDescription;
 use nym_topology::ChainSource;
 use serde::{Deserialize, Serialize};
@@ -187,7 +187,7 @@ impl Default for GatewayTasks {
             ws_bind_address: everywhere(9000),
             announce_ws_port: 0,
             announce_wss_port: 0,
-            trusted_proxies: GatewayOptions::default().trusted_proxies,
+            trusted_proxies: nym_admission::localhost().into(),
             payee: None,
         }
     }
@@ -256,18 +256,9 @@ impl Settings {
         self.mixnet.network_monitors_contract_address.clone_from(&contracts.network_monitors_contract_address);
     }
 
-    /// What the node is told beyond [`Self::config`], except for the payee.
-    pub(super) fn options(&self) -> GatewayOptions {
-        let mut options = GatewayOptions::default();
-        options.trusted_proxies.clone_from(&self.gateway_tasks.trusted_proxies);
-        options.upstream_database = Some(self.files.path("clients.sqlite")).filter(|file| file.exists());
-        (options.verloc_address, options.verloc_port) = (self.verloc.bind_address, port(self.verloc.announce_port));
-        options.landing_page =
-            Some(self.http.landing_page_assets_path.clone()).filter(|path| !path.as_os_str().is_empty());
-        options.announced_version.clone_from(&self.host.announced_version);
-        options.follows_network_version = self.host.follow_network_version;
-        options.upgrade_mode.clone_from(&self.review.upgrade_mode);
-        options
+    /// Upstream's client database, if the node's folder has one.
+    pub(super) fn upstream_database(&self) -> Option<PathBuf> {
+        Some(self.files.path("clients.sqlite")).filter(|file| file.exists())
     }
 
     /// What its owner bonds it with: a name if it has one.
@@ -283,9 +274,10 @@ impl Settings {
         self.service_providers.exits(self.modes.exit, &self.host.public_ips)
     }
 
-    /// What the node is told.
+    /// What the node is told, except for its exits, its VPN, its accounts and its network.
     pub(super) fn config(self) -> anyhow::Result<Config> {
-        let Self { modes, host, mixnet, http, gateway_tasks, debug, files, .. } = self;
+        let upstream_database = self.upstream_database();
+        let Self { modes, host, mixnet, http, gateway_tasks, verloc, debug, files, review, .. } = self;
         let data = files.folder();
         let mode = match modes {
             Modes { mixnode: true, entry: true, .. } => Mode::Auto,
@@ -297,16 +289,12 @@ impl Settings {
         let monitors = mixnet.network_monitors_contract_address.as_deref();
         let chain = contract.map(|contract| ChainSource::new(mixnet.nyxd_urls, &contract, monitors)).transpose()?;
         Ok(Config {
-            mode,
             public_ips: host.public_ips,
             hostname: host.hostname,
             mixnet_address: mixnet.bind_address,
             http_address: http.bind_address,
             clients_address: gateway_tasks.ws_bind_address,
             clients_file: Some(data.join("clients.redb")),
-            tickets: None,
-            exits: Vec::new(),
-            vpn: None,
             nym_apis: mixnet.nym_api_urls,
             chain,
             topology_file: Some(data.join("topology.json")),
@@ -331,6 +319,15 @@ impl Settings {
                 },
                 access_token: http.access_token,
             },
+            trusted_proxies: gateway_tasks.trusted_proxies,
+            upstream_database,
+            verloc_address: verloc.bind_address,
+            verloc_port: port(verloc.announce_port),
+            landing_page: Some(http.landing_page_assets_path).filter(|path| !path.as_os_str().is_empty()),
+            upgrade_mode: review.upgrade_mode,
+            announced_version: host.announced_version,
+            follows_network_version: host.follow_network_version,
+            ..Config::local(mode)
         })
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use clap::Args;
 use nym_files::empty_is_none;
-use nym_node::{NodeError, Vpn, VpnOptions};
+use nym_node::{NodeError, Vpn};
 use nym_node_requests::BridgeParameters;
 use serde::{Deserialize, Serialize};
 
@@ -148,9 +148,9 @@ impl Settings {
         self.wireguard.enabled && (self.modes.exit || self.wireguard.always_exit)
     }
 
-    /// What its VPN offers beyond WireGuard.
-    pub(super) fn vpn_options(&self) -> anyhow::Result<VpnOptions> {
-        let (Self { wireguard, bridge, review, .. }, mut options) = (self, VpnOptions::default());
+    /// What its VPN offers beyond WireGuard. The other fields have their defaults.
+    pub(super) fn vpn_options(&self) -> anyhow::Result<Vpn> {
+        let Self { wireguard, bridge, review, .. } = self;
         ensure!(
             wireguard.region.as_ref().is_none_or(|name| name.len() <= LONGEST_NAME),
             "--region must be at most {LONGEST_NAME} bytes long"
@@ -160,18 +160,23 @@ impl Settings {
         }
         let file = Some(&bridge.client_params_file).filter(|file| !file.as_os_str().is_empty());
         ensure!(file.is_none() || !bridge.enabled, "set either bridge.enabled or bridge.client_params_file, not both");
-        options.external_bridge = match (file, &review.bridge_file) {
+        let external_bridge = match (file, &review.bridge_file) {
             (Some(file), _) => Some(read_bridges(file)?),
             // Upstream's program starts without it, too.
             (None, Some(file)) => read_bridges(file).inspect_err(|error| tracing::warn!("{error:#}")).ok(),
             (None, None) => None,
         };
-        (options.bridge_address, options.bridge_port) =
-            (bridge.enabled.then_some(bridge.bind_address), port(bridge.announced_port));
-        (options.bridge_host, options.region) = (bridge.host.clone(), wireguard.region.clone());
-        (options.is_residential, options.is_always_exit) = (wireguard.residential, wireguard.always_exit);
-        options.limits = self.service_providers.limits();
-        Ok(options)
+        Ok(Vpn {
+            external_bridge,
+            bridge_address: bridge.enabled.then_some(bridge.bind_address),
+            bridge_port: port(bridge.announced_port),
+            bridge_host: bridge.host.clone(),
+            region: wireguard.region.clone(),
+            is_residential: wireguard.residential,
+            is_always_exit: wireguard.always_exit,
+            limits: self.service_providers.limits(),
+            ..Vpn::local()
+        })
     }
 
     /// What the node is told of its VPN.
@@ -187,7 +192,7 @@ impl Settings {
             operator.as_ref().is_none_or(|name| name.len() <= LONGEST_NAME),
             "--operator must be at most {LONGEST_NAME} bytes long"
         );
-        self.vpn_options()?;
+        let options = self.vpn_options()?;
         if wireguard.free {
             tracing::warn!("the VPN is free: it serves any client without tickets");
         }
@@ -202,13 +207,13 @@ impl Settings {
             operator,
             most_sockets: super::exits::share_of_files(),
             ticket_bytes: Some(debug.vpn_ticket_bytes).filter(|bytes| *bytes > 0),
-            ..Vpn::local()
+            ..options
         }))
     }
 
     /// Why the devices of `nym-node-forwarding` must not be used, if they exist. A client whose flow got one of the node's UDP ports
     /// could receive another client's packets.
-    pub(super) fn nat_conflict(&self, options: &VpnOptions) -> Option<String> {
+    pub(super) fn nat_conflict(&self, options: &Vpn) -> Option<String> {
         let forwards = self.is_vpn_exit() || self.service_providers.runs(super::exits::Kind::IpPacketRouter, false);
         super::exits::device_packets(nym_exits::VPN_DEVICE).filter(|_| forwards && self.wireguard.enabled)?;
         let port = port_in_nat_range(self.wireguard.bind_address, options)?;
@@ -221,7 +226,7 @@ impl Settings {
     }
 }
 
-fn port_in_nat_range(tunnel: SocketAddr, options: &VpnOptions) -> Option<u16> {
+fn port_in_nat_range(tunnel: SocketAddr, options: &Vpn) -> Option<u16> {
     let external = options.external_bridge.iter().filter_map(BridgeParameters::quic).flat_map(|quic| quic.addresses);
     let own = [tunnel].into_iter().chain(options.bridge_address).chain(external);
     own.map(|address| address.port()).find(|port| NAT_PORTS.contains(port))
@@ -253,8 +258,8 @@ mod tests {
         settings.service_providers = toml::from_str("open_proxy = true").unwrap();
         for always_exit in [false, true] {
             settings.wireguard.always_exit = always_exit;
-            let has_policy = settings.vpn().unwrap().unwrap().policy.is_some();
-            assert_eq!((has_policy, settings.vpn_options().unwrap().is_always_exit), (always_exit, always_exit));
+            let vpn = settings.vpn().unwrap().unwrap();
+            assert_eq!((vpn.policy.is_some(), vpn.is_always_exit), (always_exit, always_exit));
         }
     }
 
@@ -263,9 +268,8 @@ mod tests {
         for (number, conflicts) in [(10_239, false), (10_240, true), (32_767, true), (32_768, false)] {
             let args = json!({ "addresses": [everywhere(number)], "id_pubkey": format!("{}=", "A".repeat(43)) });
             let file = json!({ "version": "0", "transports": [{ "transport_type": "quic_plain", "args": args }] });
-            let (mut built_in, mut external) = (VpnOptions::default(), VpnOptions::default());
-            built_in.bridge_address = Some(everywhere(number));
-            external.external_bridge = Some(serde_json::from_value(file).unwrap());
+            let built_in = Vpn { bridge_address: Some(everywhere(number)), ..Vpn::local() };
+            let external = Vpn { external_bridge: Some(serde_json::from_value(file).unwrap()), ..Vpn::local() };
             for options in [built_in, external] {
                 assert_eq!(port_in_nat_range(everywhere(51_822), &options), conflicts.then_some(number));
             }

@@ -113,13 +113,13 @@ impl Relay {
                 if respond(&mut client, response).await {
                     tokio::select! {
                         () = tunnel.carry(client, server) => {}
-                        () = tunnel.allowance.evicted() => self.counters.relay.0.drop("evicted"),
+                        () = tunnel.allowance.evicted() => self.counters.relay.drop("evicted"),
                     }
                 }
             }
             Err(refusal) => {
                 let ((status, reason), mut response) = (refusal.describe(), Response::new(()));
-                self.counters.relay.0.drop(reason);
+                self.counters.relay.drop(reason);
                 *response.status_mut() = status;
                 response.headers_mut().insert(CONTENT_LENGTH, HeaderValue::from_static("0"));
                 respond(&mut client, response).await;
@@ -147,7 +147,7 @@ impl Relay {
         allowance.reserve(&destination).ok_or(Refusal::OverLimit)?;
         let server = timeout(CONNECT_TIMEOUT, self.connect(&destination)).await.map_err(|_| Refusal::Unreachable)??;
         let tls_host = (transport == Transport::Tls).then_some(destination.host);
-        Ok((response, Tunnel { tls_host, allowance, counters: &self.counters.relay.0 }, server))
+        Ok((response, Tunnel { tls_host, allowance, counters: &self.counters.relay }, server))
     }
 
     fn transport(&self, destination: &Destination) -> Option<Transport> {

@@ -131,7 +131,7 @@ fn render(told: &Told) -> prometheus::Result<String> {
     }
     vpn.dropped.entry("not_stored").or_default();
     scrape.service("wireguard", vpn)?;
-    let mut relay = told.counters.relay.0.all();
+    let mut relay = told.counters.relay.all();
     relay.levels.insert("tunnels", told.counters.relayed.get());
     relay.totals.entry("bytes_from_clients").or_default();
     relay.totals.entry("bytes_to_clients").or_default();

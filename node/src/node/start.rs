@@ -18,7 +18,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::tasks::Tasks;
 use super::{Node, listen};
-use crate::config::{Config, GatewayOptions};
+use crate::config::Config;
 use crate::counters::Counters;
 use crate::data_plane::DataPlane;
 use crate::description::Description;
@@ -46,7 +46,6 @@ const MAX_HELD_ACKS: usize = 1 << 16;
 /// What the tasks of a node share.
 pub(super) struct Parts {
     pub(super) config: Config,
-    pub(super) options: GatewayOptions,
     pub(super) identity: SigningKey,
     pub(super) services: ServiceKeys,
     pub(super) network: NetworkListener,
@@ -79,7 +78,7 @@ struct Ports {
     verloc: Option<Port>,
 }
 
-pub(super) async fn start(config: Config, keys: NodeKeys, options: GatewayOptions) -> Result<Node, NodeError> {
+pub(super) async fn start(config: Config, keys: NodeKeys) -> Result<Node, NodeError> {
     if config.public_ips.is_empty() {
         return Err(NodeError::NoPublicIp);
     }
@@ -88,30 +87,29 @@ pub(super) async fn start(config: Config, keys: NodeKeys, options: GatewayOption
     }
     let apis =
         config.nym_apis.iter().map(|url| NymApiClient::new(url.clone(), &Route::direct())).collect::<Result<_, _>>()?;
-    let ports = Ports::bind(&config, &options).await?;
+    let ports = Ports::bind(&config).await?;
     // Only now: upstream's program has stopped if its ports are free.
-    if let Some((source, file)) = options.upstream_database.as_ref().zip(clients_file(&config)) {
+    if let Some((source, file)) = config.upstream_database.as_ref().zip(clients_file(&config)) {
         Import::run(source, file, crate::unix_time()).await?;
     }
     let NodeKeys { identity, link, packet_keys, services } = keys;
     let network = network_listener(&config, &identity, packet_keys);
-    let following = follow_network(&network, &config, options.waits_for_network.then_some(&ports.http.0)).await?;
-    let vpn = vpn::Ports::open(&config, options.vpn.clone(), &services, network.next_hops.clone()).await?;
+    let following = follow_network(&network, &config, config.waits_for_network.then_some(&ports.http.0)).await?;
+    let vpn = vpn::Ports::open(&config, &services, network.next_hops.clone()).await?;
     let mut description = Description::new(
         &config,
         &services,
         link.public_key(),
         network.packet_keys.clone(),
-        ports.announced(&config, &options),
+        ports.announced(&config),
         vpn.as_ref().map(|vpn| vpn.told.clone()),
     );
-    description.account = options.account.as_ref().map(ToString::to_string);
+    description.account = config.account.as_ref().map(ToString::to_string);
     let records = Records::open(&config, vpn.as_ref())?;
     let (data_plane, held_acks) = data_plane(&config, &network, &records, &link)?;
     let parts = Parts {
-        release: AnnouncedRelease::new(fixed_release(&config, &options)),
+        release: AnnouncedRelease::new(fixed_release(&config)),
         config,
-        options,
         identity,
         services,
         network,
@@ -155,12 +153,12 @@ pub(super) async fn start(config: Config, keys: NodeKeys, options: GatewayOption
 }
 
 /// The release that the node announces, unless it follows the chain's.
-pub(super) fn fixed_release(config: &Config, options: &GatewayOptions) -> Option<String> {
-    options.announced_version.clone().or_else(|| config.chain.is_none().then(|| COMPATIBLE_RELEASE.to_owned()))
+pub(super) fn fixed_release(config: &Config) -> Option<String> {
+    config.announced_version.clone().or_else(|| config.chain.is_none().then(|| COMPATIBLE_RELEASE.to_owned()))
 }
 
 impl Ports {
-    async fn bind(config: &Config, options: &GatewayOptions) -> Result<Self, NodeError> {
+    async fn bind(config: &Config) -> Result<Self, NodeError> {
         let optional = |what, address: Option<_>| OptionFuture::from(address.map(|address| listen(what, address)));
         Ok(Self {
             packets: listen("packets", config.mixnet_address).await?,
@@ -168,14 +166,14 @@ impl Ports {
             clients: optional("clients", config.mode.has_clients().then_some(config.clients_address))
                 .await
                 .transpose()?,
-            verloc: optional("verloc", options.verloc_address).await.transpose()?,
+            verloc: optional("verloc", config.verloc_address).await.transpose()?,
         })
     }
 
     /// The ports for packets, clients and verloc. Directories want to know the second one of mixnodes as well.
-    fn announced(&self, config: &Config, options: &GatewayOptions) -> (u16, u16, Option<u16>) {
+    fn announced(&self, config: &Config) -> (u16, u16, Option<u16>) {
         let clients = self.clients.as_ref().map_or(config.clients_address, |(_, address)| *address);
-        let verloc = self.verloc.as_ref().map(|(_, address)| options.verloc_port.unwrap_or(address.port()));
+        let verloc = self.verloc.as_ref().map(|(_, address)| config.verloc_port.unwrap_or(address.port()));
         (self.packets.1.port(), clients.port(), verloc)
     }
 }
@@ -205,7 +203,7 @@ impl Parts {
         let Records { store, clients, ledger, peers } = &self.records;
         let state = (store.clone(), clients.clone(), ledger.clone());
         let upstream = self.network.next_hops.upstream.clone();
-        let payments = Payments::new(provider, tickets, self.options.payee.clone(), state, peers.clone(), upstream);
+        let payments = Payments::new(provider, tickets, self.config.payee.clone(), state, peers.clone(), upstream);
         Ok(Some(Arc::new(payments.await)))
     }
 
@@ -225,9 +223,9 @@ impl Parts {
             rates: Default::default(),
             data_plane: Arc::downgrade(&self.data_plane),
             distances: self.distances.clone(),
-            upgrade_mode: self.options.upgrade_mode.clone(),
+            upgrade_mode: self.config.upgrade_mode.clone(),
         };
-        http::router(state, self.options.landing_page.clone())
+        http::router(state, self.config.landing_page.clone())
     }
 }
 

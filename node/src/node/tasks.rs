@@ -75,25 +75,24 @@ impl Tasks {
 
     /// Starts those that read the network's state.
     pub(super) fn follow_network(&mut self, parts: &Parts, following: Option<Following>) {
-        let Parts { config, options, .. } = parts;
+        let config = &parts.config;
         if let Some(Following { watcher, topology, key_rotation, agents }) = following {
             self.background.spawn("chain watcher", watcher.failed());
             let mut tasks = vec![("topology", topology), ("key rotation", key_rotation)];
             tasks.extend(agents.map(|agents| ("monitor agents", agents)));
             self.background.spawn_together(tasks);
         }
-        if let Some(chain) = config.chain.clone().filter(|_| fixed_release(config, options).is_none()) {
+        if let Some(chain) = config.chain.clone().filter(|_| fixed_release(config).is_none()) {
             let file = config.topology_file.as_ref().map(|file| file.with_file_name("announced_version"));
-            let following = parts.release.clone().follow(chain, file, options.follows_network_version);
+            let following = parts.release.clone().follow(chain, file, config.follows_network_version);
             self.background.spawn("announced version", following);
         }
     }
 
     /// Starts those that make the node known, and find out what others know of it.
     pub(super) fn announce(&mut self, parts: &Parts, verloc_port: Option<Port>) {
-        let Parts { config, options, identity, apis, health, release, .. } = parts;
-        if let (Some(signer), Some(chain)) = (&options.signer, &config.chain) {
-            let signer = signer.0.clone();
+        let Parts { config, identity, apis, health, release, .. } = parts;
+        if let (Some(signer), Some(chain)) = (config.signer.clone(), &config.chain) {
             let mixnet = Mixnet::new(signer.queries().clone(), chain.contract.clone());
             let own = score_factors::Own {
                 identity: bs58::encode(identity.verifying_key()).into_string(),
@@ -104,7 +103,7 @@ impl Tasks {
             let factors =
                 score_factors::follow(mixnet.clone(), config.nym_apis.clone(), own, release.clone(), health.clone());
             self.background.spawn("score factors", factors);
-            if let Some(address) = options.directory_contract.clone() {
+            if let Some(address) = config.directory_contract.clone() {
                 let publisher = Publisher {
                     directory: Directory::new(signer, address),
                     mixnet,
@@ -155,9 +154,9 @@ impl Tasks {
         payments: Option<Arc<Payments>>,
         vpn: Option<vpn::Ports>,
     ) {
-        let Parts { config, options, data_plane, records: Records { store, clients, .. }, .. } = parts;
+        let Parts { config, data_plane, records: Records { store, clients, .. }, .. } = parts;
         self.background.spawn("message expiry", remove_expired(clients.clone(), store.clone()));
-        let network = options.network.clone().unwrap_or_else(|| relay::network_of(config));
+        let network = config.network.clone().unwrap_or_else(|| relay::network_of(config));
         let quorum_keys = match &payments {
             Some(payments) => Some((payments.keys.clone(), payments.key_schedule())),
             None => Keys::for_relay(&network, store.clone()).await,
@@ -184,7 +183,7 @@ impl Tasks {
             upstream: parts.network.next_hops.upstream.clone(),
         });
         let cache = parts.network.cache.clone();
-        let proxies = options.trusted_proxies.clone();
+        let proxies = config.trusted_proxies.clone();
         let serving = connection::listen(listener, gateway, relay, cache, data_plane.clone(), config.local, proxies);
         self.sources.spawn("client port", idle(serving));
     }
@@ -232,7 +231,7 @@ mod tests {
 
     use super::*;
     use crate::packet_keys::EVERY_ROTATION;
-    use crate::{Config, GatewayOptions, Mode, Node, NodeKeys, Tickets, Vpn};
+    use crate::{Config, Mode, Node, NodeKeys, Tickets, Vpn};
 
     const NOWHERE: &str = "http://127.0.0.1:1/";
     const CONTRACT: &str = "n1f627c5z3qetn5qkd7f0q0mf37tjqa9ath8wqcqe8lqkaj5eam9vsmykr9u";
@@ -264,15 +263,15 @@ mod tests {
             nym_apis: vec![NOWHERE.parse().unwrap()],
             chain: Some(ChainSource::new(vec![NOWHERE.parse().unwrap()], CONTRACT, Some(CONTRACT)).unwrap()),
             look: Duration::from_secs(30),
+            verloc_address: Some(([127, 0, 0, 1], 0).into()),
+            directory_contract: Some(CONTRACT.parse().unwrap()),
+            signer: Some(signer),
             ..Config::local(Mode::Auto)
         };
         config.about.access_token = Some(Secret::new("test"));
-        let mut options = GatewayOptions { verloc_address: Some(([127, 0, 0, 1], 0).into()), ..Default::default() };
-        options.directory_contract = Some(CONTRACT.parse().unwrap());
-        options.set_signer(signer);
         let keys = NodeKeys::load_or_create(folder, &mut OsRng).unwrap();
         keys.packet_keys.keep(EVERY_ROTATION, EVERY_ROTATION..=EVERY_ROTATION, &mut OsRng).unwrap();
-        Node::start_with(config, keys, options).await.unwrap()
+        Node::start(config, keys).await.unwrap()
     }
 
     async fn reports_stall(node: &Node) -> bool {

@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::lp::Door;
 use crate::accept::peer;
 use crate::keys::ServiceKeys;
-use crate::{Config, NodeError, VpnOptions};
+use crate::{Config, NodeError, Vpn};
 
 /// Connections at a time, of which each address gets its fair share.
 const MOST_CONNECTIONS: usize = 2048;
@@ -39,17 +39,17 @@ impl Bridge {
     /// `None` for a gateway without one.
     pub(super) fn open(
         config: &Config,
-        options: &VpnOptions,
+        vpn: &Vpn,
         secrets: &ServiceKeys,
         mut wireguard: SocketAddr,
     ) -> Result<Option<Self>, NodeError> {
-        let Some(address) = options.bridge_address else { return Ok(None) };
+        let Some(address) = vpn.bridge_address else { return Ok(None) };
         let failed = |source| NodeError::Listen { what: "the QUIC bridge", address, source };
         let server = Server::bind(address, &secrets.secret("vpn bridge")).map_err(failed)?;
-        let port = options.bridge_port.unwrap_or(server.address().map_err(failed)?.port());
+        let port = vpn.bridge_port.unwrap_or(server.address().map_err(failed)?.port());
         let served = config.public_ips.iter().filter(|ip| ip.is_ipv4() || address.is_ipv6());
         let addresses = served.map(|ip| SocketAddr::new(*ip, port)).collect();
-        let host = options.bridge_host.as_deref().or(config.hostname.as_deref()).unwrap_or(ANY_HOST);
+        let host = vpn.bridge_host.as_deref().or(config.hostname.as_deref()).unwrap_or(ANY_HOST);
         let parameters = BridgeParameters::new(addresses, host.to_owned(), server.public_key());
         if wireguard.ip().is_unspecified() {
             // A port at `[::]` takes IPv4 too, and `::1` may be switched off.

@@ -7,7 +7,7 @@ use mixnet_rig::directory;
 use nym_admission::MAX_TUNNELS_PER_SERVER;
 use nym_net::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, RelayOptions, Route};
 use nym_network::{ApiUrl, ListedGateway, Network, NymNetworkDetails};
-use nym_node::{Config, GatewayOptions, Mode, Node, NodeKeys};
+use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
 use rand::rngs::OsRng;
 use test_support::{eventually, in_time};
@@ -31,10 +31,9 @@ impl Gateway {
     }
 
     async fn announcing(ip: Ipv4Addr, network: NymNetworkDetails) -> Self {
-        let (mut config, mut options) = (Config::local(Mode::EntryGateway), GatewayOptions::default());
-        config.public_ips = vec![ip.into()];
-        options.network = Some(network);
-        let node = Node::start_with(config, NodeKeys::generate(&mut OsRng), options).await.unwrap();
+        let config =
+            Config { public_ips: vec![ip.into()], network: Some(network), ..Config::local(Mode::EntryGateway) };
+        let node = Node::start(config, NodeKeys::generate(&mut OsRng)).await.unwrap();
         let announcement: Signed<Announcement> = directory::ask(node.http_address(), "announcement").await;
         Self { node, address: (Ipv4Addr::LOCALHOST, announcement.data.websockets.ws_port).into() }
     }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 pub use mint::Mint;
 use nym_exits::{Counters, Policy};
-use nym_node::{About, Config, GatewayOptions, Mode, Node, NodeError, NodeKeys, Tickets, Vpn, VpnOptions};
+use nym_node::{About, Config, Mode, Node, NodeError, NodeKeys, Tickets, Vpn};
 pub use peer::{Gateway, Peer};
 use rand::rngs::OsRng;
 use tempfile::TempDir;
@@ -28,7 +28,6 @@ pub struct Gateways {
     pub configs: Vec<Config>,
     /// What each says of itself.
     pub described: Vec<Gateway>,
-    options: VpnOptions,
     nodes: Vec<Option<Node>>,
     folder: TempDir,
 }
@@ -57,14 +56,20 @@ pub fn paid_gateway(country: &str, tickets: Tickets, ticket_bytes: Option<u64>) 
     Config { tickets: Some(tickets), vpn: free.vpn.map(|vpn| Vpn { is_free: false, ticket_bytes, ..vpn }), ..free }
 }
 
+/// The same gateway with a QUIC bridge at its own address.
+pub fn with_bridge(config: Config, port: u16) -> Config {
+    let bridge_address = Some(SocketAddr::new(config.public_ips[0], port));
+    Config { vpn: config.vpn.map(|vpn| Vpn { bridge_address, ..vpn }), ..config }
+}
+
 impl Gateways {
     /// Returns when they know each other.
     pub async fn start(configs: Vec<Config>) -> Self {
-        Self::start_with(configs, Directory::start().await, VpnOptions::default()).await
+        Self::start_with(configs, Directory::start().await).await
     }
 
-    /// The same with a directory anywhere. All get these options, but each has its bridge at its own address.
-    pub async fn start_with(mut configs: Vec<Config>, mut directory: Directory, options: VpnOptions) -> Self {
+    /// The same with a directory anywhere.
+    pub async fn start_with(mut configs: Vec<Config>, mut directory: Directory) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let (mut mixnodes, mut nodes, mut described) = (Vec::new(), Vec::new(), Vec::new());
         let mixnode = Config {
@@ -77,7 +82,7 @@ impl Gateways {
         }
         for (number, config) in configs.iter_mut().enumerate() {
             config.nym_apis.clone_from(&mixnode.nym_apis);
-            let node = start(config, &options, &folder, number).await.unwrap();
+            let node = start(config, &folder, number).await.unwrap();
             described.push(Gateway::at(node.http_address()).await);
             nodes.push(Some(node));
         }
@@ -86,7 +91,7 @@ impl Gateways {
         for node in mixnodes.iter().chain(nodes.iter().flatten()) {
             node.knows_network().await;
         }
-        Self { network: TestMixnet { nodes: mixnodes, directory }, configs, described, options, nodes, folder }
+        Self { network: TestMixnet { nodes: mixnodes, directory }, configs, described, nodes, folder }
     }
 
     /// What one has counted, in all its runs.
@@ -109,7 +114,7 @@ impl Gateways {
         self.kill(number);
         let began = Instant::now();
         let node = loop {
-            match start(&self.configs[number], &self.options, &self.folder, number).await {
+            match start(&self.configs[number], &self.folder, number).await {
                 Ok(node) => break node,
                 Err(error) => assert!(began.elapsed() < PATIENCE, "{error}"),
             }
@@ -119,11 +124,8 @@ impl Gateways {
     }
 }
 
-async fn start(config: &Config, vpn: &VpnOptions, folder: &TempDir, number: usize) -> Result<Node, NodeError> {
+async fn start(config: &Config, folder: &TempDir, number: usize) -> Result<Node, NodeError> {
     let data = folder.path().join(number.to_string());
     let keys = NodeKeys::load_or_create(&data, &mut OsRng)?;
-    let mut options = GatewayOptions::default();
-    options.vpn = vpn.clone();
-    options.vpn.bridge_address.iter_mut().for_each(|address| address.set_ip(config.public_ips[0]));
-    Node::start_with(Config { clients_file: Some(data.join("clients.redb")), ..config.clone() }, keys, options).await
+    Node::start(Config { clients_file: Some(data.join("clients.redb")), ..config.clone() }, keys).await
 }

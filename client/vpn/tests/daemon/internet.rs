@@ -6,10 +6,10 @@ use axum::Router;
 use axum::body::Bytes;
 use axum::extract::DefaultBodyLimit;
 use mixnet_rig::directory::Directory;
-use mixnet_rig::vpn::{Gateways, Mint, paid_gateway};
+use mixnet_rig::vpn::{Gateways, Mint, paid_gateway, with_bridge};
 use nym_exits::{Exit, Policy, Service};
 use nym_netstack::dns::Query;
-use nym_node::{Config, VpnOptions};
+use nym_node::Config;
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::process::{Child, Command};
 
@@ -38,7 +38,7 @@ impl Internet {
     /// With a machine that has so many tickets for entries, for exits and for the mixnet.
     pub async fn start(ticket_bytes: Option<u64>, tickets: [u64; 3]) -> (Self, Machine) {
         check_isolation().await;
-        Self::start_with(ticket_bytes, tickets, |_, _, _| {}).await
+        Self::start_with(ticket_bytes, tickets, |_, _| {}).await
     }
 
     /// With an exit that accepts everything but port 25, and a second entry. Also returns the servers.
@@ -70,7 +70,7 @@ impl Internet {
         for host in [FAR, PRIVATE, OUTER].concat() {
             here(&format!("until bash -c ': </dev/tcp/{host}/7000'; do sleep 0.1; done 2>&1")).await;
         }
-        let (internet, machine) = Self::start_with(None, [5, 5, 5], |mint, configs, options| {
+        let (internet, machine) = Self::start_with(None, [5, 5, 5], |mint, configs| {
             let policy = Policy::new("ExitPolicy reject *:25\nExitPolicy accept *:*".parse().unwrap());
             let policy = policy.on_machine(&OUTER.map(|address| address.parse().unwrap()));
             configs.push(gateway(mint, "CH", "198.52.100.1", None));
@@ -80,7 +80,7 @@ impl Internet {
             let tun = uses_kernel.then(|| "nymexit0".to_owned());
             let router = nym_exits::packet_router::Settings { tun, ..Default::default() };
             configs[1].exits = vec![Exit::new(Service::IpPacketRouter(router), policy)];
-            options.uses_kernel = uses_kernel;
+            configs.iter_mut().flat_map(|config| &mut config.vpn).for_each(|vpn| vpn.uses_kernel = uses_kernel);
         })
         .await;
         (internet, machine, servers)
@@ -89,7 +89,7 @@ impl Internet {
     async fn start_with(
         ticket_bytes: Option<u64>,
         tickets: [u64; 3],
-        change: impl FnOnce(&Mint, &mut Vec<Config>, &mut VpnOptions),
+        change: impl FnOnce(&Mint, &mut Vec<Config>),
     ) -> (Self, Machine) {
         here(&format!(
             "for ip in {ENTRY} {EXIT} {API} {FRONT} {WEB} {WEB6} 8.8.8.8 9.9.9.9; do ip address add $ip dev lo; done
@@ -98,13 +98,13 @@ impl Internet {
             nft 'add table inet censor; add chain inet censor input {{ type filter hook input priority 0; }}'"
         ))
         .await;
-        let (mint, mut options) = (Mint::default(), VpnOptions::default());
+        let mint = Mint::default();
         let configs = [("CH", ENTRY), ("JP", EXIT)].map(|(country, ip)| gateway(&mint, country, ip, ticket_bytes));
         let mut configs = Vec::from(configs);
-        change(&mint, &mut configs, &mut options);
-        options.bridge_address = Some(([0; 4], 4443).into());
+        change(&mint, &mut configs);
+        let configs = configs.into_iter().map(|config| with_bridge(config, 4443)).collect();
         let directory = Directory::at(([0; 4], 8000).into(), 30).await;
-        let gateways = soon(Gateways::start_with(configs, directory, options)).await;
+        let gateways = soon(Gateways::start_with(configs, directory)).await;
         let machine = Machine::new(ticket_bytes).await;
         machine.give(&mint, tickets).await;
 

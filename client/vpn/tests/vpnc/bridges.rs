@@ -3,14 +3,13 @@
 use std::process::Stdio;
 
 use mixnet_rig::directory::ask;
-use mixnet_rig::vpn::gateway;
-use nym_node::VpnOptions;
+use mixnet_rig::vpn::{gateway, with_bridge};
 use nym_wireguard::{Health, Kind, Path};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
 use crate::vpnc::person::{download, server, soon};
-use crate::vpnc::{ENTRY, world_with};
+use crate::vpnc::{ENTRY, world};
 
 /// With the line that it prints.
 async fn upstream(role: &str, argument: &str) -> (Child, String) {
@@ -23,11 +22,13 @@ async fn upstream(role: &str, argument: &str) -> (Child, String) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs upstream's bridge"]
 async fn our_client_uses_upstreams_bridge() {
-    let (configs, mut options) = (["CH", "JP"].map(gateway), VpnOptions::default());
+    let mut configs = ["CH", "JP"].map(gateway);
     let (mut bridge, parameters) =
         upstream("server", &configs[ENTRY].vpn.as_ref().unwrap().tunnel_address.to_string()).await;
-    options.external_bridge = Some(serde_json::from_str(&parameters).unwrap());
-    let (_gateways, person) = world_with(configs.into(), None, options).await;
+    for vpn in configs.iter_mut().flat_map(|config| &mut config.vpn) {
+        vpn.external_bridge = Some(serde_json::from_str(&parameters).unwrap());
+    }
+    let (_gateways, person) = world(configs.into(), None).await;
     person.types("tunnel set --ct on").await;
     assert_eq!(download(&person.connects().await, server().await, 2_000_000).await.0, 2_000_000);
     bridge.kill().await.unwrap();
@@ -37,9 +38,8 @@ async fn our_client_uses_upstreams_bridge() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs upstream's bridge"]
 async fn upstreams_client_uses_our_bridge() {
-    let (configs, mut options) = (["CH", "JP"].map(gateway), VpnOptions::default());
-    options.bridge_address = Some(([0; 4], 0).into());
-    let (gateways, _person) = world_with(configs.into(), None, options).await;
+    let configs = ["CH", "JP"].map(|country| with_bridge(gateway(country), 0));
+    let (gateways, _person) = world(configs.into(), None).await;
     let parameters: serde_json::Value = ask(gateways.configs[ENTRY].http_address, "bridges/client-params").await;
     let (_forwarder, address) = upstream("client", &parameters.to_string()).await;
     let peers = [gateways.described[0].entry_peer(), gateways.described[1].exit_peer()];

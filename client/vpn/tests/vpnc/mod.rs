@@ -15,10 +15,9 @@ mod tap;
 
 use std::sync::LazyLock;
 
-use mixnet_rig::directory::Directory;
 use mixnet_rig::vpn::{Gateways, Mint, paid_gateway};
 use nym_ecash::EcashDay;
-use nym_node::{Config, VpnOptions};
+use nym_node::Config;
 use nym_ticketbooks::Store;
 use nym_vpnc::{Kind, TICKETS, ticket_type};
 use person::Person;
@@ -34,11 +33,7 @@ fn paid(country: &str, ticket_bytes: Option<u64>) -> Config {
 
 /// Somebody who wants an entry in CH and an exit in JP.
 async fn world(configs: Vec<Config>, ticket_bytes: Option<u64>) -> (Gateways, Person) {
-    world_with(configs, ticket_bytes, VpnOptions::default()).await
-}
-
-async fn world_with(configs: Vec<Config>, ticket_bytes: Option<u64>, options: VpnOptions) -> (Gateways, Person) {
-    let gateways = person::soon(Gateways::start_with(configs, Directory::start().await, options)).await;
+    let gateways = person::soon(Gateways::start(configs)).await;
     let person =
         Person::new(env!("CARGO_BIN_EXE_nym-vpnc").into(), |folder| gateways.network.env_file(folder), ticket_bytes);
     (gateways, person)

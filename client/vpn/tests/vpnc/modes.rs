@@ -1,14 +1,13 @@
 //! QUIC, the mixnet and the choice of exits, behind the proxy.
 
-use mixnet_rig::vpn::gateway;
+use mixnet_rig::vpn::{gateway, with_bridge};
 use nym_ecash::{EcashDay, TicketType};
 use nym_exits::Exit;
-use nym_node::VpnOptions;
 use nym_ticketbooks::Store;
 use nym_vpnc::TICKETS;
 
 use crate::vpnc::person::{curl, download, server, soon};
-use crate::vpnc::{MINT, paid, world, world_with};
+use crate::vpnc::{MINT, paid, world};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn mixnet_mode_pays_its_entry_once_and_says_when_it_cannot() {
@@ -37,10 +36,10 @@ async fn mixnet_mode_pays_its_entry_once_and_says_when_it_cannot() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn features_narrow_the_choice_and_dns_settings_reach_the_proxy() {
-    let mut options = VpnOptions::default();
-    (options.bridge_address, options.region) = (Some(([0; 4], 0).into()), Some("Tokyo".to_owned()));
-    let ((_gateways, person), port) =
-        (world_with(["CH", "JP"].map(gateway).into(), None, options).await, server().await);
+    let mut configs = ["CH", "JP"].map(|country| with_bridge(gateway(country), 0));
+    configs.iter_mut().flat_map(|config| &mut config.vpn).for_each(|vpn| vpn.region = Some("Tokyo".to_owned()));
+    let (_gateways, person) = world(configs.into(), None).await;
+    let port = server().await;
     person.fails("gateway set --residential-exit on", 10, "in a residential network").await;
     person.fails("gateway set --exit-region Bern", 10, "in the region Bern").await;
     assert_eq!(person.types("gateway set --exit-region tokyo").await["exit_region"], "tokyo");

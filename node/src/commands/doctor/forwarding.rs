@@ -14,7 +14,7 @@ const MAX_UNANSWERED: u64 = 100;
 
 pub(super) async fn report(settings: &Settings, checks: &mut Checks) {
     let Settings { modes, service_providers: providers, .. } = settings;
-    if let Some(conflict) = settings.nat_conflict(&settings.vpn_options().unwrap_or_default()) {
+    if let Some(conflict) = settings.nat_conflict(&settings.vpn_options().unwrap_or_else(|_| nym_node::Vpn::local())) {
         return checks.bad(NAME, conflict);
     }
     if providers.runs(Kind::IpPacketRouter, modes.exit) {

@@ -37,7 +37,7 @@ pub(super) async fn check(Node { settings, network, .. }: &Node, checks: &mut Ch
     if let Err(error) = settings.exits() {
         checks.bad("switch", error);
     }
-    let Some(source) = settings.options().upstream_database.filter(|_| settings.modes.entry) else { return };
+    let Some(source) = settings.upstream_database().filter(|_| settings.modes.entry) else { return };
     match Import::preview(&source).await {
         Ok(found) => {
             checks.good(

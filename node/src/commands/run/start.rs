@@ -9,7 +9,7 @@ use anyhow::{Context, bail, ensure};
 use nym_exits::VPN_DEVICE;
 use nym_files::{FileLock, Secret, folder_of};
 use nym_network::Network;
-use nym_node::{Config, GatewayOptions, Node, NodeKeys, Tickets};
+use nym_node::{Config, Node, NodeKeys, Tickets};
 use nym_program::{Format, end_of_stdin, notify_systemd, stop_signal};
 use nyxd_client::SigningClient;
 use serde_json::json;
@@ -50,7 +50,7 @@ pub(super) struct Start {
     credential: Option<Secret>,
     offer: Option<Offer>,
     /// `None` unless the node serves.
-    service: Option<(Config, GatewayOptions)>,
+    service: Option<Config>,
 }
 
 /// What the folder has after it was written.
@@ -103,7 +103,7 @@ impl Start {
         settings.http.access_token = access_token.or(settings.http.access_token.take());
         let mut service = check_service(&settings, plan.serves)?;
         match &mut service {
-            Some((config, _)) => config.about.words = naming.applied_to(config.about.words.clone()),
+            Some(config) => config.about.words = naming.applied_to(config.about.words.clone()),
             None => {
                 let described = description(&settings.files)?;
                 has_changes |= naming.applied_to(described.clone()) != described;
@@ -215,21 +215,19 @@ impl Start {
     /// Runs the node until it is stopped or fails, unless the plan ends here.
     pub(super) async fn serve(self, opened: Opened, until_stdin_ends: bool, output: Format) -> anyhow::Result<()> {
         let Self { settings, network, endpoints, detector, data, file, service, .. } = self;
-        let Some((mut config, mut options)) = service else { return Ok(()) };
+        let Some(mut config) = service else { return Ok(()) };
         let Opened { keys, tickets, signer, accounts, lock: _lock } = opened;
         config.tickets = tickets;
-        if let Some(signer) = signer {
-            options.set_signer(signer);
-        }
-        options.directory_contract = directory_contract(&settings, network.as_ref()).unwrap_or_else(|error| {
+        config.signer = signer;
+        config.directory_contract = directory_contract(&settings, network.as_ref()).unwrap_or_else(|error| {
             tracing::warn!("nothing is published to the directory contract: {error:#}");
             None
         });
-        options.waits_for_network = true;
-        options.account = accounts.own;
-        options.payee = accounts.payee;
-        options.network = network.map(|network| network.details).or_else(|| endpoints.network());
-        choose_forwarding(&settings, &mut config, &mut options);
+        config.waits_for_network = true;
+        config.account = accounts.own;
+        config.payee = accounts.payee;
+        config.network = network.map(|network| network.details).or_else(|| endpoints.network());
+        choose_forwarding(&settings, &mut config);
 
         let signal = stop_signal()?;
         let mut stop = pin!(async {
@@ -240,7 +238,7 @@ impl Start {
         });
         let node = tokio::select! {
             biased;
-            node = Node::start_with(config, keys, options) => node?,
+            node = Node::start(config, keys) => node?,
             () = &mut stop => return Ok(()),
         };
         start_checks::record_clients(&data, &file);
@@ -261,25 +259,28 @@ fn opens_tickets(plan: Plan, network: Option<&Network>) -> bool {
 }
 
 /// Reads the files that the settings name. `--init-only` does so too, to report their mistakes before the first start.
-fn check_service(settings: &Settings, serves: bool) -> anyhow::Result<Option<(Config, GatewayOptions)>> {
+fn check_service(settings: &Settings, serves: bool) -> anyhow::Result<Option<Config>> {
     let exits = settings.exits()?;
     let vpn = settings.vpn()?;
     if !serves {
         return Ok(None);
     }
-    let mut options = settings.options();
-    options.vpn = settings.vpn_options()?;
-    Ok(Some((Config { exits, vpn, ..settings.clone().config()? }, options)))
+    // A mistake in these is reported also while the VPN is off.
+    settings.vpn_options()?;
+    Ok(Some(Config { exits, vpn, ..settings.clone().config()? }))
 }
 
 /// Lets the exits forward through the kernel where they can, and fits the others into the limit on open files.
-fn choose_forwarding(settings: &Settings, config: &mut Config, options: &mut GatewayOptions) {
-    let may_use_kernel = settings.nat_conflict(&options.vpn).inspect(|conflict| tracing::warn!("{conflict}")).is_none();
+fn choose_forwarding(settings: &Settings, config: &mut Config) {
+    let conflict = config.vpn.as_ref().and_then(|vpn| settings.nat_conflict(vpn));
+    let may_use_kernel = conflict.inspect(|conflict| tracing::warn!("{conflict}")).is_none();
     for exit in &mut config.exits {
         choose_device(exit, may_use_kernel);
         limit_sockets(exit);
     }
-    options.vpn.uses_kernel = may_use_kernel && settings.is_vpn_exit() && has_device(VPN_DEVICE);
+    if let Some(vpn) = &mut config.vpn {
+        vpn.uses_kernel = may_use_kernel && settings.is_vpn_exit() && has_device(VPN_DEVICE);
+    }
     if let Some(obstacle) = ping_obstacle(settings).filter(|_| !settings.debug.testnet) {
         tracing::warn!("{obstacle}");
     }
