@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use nym_api::config::{MonitorDebug, NetworkMonitor};
 use nym_api_requests::ClientError;
-use nym_api_requests::scores::MonitorId;
+use nym_api_requests::scores::{MonitorId, ScoresApi as _};
 use nym_epochs::Published;
 use tokio::time::Instant;
 

@@ -385,11 +385,27 @@ impl NymApiClient {
         decode(url, &bytes)
     }
 
-    pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str, query: &[(&'static str, String)]) -> Result<T> {
+    /// A route whose types are in another crate.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn get<T: DeserializeOwned>(&self, path: &str, query: &[(&'static str, String)]) -> Result<T> {
         self.json(self.request(Method::GET, path)?.query(query)).await
     }
 
-    pub(crate) async fn post<B: Serialize, T: DeserializeOwned>(&self, path: &str, body: &B) -> Result<T> {
+    /// A file of at most `limit` bytes, after its URL as errors show it.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn get_bytes(&self, path: &str, limit: usize) -> Result<(String, Vec<u8>)> {
+        self.send(self.request(Method::GET, path)?, limit).await
+    }
+
+    /// As [`Self::get`], with a JSON body.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn post<B: Serialize, T: DeserializeOwned>(&self, path: &str, body: &B) -> Result<T> {
         self.json(self.request(Method::POST, path)?.json(body)).await
     }
 

@@ -21,7 +21,6 @@ mod clock;
 pub mod directory;
 pub mod ecash;
 pub mod encoding;
-mod epochs;
 pub mod error;
 pub mod filter;
 pub mod issued;

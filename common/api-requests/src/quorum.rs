@@ -240,7 +240,6 @@ mod tests {
     use rand_core::OsRng;
 
     use super::*;
-    use crate::scores::{MonitorId, Monitors};
 
     fn shares(keys: &DealtKeys) -> Vec<ContractVKShare> {
         let share = |(index, secret): &(u64, nym_ecash::SecretKeyAuth)| ContractVKShare {
@@ -269,22 +268,6 @@ mod tests {
         );
         assert!(with(&|share| share.announce_address = "ftp://a.example".into()).unwrap_err().contains("neither"));
         assert!(with(&|share| share.share = "nonsense".into()).is_err());
-    }
-
-    #[test]
-    fn a_signer_with_another_identity_in_each_generation_is_one_monitor() {
-        let keys = DealtKeys::deal(2, 1, &mut OsRng);
-        let generation = |epoch_id, identities: &[u8]| {
-            let named = |(share, byte): (_, &u8)| Signer { identity: Some([*byte; 32]), ..signer(share, &[]).unwrap() };
-            KeyGeneration::new(epoch_id, 1, None, shares(&keys).into_iter().zip(identities).map(named).collect())
-                .unwrap()
-        };
-        // The first has changed its identity, the second has left.
-        let (outgoing, in_service) = (generation(1, &[1, 2]), generation(2, &[3]));
-        for generations in [[&in_service, &outgoing], [&outgoing, &in_service]] {
-            let monitors = Monitors::of(generations, "n1mixnet");
-            assert_eq!([1, 2, 3].map(|byte| monitors.contains(MonitorId([byte; 32]))), [false, true, true]);
-        }
     }
 
     #[test]

@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+pub use client::ScoresApi;
 pub use control::{Finding, Misconduct, is_void};
 pub use explanation::{Explanation, Observation, View};
 pub use history::{DayPerformance, DayUptime, HistoricalPerformance, History};

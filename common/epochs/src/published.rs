@@ -10,7 +10,7 @@ use futures::StreamExt as _;
 use futures::future::{BoxFuture, join_all};
 use futures::stream::{self, BoxStream, FuturesUnordered};
 use nym_api_requests::client::http_client;
-use nym_api_requests::scores::{Explanation, Monitors, Scores};
+use nym_api_requests::scores::{Explanation, Monitors, Scores, ScoresApi as _};
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId};
 use nym_net::Route;
@@ -26,6 +26,8 @@ use crate::{Audit, EpochError, Evidence, Mixnet, Paid, Sheet, Transition, audit}
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Blocks by which a member may lag behind the chain in who the monitors are.
 const LAG: u64 = 60;
+/// In bytes. A node takes about 170.
+const MAX_SHEET_LENGTH: usize = 16 << 20;
 
 /// What a network publishes. The node of the chain is believed, and no nym-api is.
 #[derive(Debug)]
@@ -184,9 +186,10 @@ pub fn monitors_of<'a>(sheet: &Sheet, now: Monitors, dkg: &'a Dkg, mixnet: &'a M
 
 /// The sheet with a hash, from whichever API has it first: those that are silent or lie keep nobody waiting.
 pub async fn fetch_sheet(apis: &[NymApiClient], epoch: EpochId, hash: &str) -> Option<Sheet> {
-    let mut answers: FuturesUnordered<_> = apis.iter().map(|api| api.epoch_sheet(epoch, hash)).collect();
+    let path = format!("v1/epochs/{epoch}/sheets/{hash}");
+    let mut answers: FuturesUnordered<_> = apis.iter().map(|api| api.get_bytes(&path, MAX_SHEET_LENGTH)).collect();
     loop {
-        if let Some(sheet) = answers.next().await?.ok().and_then(|bytes| Sheet::from_bytes(&bytes, hash)) {
+        if let Some(sheet) = answers.next().await?.ok().and_then(|(_, bytes)| Sheet::from_bytes(&bytes, hash)) {
             return Some(sheet);
         }
     }

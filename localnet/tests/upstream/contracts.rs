@@ -5,6 +5,7 @@ use std::sync::{Arc, LazyLock, Mutex};
 
 use futures::TryStreamExt;
 use localnet::{Localnet, Setup};
+use nym_api_requests::scores::ScoresApi as _;
 use nym_api_requests::{KeyGeneration, PayeeStatement};
 use nym_ecash::TicketType;
 use nym_net::Route;

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, ensure};
 use futures::future::join_all;
-use nym_api_requests::scores::Maintenance;
+use nym_api_requests::scores::{Maintenance, ScoresApi as _};
 use nym_api_requests::{KeyGeneration, NymApiClient, SignedMessage};
 use nym_net::Route;
 use nym_program::Format;

@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use clap::Args;
 use nym_api::{Config, node};
 use nym_api_requests::NymApiClient;
-use nym_api_requests::scores::{MonitorId, Monitors};
+use nym_api_requests::scores::{MonitorId, Monitors, ScoresApi as _};
 use nym_epochs::Published;
 use nym_net::Route;
 use nym_network::Network;

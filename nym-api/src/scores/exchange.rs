@@ -4,7 +4,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_api_requests::scores::{Misconduct, MonitorId, Monitors, Report, ReportEntry, ReportHash, WINDOW};
+use nym_api_requests::scores::{
+    Misconduct, MonitorId, Monitors, Report, ReportEntry, ReportHash, ScoresApi as _, WINDOW,
+};
 use nym_api_requests::{ClientError, NymApiClient};
 use tokio::time::timeout;
 

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use nyxd_client::Ledger;
 use nyxd_client::dkg::Dkg;
-use reqwest::Method;
 
 use super::{Explanation, Finding, Maintenance, Monitors, Report, ReportEntry, ReportHash, ScoreList};
 use crate::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient, SignedMessage};
@@ -23,46 +23,72 @@ impl Monitors {
     }
 }
 
-impl NymApiClient {
+/// A nym-api's routes under `/v1/scores`.
+#[async_trait]
+pub trait ScoresApi {
     /// What the API says of all nodes now.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn scores(&self) -> Result<ScoreList, ClientError> {
-        self.get("v1/scores/nodes", &[]).await
-    }
+    async fn scores(&self) -> Result<ScoreList, ClientError>;
 
     /// What the API says of one node now.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn score(&self, node_id: u32) -> Result<Explanation, ClientError> {
-        self.get(&format!("v1/scores/nodes/{node_id}"), &[]).await
-    }
+    async fn score(&self, node_id: u32) -> Result<Explanation, ClientError>;
 
     /// What the API holds against monitors.
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn findings(&self) -> Result<Vec<Finding>, ClientError> {
-        self.get("v1/scores/findings", &[]).await
-    }
+    async fn findings(&self) -> Result<Vec<Finding>, ClientError>;
 
     /// The reports that the API holds of an epoch's [`super::window`].
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn report_index(&self, epoch: u32) -> Result<Vec<ReportEntry>, ClientError> {
-        self.get(&format!("v1/scores/epochs/{epoch}"), &[]).await
-    }
+    async fn report_index(&self, epoch: u32) -> Result<Vec<ReportEntry>, ClientError>;
 
     /// The report with a hash, if one of the monitors has signed it.
     ///
     /// # Errors
     /// [`ClientError::Decode`] for anything else that is answered.
-    pub async fn report(&self, hash: ReportHash, monitors: &Monitors) -> Result<Arc<Report>, ClientError> {
-        let request = self.request(Method::GET, &format!("v1/scores/reports/{hash}"))?;
-        let (url, bytes) = self.send(request, Report::LONGEST).await?;
+    async fn report(&self, hash: ReportHash, monitors: &Monitors) -> Result<Arc<Report>, ClientError>;
+
+    /// Several of them, each once.
+    ///
+    /// # Errors
+    /// As [`Self::report`], also for more reports of one monitor than a window holds.
+    async fn reports(&self, hashes: &[ReportHash], monitors: &Monitors) -> Result<Vec<Arc<Report>>, ClientError>;
+
+    /// Announces that a node will be away.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    async fn announce_maintenance(&self, maintenance: &SignedMessage<Maintenance>) -> Result<(), ClientError>;
+}
+
+#[async_trait]
+impl ScoresApi for NymApiClient {
+    async fn scores(&self) -> Result<ScoreList, ClientError> {
+        self.get("v1/scores/nodes", &[]).await
+    }
+
+    async fn score(&self, node_id: u32) -> Result<Explanation, ClientError> {
+        self.get(&format!("v1/scores/nodes/{node_id}"), &[]).await
+    }
+
+    async fn findings(&self) -> Result<Vec<Finding>, ClientError> {
+        self.get("v1/scores/findings", &[]).await
+    }
+
+    async fn report_index(&self, epoch: u32) -> Result<Vec<ReportEntry>, ClientError> {
+        self.get(&format!("v1/scores/epochs/{epoch}"), &[]).await
+    }
+
+    async fn report(&self, hash: ReportHash, monitors: &Monitors) -> Result<Arc<Report>, ClientError> {
+        let (url, bytes) = self.get_bytes(&format!("v1/scores/reports/{hash}"), Report::LONGEST).await?;
         let reason = match Report::read(&bytes).and_then(|report| monitors.check(&report).map(|()| report)) {
             Ok(report) if report.hash() == hash => return Ok(Arc::new(report)),
             Ok(_) => "the response is not the requested report".to_owned(),
@@ -71,11 +97,7 @@ impl NymApiClient {
         Err(ClientError::Decode { url, reason })
     }
 
-    /// Several of them, each once.
-    ///
-    /// # Errors
-    /// As [`Self::report`], also for more reports of one monitor than a window holds.
-    pub async fn reports(&self, hashes: &[ReportHash], monitors: &Monitors) -> Result<Vec<Arc<Report>>, ClientError> {
+    async fn reports(&self, hashes: &[ReportHash], monitors: &Monitors) -> Result<Vec<Arc<Report>>, ClientError> {
         let hashes: std::collections::BTreeSet<_> = hashes.iter().copied().collect();
         let mut fetched = stream::iter(hashes).map(|hash| self.report(hash, monitors)).buffered(AT_ONCE);
         let mut reports = Vec::new();
@@ -89,11 +111,7 @@ impl NymApiClient {
         Ok(reports)
     }
 
-    /// Announces that a node will be away.
-    ///
-    /// # Errors
-    /// [`ClientError`].
-    pub async fn announce_maintenance(&self, maintenance: &SignedMessage<Maintenance>) -> Result<(), ClientError> {
+    async fn announce_maintenance(&self, maintenance: &SignedMessage<Maintenance>) -> Result<(), ClientError> {
         self.post("v1/scores/maintenance", maintenance).await
     }
 }

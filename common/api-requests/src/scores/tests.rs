@@ -1,11 +1,13 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
 use ed25519_dalek::SigningKey;
+use nym_ecash::DealtKeys;
 use nym_mixnet_contract::types::{ConfigScoreParams, HistoricalNymNodeVersion};
 use rand_chacha::ChaCha20Rng;
 use rand_core::{RngCore, SeedableRng};
 
 use super::*;
+use crate::quorum::{KeyGeneration, Signer};
 
 fn key(monitor: u8) -> SigningKey {
     SigningKey::from_bytes(&[monitor; 32])
@@ -227,4 +229,26 @@ fn a_monitor_that_signs_without_end_fills_nobodys_memory() {
     let flooded = (0..1000).try_for_each(|epoch| signed(1, body(1, epoch, &[])).join(&mut gathered));
     assert_eq!((flooded, gathered.len()), (Err(ReportError::Flood(id(1))), 48));
     assert_eq!(signed(2, body(2, 0, &[])).join(&mut gathered), Ok(()));
+}
+
+#[test]
+fn a_signer_with_another_identity_in_each_generation_is_one_monitor() {
+    let keys = DealtKeys::deal(2, 1, &mut ChaCha20Rng::from_seed([1; 32]));
+    let generation = |epoch_id, identities: &[u8]| {
+        let signers = keys.shares.iter().zip(identities).map(|((index, secret), byte)| Signer {
+            index: *index,
+            owner: format!("signer {index}"),
+            api: "https://signer.example/".parse().unwrap(),
+            identity: Some([*byte; 32]),
+            key: secret.verification_key(),
+        });
+        KeyGeneration::new(epoch_id, 1, None, signers.collect()).unwrap()
+    };
+    // The first has changed its identity, the second has left.
+    let outgoing = generation(1, &[1, 2]);
+    let in_service = generation(2, &[3]);
+    for generations in [[&in_service, &outgoing], [&outgoing, &in_service]] {
+        let monitors = Monitors::of(generations, "n1mixnet");
+        assert_eq!([1, 2, 3].map(|byte| monitors.contains(MonitorId([byte; 32]))), [false, true, true]);
+    }
 }
