@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use nym_api::config::{MonitorDebug, NetworkMonitor};
 use nym_api_requests::ClientError;
-use nym_api_requests::scores::{MonitorId, ScoresApi as _};
 use nym_epochs::Published;
+use nym_epochs::scores::{MonitorId, ScoresApi as _};
 use tokio::time::Instant;
 
 use crate::error::LocalnetError;

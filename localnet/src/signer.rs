@@ -10,7 +10,7 @@ use ed25519_dalek::{SigningKey, VerifyingKey};
 use nym_api::config::HistorySettings;
 use nym_api::{Config, Handle, Secret, Service, identity, instance};
 use nym_api_requests::NymApiClient;
-use nym_api_requests::scores::{MonitorId, Report, ReportBody};
+use nym_epochs::scores::{MonitorId, Report, ReportBody};
 use nym_net::Route;
 use tokio::time::Instant;
 use url::Url;

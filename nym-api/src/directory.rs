@@ -32,7 +32,7 @@ use futures::{FutureExt as _, StreamExt as _};
 pub(crate) use lists::{Ability, Form, Selection};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::{CheckedPort, PortCheckRequest, RefreshRequest};
-use nym_api_requests::scores::Scores;
+use nym_epochs::scores::Scores;
 use nym_network::{Network, variable};
 use nym_node_requests::{Announcement, USUAL_MIX_PORT};
 use nym_topology::Cache;

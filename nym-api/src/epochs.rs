@@ -14,7 +14,7 @@ use async_trait::async_trait;
 pub use doctor::check;
 use futures::StreamExt as _;
 pub(crate) use history::ConfirmedHistory;
-use nym_api_requests::scores::Scores;
+use nym_epochs::scores::Scores;
 use nym_epochs::{Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, fetch_sheet, monitors_of};
 use nym_io::supervisor;
 use nyxd_client::Changes;

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt as _;
 use futures::future::join_all;
-use nym_api_requests::scores::{Confidence, MonitorId, Report, ReportBody, ReportError, Traffic, is_void};
+use nym_epochs::scores::{Confidence, MonitorId, Report, ReportBody, ReportError, Traffic, is_void};
 use nym_files::FileError;
 use nym_io::supervisor;
 use nym_network::Network;

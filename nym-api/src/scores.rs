@@ -1,6 +1,6 @@
 //! The scoreboard: the reports of all monitors, and the scores that follow from them (`docs/protocol/scores.md`).
 //!
-//! Every nym-api has one, also if it does not measure. The arithmetic is [`nym_api_requests::scores`].
+//! Every nym-api has one, also if it does not measure. The arithmetic is [`nym_epochs::scores`].
 
 mod archive;
 mod exchange;
@@ -14,11 +14,11 @@ use std::time::Duration;
 use archive::Archive;
 use ed25519_dalek::VerifyingKey;
 use kept::Kept;
-use nym_api_requests::scores::{
+use nym_api_requests::{ErrorCode, SignedMessage};
+use nym_epochs::scores::{
     DayUptime, Finding, Hundredths, Maintenance, MaintenanceError, Misconduct, MonitorId, Monitors, Report,
     ReportEntry, ReportHash, Scores, WINDOW,
 };
-use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_files::FileError;
 use nyxd_client::machine_time;
 use parking_lot::Mutex;

@@ -29,7 +29,6 @@ pub mod payee;
 pub mod payouts;
 pub mod provider;
 pub mod quorum;
-pub mod scores;
 mod serials;
 pub mod signed;
 pub mod status;

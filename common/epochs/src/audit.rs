@@ -8,11 +8,11 @@ use async_trait::async_trait;
 use cosmwasm_std::Decimal;
 use futures::future::BoxFuture;
 use nym_api_requests::directory::SupportedRoles;
-use nym_api_requests::scores::Scores;
 use nym_mixnet_contract::rewards::{ArithmeticError, RewardDistribution};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Performance};
 pub use result::{Audit, Finding, Paid, Verdict};
 
+use crate::scores::Scores;
 use crate::{EpochError, History, Mixnet, Observer, Offers, Reward, Sheet, Stakes, Term, Transition};
 
 /// Blocks by which a sheet may be older than its term. An older one could name a state that nobody has any more.

@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use nym_api_requests::directory::SupportedRoles;
-use nym_api_requests::scores::Scores;
 use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::{EpochId, EpochState, EpochTransition, Holder, NodeId, NodeRewardingParameters, Role};
 use nyxd_client::{ChainFailure, ClientError, Ledger as _, Transaction};
 
 use crate::plan::{Action, Own, next_action};
+use crate::scores::Scores;
 use crate::{Archive, EpochError, Evidence, History, Mixnet, Offers, Sheet};
 
 /// Queued requests that one transaction executes, if the gas allows it.

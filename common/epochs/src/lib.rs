@@ -2,7 +2,8 @@
 //!
 //! Every rewarder runs a [`Driver`]. When its turn comes, it writes a [`Sheet`] of all that it will go by and commits to its
 //! hash on the chain. Rewards follow from the sheet, and roles from the sheet and the hash of a block that nobody knew before.
-//! So anybody can repeat both, which is an [`Audit`]. Nothing here waits, serves or measures: `nym-api` does that.
+//! So anybody can repeat both, which is an [`Audit`]. The sheet's [`scores`] follow from the monitors' signed reports.
+//! Nothing here waits, serves or measures: `nym-api` does that.
 //!
 //! ```no_run
 //! # async fn example(network: nym_network::Network, chain: nyxd_client::QueryClient) -> Result<(), nym_epochs::EpochError> {
@@ -19,6 +20,7 @@ mod gateway_roles;
 mod history;
 mod plan;
 mod published;
+pub mod scores;
 mod sheet;
 mod transition;
 

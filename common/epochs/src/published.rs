@@ -10,7 +10,6 @@ use futures::StreamExt as _;
 use futures::future::{BoxFuture, join_all};
 use futures::stream::{self, BoxStream, FuturesUnordered};
 use nym_api_requests::client::http_client;
-use nym_api_requests::scores::{Explanation, Monitors, Scores, ScoresApi as _};
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId};
 use nym_net::Route;
@@ -20,6 +19,7 @@ use nyxd_client::{ClientError, Ledger, QueryClient, QuorumContracts, parse_addre
 use serde::Serialize;
 
 use crate::audit::audit_reward;
+use crate::scores::{Explanation, Monitors, Scores, ScoresApi as _};
 use crate::{Audit, EpochError, Evidence, Mixnet, Paid, Sheet, Transition, audit};
 
 /// How long a nym-api may take for one answer.

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use cosmwasm_std::Decimal;
 use futures::TryStreamExt as _;
 use nym_api_requests::directory::SupportedRoles;
-use nym_api_requests::scores::{ReportHash, Scores};
 use nym_mixnet_contract::directory::encode_scores;
 use nym_mixnet_contract::selection::{Candidate, select_gateways_first, select_rewarded_set};
 use nym_mixnet_contract::types::{EpochId, Holder, NodeId, Performance, RewardedSetParams, RoleAssignment};
@@ -16,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::gateway_roles::fill_gateway_roles;
+use crate::scores::{ReportHash, Scores};
 use crate::{EpochError, History, Mixnet, Stakes};
 
 /// Keeps seeds apart from every other use of the same hash.

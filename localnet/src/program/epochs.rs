@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use cosmwasm_std::{Addr, Decimal};
-use nym_api_requests::scores::Scores;
+use nym_epochs::scores::Scores;
 use nym_epochs::{
     Archive, Driver, EpochError, Evidence, Mixnet, Observer, Offers, Sheet, Step, Transition, Verdict, audit,
 };

@@ -1,7 +1,7 @@
 //! One member of three misbehaves over the wire, and the other two name it.
 
 use localnet::{Localnet, Setup};
-use nym_api_requests::scores::{Confidence, Fault, Hundredths, Measurement, MonitorId, ReportBody, ScoresApi as _};
+use nym_epochs::scores::{Confidence, Fault, Hundredths, Measurement, MonitorId, ReportBody, ScoresApi as _};
 
 use super::{eventually, measuring};
 

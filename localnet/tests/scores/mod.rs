@@ -7,8 +7,8 @@ mod payments;
 
 use ed25519_dalek::SigningKey;
 use localnet::{Localnet, Setup};
-use nym_api_requests::scores::{Count, Fault, Hundredths, Maintenance, Measurement, Monitors, ScoresApi as _};
 use nym_api_requests::{ErrorCode, SignedMessage};
+use nym_epochs::scores::{Count, Fault, Hundredths, Maintenance, Measurement, Monitors, ScoresApi as _};
 use nym_mixnet_contract::types::NodeConfigUpdate;
 use serde_json::Value;
 use test_support::eventually;

@@ -1,7 +1,7 @@
 //! An exit that serves nobody, and an outage of most nodes.
 
 use localnet::{Parameters, Process, Setup};
-use nym_api_requests::scores::{Hundredths, ScoresApi as _};
+use nym_epochs::scores::{Hundredths, ScoresApi as _};
 
 use super::{eventually, measuring};
 

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use ed25519_dalek::SigningKey;
 use localnet::{Localnet, Setup};
 use nym_api_requests::SignedMessage;
-use nym_api_requests::scores::{MonitorId, ScoresApi as _, StressBatch, StressResult};
+use nym_epochs::scores::{MonitorId, ScoresApi as _, StressBatch, StressResult};
 use nym_packets::{Frame, FrameVersion, KeyRotation, SecretKey};
 use nym_sdk::mixnet::NodeIdentity;
 use nym_sdk::mixnet::probe::Probe;

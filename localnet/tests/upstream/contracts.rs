@@ -5,9 +5,9 @@ use std::sync::{Arc, LazyLock, Mutex};
 
 use futures::TryStreamExt;
 use localnet::{Localnet, Setup};
-use nym_api_requests::scores::ScoresApi as _;
 use nym_api_requests::{KeyGeneration, PayeeStatement};
 use nym_ecash::TicketType;
+use nym_epochs::scores::ScoresApi as _;
 use nym_net::Route;
 use nym_network::{ApiUrl, Network, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys, Tickets};

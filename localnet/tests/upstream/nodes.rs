@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use localnet::{Localnet, Setup, free_port};
-use nym_api_requests::scores::{Hundredths, ScoresApi as _};
+use nym_epochs::scores::{Hundredths, ScoresApi as _};
 use nym_exits::{Exit, Policy};
 use nym_net::Route;
 use nym_node::{About, Config, Mode, Node, NodeKeys, Vpn};

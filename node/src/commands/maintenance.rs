@@ -2,8 +2,8 @@
 
 use anyhow::{Context, ensure};
 use futures::future::join_all;
-use nym_api_requests::scores::{Maintenance, ScoresApi as _};
 use nym_api_requests::{KeyGeneration, NymApiClient, SignedMessage};
+use nym_epochs::scores::{Maintenance, ScoresApi as _};
 use nym_net::Route;
 use nym_program::Format;
 use nyxd_client::{QueryClient, QuorumContracts, machine_time};

@@ -14,7 +14,7 @@ use nym_api::config::{Config, Options};
 use nym_api::dkg::doctor::{check_balance, check_clock, check_contract_versions};
 use nym_api::{QuorumKind, epochs, health, identity, instance, node, solvency, validator_rewarder};
 use nym_api_requests::KeyGeneration;
-use nym_api_requests::scores::MonitorId;
+use nym_epochs::scores::MonitorId;
 use nym_governance::Governance;
 use nym_history::Coverage;
 use nym_network::Network;

@@ -3,7 +3,7 @@
 mod types;
 
 use nym_api_requests::directory::NodeDescription;
-use nym_api_requests::scores::Hundredths;
+use nym_epochs::scores::Hundredths;
 use nyxd_client::mixnet::contract::types::NymNodeDetails;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use nym_api_requests::directory::{ConfigScore, DetailedPerformance, RoutingScore};
-use nym_api_requests::scores::Scores;
+use nym_epochs::scores::Scores;
 use nym_topology::AskingError;
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode};
 

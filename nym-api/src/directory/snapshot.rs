@@ -10,8 +10,8 @@ use nym_api_requests::directory::{
     SkimmedNode, StakeSaturation, SupportedRoles,
 };
 use nym_api_requests::encoding::to_bincode;
-use nym_api_requests::scores::Scores;
 use nym_contracts_common::Percent;
+use nym_epochs::scores::Scores;
 use nym_network::Network;
 use nym_node_requests::{HostKeys, SignedDescription, USUAL_MIX_PORT};
 use nym_topology::{DescriptionList, UnsignedDetails, packet_key};

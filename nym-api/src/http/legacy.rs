@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use nym_api_requests::ErrorCode;
 use nym_api_requests::directory::Paged;
-use nym_api_requests::scores::Report;
+use nym_epochs::scores::Report;
 use serde_json::{Value, json};
 use utoipa_axum::router::OpenApiRouter;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use nym_api_requests::ErrorCode;
-use nym_api_requests::scores::Hundredths;
+use nym_epochs::scores::Hundredths;
 use nym_node_requests::NodeDescription;
 use nym_topology::Ports;
 use serde::Serialize;

@@ -7,12 +7,12 @@ use axum::extract::{Path, Query, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use nym_api_requests::directory::Paged;
-use nym_api_requests::scores::{
+use nym_api_requests::{ErrorCode, SignedMessage};
+use nym_ecash::EcashDay;
+use nym_epochs::scores::{
     DayPerformance, DayUptime, Explanation, Finding, HistoricalPerformance, History, KnownMonitor, Maintenance,
     MonitorId, ReportBody, ReportEntry, ReportHash, ScoreList, StressBatch,
 };
-use nym_api_requests::{ErrorCode, SignedMessage};
-use nym_ecash::EcashDay;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use utoipa::IntoParams;

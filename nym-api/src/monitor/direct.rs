@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use nym_api_requests::directory::NodeRole;
-use nym_api_requests::scores::{Configuration, Count, Fault, Hundredths, Measurement};
+use nym_epochs::scores::{Configuration, Count, Fault, Hundredths, Measurement};
 use nym_node_links::dial;
 use nym_packets::{Frame, FrameVersion, KeyRotation, NoiseVersion, OutgoingPacket, SecretKey};
 use nym_sdk::mixnet::probe::{Session, Waypoint};

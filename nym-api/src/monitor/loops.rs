@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use nym_api_requests::scores::Loop;
+use nym_epochs::scores::Loop;
 use nym_packets::KeyRotation;
 use nym_sdk::mixnet::probe::{Probe, Session};
 use nym_sdk::{BandwidthControllerError, GatewayClientError};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use nym_api_requests::scores::Fault;
+use nym_epochs::scores::Fault;
 use nym_node_links::LinkKey;
 use nym_node_requests::{SignedDescription, USUAL_MIX_PORT};
 use nym_sdk::mixnet::NodeIdentity;

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, stream};
 use nym_api_requests::directory::NodeRole;
-use nym_api_requests::scores::{Hundredths, Measurement};
+use nym_epochs::scores::{Hundredths, Measurement};
 use nym_node_requests::{SignedDescription, Vpn};
 use nym_sdk::mixnet::Recipient;
 use nym_vpn_requests::Error as Registration;
@@ -129,7 +129,7 @@ fn blame(nodes: &mut [Measurement], results: &BTreeMap<u32, bool>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use nym_api_requests::scores::Count;
+    use nym_epochs::scores::Count;
 
     use super::*;
 

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use nym_api_requests::scores::{MonitorId, Monitors, Report, ReportEntry, ReportHash, WINDOW, window};
+use nym_epochs::scores::{MonitorId, Monitors, Report, ReportEntry, ReportHash, WINDOW, window};
 use nym_files::{FileError, write_public};
 use nyxd_client::machine_time;
 use parking_lot::{Mutex, RwLock};
@@ -148,7 +148,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
     use ed25519_dalek::SigningKey;
-    use nym_api_requests::scores::{Confidence, Measurement, ReportBody};
+    use nym_epochs::scores::{Confidence, Measurement, ReportBody};
 
     use super::*;
 

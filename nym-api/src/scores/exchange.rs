@@ -4,10 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_api_requests::scores::{
-    Misconduct, MonitorId, Monitors, Report, ReportEntry, ReportHash, ScoresApi as _, WINDOW,
-};
 use nym_api_requests::{ClientError, NymApiClient};
+use nym_epochs::scores::{Misconduct, MonitorId, Monitors, Report, ReportEntry, ReportHash, ScoresApi as _, WINDOW};
 use tokio::time::timeout;
 
 use super::{Scoreboard, digest};

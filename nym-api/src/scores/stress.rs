@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use ed25519_dalek::VerifyingKey;
 use futures::future::OptionFuture;
-use nym_api_requests::scores::{Hundredths, MonitorId, StressBatch};
 use nym_api_requests::{ErrorCode, SignedMessage};
+use nym_epochs::scores::{Hundredths, MonitorId, StressBatch};
 use nyxd_client::network_monitors::NetworkMonitors;
 use nyxd_client::{Changes, Ledger, machine_time};
 use parking_lot::RwLock;
@@ -143,7 +143,7 @@ impl Submitted {
 mod tests {
     #![allow(clippy::unwrap_used, reason = "tests may fail loudly")]
 
-    use nym_api_requests::scores::StressResult;
+    use nym_epochs::scores::StressResult;
     use time::OffsetDateTime;
 
     use super::*;

@@ -1,7 +1,7 @@
 //! Epochs that need the approval of three of four members. Epoch 1 is member 1's turn.
 
 use cosmwasm_std::Decimal;
-use nym_api_requests::scores::Scores;
+use nym_epochs::scores::Scores;
 use nym_epochs::{Audit, History as _, Observer as _, Sheet};
 use nym_mixnet_contract::directory::{COMMITMENT_KEY, Commitment};
 use nym_mixnet_contract::msg::ExecuteMsg;

@@ -8,9 +8,9 @@ use async_trait::async_trait;
 use cosmwasm_std::Addr;
 use ed25519_dalek::SigningKey;
 use nym_api_requests::directory::SupportedRoles;
-use nym_api_requests::scores::{Configuration, Count, Measurement, MonitorId, Report, ReportBody, ReportHash, Scores};
 use nym_contract_scenarios::mixnet::{Mixnet as Deployment, nym, percent};
 use nym_contract_scenarios::{Engine as _, Faults, Faulty, LocalChain, MultiTest};
+use nym_epochs::scores::{Configuration, Count, Measurement, MonitorId, Report, ReportBody, ReportHash, Scores};
 use nym_epochs::{Archive, Audit, Driver, Evidence, Mixnet, Observer, Offers, Sheet, Step, Transition, audit};
 use nym_mixnet_contract::msg::{ExecuteMsg, InstantiateMsg};
 use nym_mixnet_contract::types::{

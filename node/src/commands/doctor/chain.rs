@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use futures::TryStreamExt as _;
-use nym_api_requests::scores::Configuration;
+use nym_epochs::scores::Configuration;
 use nym_governance::Governance;
 use nym_mixnet_contract::constants::CONTRACT_VERSION;
 use nym_net::Route;

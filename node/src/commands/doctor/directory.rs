@@ -7,7 +7,7 @@ use cosmwasm_std::coin;
 use futures::StreamExt as _;
 use futures::stream::FuturesOrdered;
 use nym_api_requests::NymApiClient;
-use nym_api_requests::scores::ScoresApi as _;
+use nym_epochs::scores::ScoresApi as _;
 use nym_mixnet_contract::types::NymNodeBond;
 use nym_net::Route;
 use nym_node::standing::{Standing, be_asked};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use localnet::{Localnet, Parameters, Setup};
-use nym_api_requests::scores::{Monitors, Report, ReportBody, Scores, ScoresApi as _, WINDOW};
+use nym_epochs::scores::{Monitors, Report, ReportBody, Scores, ScoresApi as _, WINDOW};
 use test_support::process::processor_seconds;
 use tokio::time::timeout;
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use nym_api_requests::scores::WINDOW;
+use nym_epochs::scores::WINDOW;
 use nym_epochs::{Archive, Audit};
 use nym_io::runtime::set_simulator;
 use nym_mixnet_contract::types::{RewardedSetParams, Role, RoleAssignment};

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use ed25519_dalek::SigningKey;
 use futures::future::join_all;
-use nym_api_requests::scores::{
+use nym_epochs::scores::{
     Confidence, Configuration, Count, Hundredths, Measurement, MonitorId, Report, ReportBody, Traffic, WINDOW,
 };
 use nym_node_requests::{

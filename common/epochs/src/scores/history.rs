@@ -1,8 +1,7 @@
 //! Scores by day, as published clients read them (`docs/protocol/nym-api.md` §2.7). Dates are `YYYY-MM-DD`.
 
+use nym_api_requests::directory::Paged;
 use serde::{Deserialize, Serialize};
-
-use crate::directory::Paged;
 
 /// `/v1/nym-nodes/performance-history/…` and `uptime-history/…`
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

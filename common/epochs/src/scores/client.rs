@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use nym_api_requests::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient, SignedMessage};
 use nyxd_client::Ledger;
 use nyxd_client::dkg::Dkg;
 
 use super::{Explanation, Finding, Maintenance, Monitors, Report, ReportEntry, ReportHash, ScoreList};
-use crate::{ClientError, KeyGeneration, KeyGenerationError, NymApiClient, SignedMessage};
 
 /// Reports that are fetched at the same time.
 const AT_ONCE: usize = 8;

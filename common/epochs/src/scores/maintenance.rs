@@ -1,15 +1,14 @@
 //! A node's word that it will be away for some minutes, in which it is not measured.
 
+use nym_api_requests::encoding::key_base58;
 use serde::{Deserialize, Serialize};
-
-use crate::encoding::key_base58;
 
 /// Seconds by which the clocks of node and monitor may differ.
 const CLOCKS: i64 = 120;
 const WEEK: i64 = 7 * 24 * 3600;
 const PER_WEEK: usize = 2;
 
-/// What a node signs, as a [`crate::SignedMessage`], for `/v1/scores/maintenance`.
+/// What a node signs, as a `SignedMessage`, for `/v1/scores/maintenance`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Maintenance {

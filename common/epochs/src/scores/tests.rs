@@ -1,13 +1,13 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
 use ed25519_dalek::SigningKey;
+use nym_api_requests::quorum::{KeyGeneration, Signer};
 use nym_ecash::DealtKeys;
 use nym_mixnet_contract::types::{ConfigScoreParams, HistoricalNymNodeVersion};
 use rand_chacha::ChaCha20Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::{RngCore, SeedableRng};
 
 use super::*;
-use crate::quorum::{KeyGeneration, Signer};
 
 fn key(monitor: u8) -> SigningKey {
     SigningKey::from_bytes(&[monitor; 32])

@@ -7,12 +7,12 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
+use nym_api_requests::SignedMessage;
+use nym_api_requests::quorum::{KeyGeneration, key_of_base58};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::{Confidence, Measurement, WINDOW};
-use crate::SignedMessage;
-use crate::quorum::{KeyGeneration, key_of_base58};
 
 /// Lines of a report at most.
 const MOST_NODES: usize = 10_000;
@@ -207,7 +207,7 @@ macro_rules! base58 {
         $(#[$doc])*
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(value_type = String))]
-        pub struct $name(#[serde(with = "crate::encoding::key_base58")] pub [u8; 32]);
+        pub struct $name(#[serde(with = "nym_api_requests::encoding::key_base58")] pub [u8; 32]);
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
