@@ -24,7 +24,7 @@ pub use control::{Finding, Misconduct, is_void};
 pub use explanation::{Explanation, Observation, View};
 pub use history::{DayPerformance, DayUptime, HistoricalPerformance, History};
 pub use maintenance::{Maintenance, MaintenanceError};
-pub use measurement::{Configuration, Count, Fault, Hundredths, Measurement};
+pub use measurement::{Configuration, Count, Fault, GOOD_SCORE, Hundredths, Measurement};
 use nym_contracts_common::Percent;
 pub use report::{MonitorId, Monitors, Report, ReportBody, ReportEntry, ReportError, ReportHash};
 use serde::{Deserialize, Serialize};

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use cosmwasm_std::{Coin, Decimal, coin};
 use futures::TryStreamExt;
+use nym_epochs::scores::GOOD_SCORE;
 use nym_history::{MovementKind, Statement, date_of};
 use nym_io::clock::SECONDS_PER_DAY;
 use nym_mixnet_contract::types::{NodeId, Role};
@@ -18,8 +19,6 @@ use crate::mixnet::realised::from_best_history;
 use crate::mixnet::{Overview, overview};
 use crate::output::for_people;
 
-/// Below it a node has about half the chance of a role, or less. `nym-node doctor` warns at the same score.
-const GOOD_SCORE: Decimal = Decimal::percent(97);
 /// Below it a node is seldom drawn.
 const LOW_SATURATION: Decimal = Decimal::percent(1);
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(3);
@@ -225,7 +224,7 @@ fn score(node: &Offer, missing: Option<&str>, commands: &Commands) -> Check {
         (None, Some(reason)) => Check::unread("score", reason, commands),
         (None, None) => Check::unknown("score", "the node has not been measured".to_owned(), DOCTOR.to_owned()),
         (Some(score), _) if score.is_zero() => Check::bad("score", "0, so the node earns nothing".to_owned(), explain),
-        (Some(score), _) if score < GOOD_SCORE => {
+        (Some(score), _) if score < GOOD_SCORE.percent().value() => {
             Check::doubtful("score", format!("{score}, so the node is paid less and drawn less often"), explain)
         }
         (Some(score), _) => Check::good("score", score.to_string()),

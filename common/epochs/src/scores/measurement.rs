@@ -96,6 +96,9 @@ pub struct Configuration {
 #[serde(try_from = "u8")]
 pub struct Hundredths(u8);
 
+/// Below this score a node has about half the chance of a role, or less.
+pub const GOOD_SCORE: Hundredths = Hundredths(97);
+
 impl Measurement {
     /// The lower of what test packets and loops show; `None` if it was not measured. A stress test only ever lowers it:
     /// a node that is down gains nothing by one that it has passed earlier.

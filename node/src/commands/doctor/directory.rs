@@ -7,7 +7,7 @@ use cosmwasm_std::coin;
 use futures::StreamExt as _;
 use futures::stream::FuturesOrdered;
 use nym_api_requests::NymApiClient;
-use nym_epochs::scores::ScoresApi as _;
+use nym_epochs::scores::{GOOD_SCORE, ScoresApi as _};
 use nym_mixnet_contract::types::NymNodeBond;
 use nym_net::Route;
 use nym_node::standing::{Standing, be_asked};
@@ -24,8 +24,6 @@ use crate::commands::settings::USUAL_HTTP_PORT;
 
 /// Nodes' requests are refused when clocks differ by more.
 const CLOCK_TOLERANCE: i64 = 30;
-/// In hundredths. Below it a node has less than half the chance of a role.
-const GOOD_SCORE: u8 = 97;
 /// Base units of a NYM.
 const NYM: u128 = 1_000_000;
 
@@ -188,7 +186,7 @@ pub(super) async fn check_score(node: &Node, checks: &mut Checks) -> anyhow::Res
         (None, _) if !node.settings.host.accepted_operator_terms_and_conditions => checks.bad("score", NO_TERMS),
         (None, _) => checks.unknown("score", "not measured yet: that takes an epoch"),
         (_, Some(configuration)) if configuration.no_terms => checks.bad("score", NO_TERMS),
-        (Some(score), _) if score.get() >= GOOD_SCORE => checks.good("score", score),
+        (Some(score), _) if score >= GOOD_SCORE => checks.good("score", score),
         (Some(score), _) => {
             checks.doubtful("score", format!("{score}: `nym-cli mixnet query score {node_id}` says why"))
         }
