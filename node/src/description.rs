@@ -19,7 +19,7 @@ use crate::config::{Config, Shown};
 use crate::keys::ServiceKeys;
 use crate::packet_keys::{PacketKey, PacketKeys};
 
-/// The oldest release of upstream's node that this one is compatible with. See [`release_for_network`](crate::release_for_network).
+/// The oldest release of upstream's node that this one is compatible with. See [`release_to_announce`](crate::release_to_announce).
 pub const COMPATIBLE_RELEASE: &str = "1.31.0";
 
 /// The bodies of the routes that do not change.

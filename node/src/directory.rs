@@ -1,7 +1,6 @@
 //! Publishing to upstream's directory contract, on a network that has one (`docs/upstream/node.md`).
 //!
-//! [`plan`] decides what to write from the node's [`Facts`] and what is [`Published`]. The public items are for this project's
-//! programs alone.
+//! [`plan`] decides what to write from the node's [`Facts`] and what is [`Published`].
 
 mod entries;
 mod planning;

@@ -1,6 +1,4 @@
 //! The node's part of the health model. Its health route, its gauges and its log report the same checks.
-//!
-//! The public items are for this project's programs alone.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -26,14 +26,12 @@ mod config;
 mod counters;
 mod data_plane;
 mod description;
-#[doc(hidden)]
 pub mod directory;
 mod earnings;
 mod error;
 mod exits;
 mod files;
 mod gateway;
-#[doc(hidden)]
 pub mod health;
 mod http;
 mod key_schedule;
@@ -44,7 +42,6 @@ mod node;
 mod packet_keys;
 mod release;
 mod router;
-#[doc(hidden)]
 pub mod score_factors;
 mod sessions;
 pub mod standing;
@@ -65,8 +62,6 @@ pub use http::openapi_json;
 pub use keys::NodeKeys;
 pub use mixing::loss::Loss;
 pub use node::Node;
-pub use release::release_for_network;
-#[doc(hidden)]
 pub use release::release_to_announce;
 
 /// The format of a node's files, recorded in its `data` folder: settings, keys, replay journals, topology and client database.
@@ -84,7 +79,6 @@ fn is_disk_full(error: &std::io::Error) -> bool {
 
 /// What decides in a node, without sockets and clocks, for the simulation (`tests/simulation`) and the bench. It changes as the
 /// node does.
-#[doc(hidden)]
 pub mod machines {
     pub use crate::gateway::acks::Arrival;
     pub use crate::gateway::clients::{Attachment, Clients, MessageId};

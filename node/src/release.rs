@@ -19,12 +19,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The release that a node announces on a network with this version history, oldest first: the last one if the node is compatible
-/// with it, and otherwise the nearest compatible one.
-pub fn release_for_network<'a>(history: impl IntoIterator<Item = &'a str>) -> String {
-    release_to_announce(history, false)
-}
-
-/// The same, but with `is_unlimited` every later release counts as compatible. For this project's programs alone.
+/// with it, and otherwise the nearest compatible one. With `is_unlimited` every later release counts as compatible.
 pub fn release_to_announce<'a>(history: impl IntoIterator<Item = &'a str>, is_unlimited: bool) -> String {
     let history: Vec<Version> = history.into_iter().filter_map(|release| release.parse().ok()).collect();
     let is_checked = |version: &Version| (version.major, version.minor) <= (NEWEST_CHECKED.major, NEWEST_CHECKED.minor);
@@ -100,7 +95,7 @@ mod tests {
             ("1.36.0 1.35.0", "1.35.0"),
             ("new", "1.31.0"),
         ] {
-            assert_eq!(release_for_network(expected.split(' ')), announced, "{expected}");
+            assert_eq!(release_to_announce(expected.split(' '), false), announced, "{expected}");
         }
     }
 

@@ -1,6 +1,4 @@
 //! The factors of a node's score on upstream's contracts, for `doctor` and the metrics (`docs/upstream/node.md`).
-//!
-//! The public items are for this project's programs alone.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -119,7 +119,7 @@ impl QuorumChain {
     ///
     /// # Errors
     /// [`ClientError`], as all below.
-    pub async fn outlook(&self) -> Result<Outlook, ClientError> {
+    pub(crate) async fn outlook(&self) -> Result<Outlook, ClientError> {
         let latest = self.contracts.ecash.latest_deposit().await?;
         self.outlook_after(latest.map_or(0, |deposit| deposit.id.saturating_add(1))).await
     }
@@ -134,7 +134,7 @@ impl QuorumChain {
     ///
     /// # Errors
     /// [`KeyGenerationError`], also if it cannot be used.
-    pub async fn generation_before(&self, epoch_id: u64) -> Result<Option<KeyGeneration>, KeyGenerationError> {
+    pub(crate) async fn generation_before(&self, epoch_id: u64) -> Result<Option<KeyGeneration>, KeyGenerationError> {
         let mut before = None;
         let mut history = self.contracts.dkg.key_generations_history();
         while let Some(generation) = history.next().await {

@@ -262,6 +262,6 @@ async fn dkg_status(
     let prefix = &network.details.chain_details.bech32_account_prefix;
     let key = config.base.mnemonic.as_ref().and_then(|words| AccountKey::from_mnemonic(words.expose(), 0, prefix).ok());
     let own = key.map(|key| key.address().to_string());
-    status::show_to(own.as_deref(), reader, records.as_ref(), every, json, &mut std::io::stdout()).await?;
+    status::show(own.as_deref(), reader, records.as_ref(), every, json, &mut std::io::stdout()).await?;
     Ok(ExitCode::SUCCESS)
 }

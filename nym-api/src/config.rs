@@ -276,9 +276,6 @@ impl Config {
     }
 
     /// Records where the relative paths in `file`, from which this was loaded, and in the options lead.
-    ///
-    /// For this project's programs alone. It may change in any release.
-    #[doc(hidden)]
     pub fn record_relative_paths(&self, file: &Path) {
         paths::record_relative(file, self);
     }
@@ -389,7 +386,7 @@ impl Config {
     }
 
     /// The validator rewarder's journal, beside the database. It is in no backup: an old one would pay again what was paid since.
-    pub fn validator_rewards_file(&self) -> PathBuf {
+    pub(crate) fn validator_rewards_file(&self) -> PathBuf {
         self.node_status_api.storage_paths.database_path.with_file_name("validator_rewards.json")
     }
 
@@ -420,9 +417,6 @@ pub fn default_folder(id: &str) -> PathBuf {
 }
 
 /// Reads the URL of a server. `localhost:26657` is a URL, too: of the scheme `localhost`.
-///
-/// For this project's programs alone. It may change in any release.
-#[doc(hidden)]
 pub fn http_url(text: &str) -> Result<Url, &'static str> {
     // A URL of these schemes does not parse without a host.
     let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));

@@ -3,10 +3,10 @@
 //! | Module | What it is |
 //! |---|---|
 //! | [`facts`], `reader` | what the chain says, and how it is asked |
-//! | [`machine`], [`step`] | what to do next: a pure function of facts and holdings |
-//! | [`store`], [`record`] | what must survive a crash, on disk before the transaction that depends on it |
-//! | [`messages`] | messages in as few transactions as they fit |
-//! | [`controller`], [`driver`] | one step at a time, and the task that takes the steps |
+//! | `machine`, [`step`] | what to do next: a pure function of facts and holdings |
+//! | `store`, `record` | what must survive a crash, on disk before the transaction that depends on it |
+//! | `messages` | messages in as few transactions as they fit |
+//! | `controller`, `driver` | one step at a time, and the task that takes the steps |
 //! | `repair` | when this signer begins a resharing by itself |
 //! | [`status`], [`doctor`] | progress of all signers, and what to check before a ceremony |
 //!
@@ -15,22 +15,22 @@
 //! dealer counts if and only if all its dealings are complete and valid then. Bad dealers are named and left out; nobody
 //! waits for them.
 
-pub mod controller;
+pub(crate) mod controller;
 pub mod doctor;
-pub mod driver;
+pub(crate) mod driver;
 mod error;
 pub mod facts;
-pub mod machine;
+pub(crate) mod machine;
 mod memory;
-pub mod messages;
+pub(crate) mod messages;
 #[cfg(test)]
 mod models;
 mod reader;
-pub mod record;
+pub(crate) mod record;
 pub(crate) mod repair;
 pub mod status;
 pub mod step;
-pub mod store;
+pub(crate) mod store;
 
 pub use controller::{Clock, Controller, Pass, Settings};
 pub use driver::Pace;

@@ -36,7 +36,7 @@ impl ApiError {
 
     /// For a request about a ticket or deposit.
     #[must_use]
-    pub fn with_consumed(self, consumed: Consumed) -> Self {
+    pub(crate) fn with_consumed(self, consumed: Consumed) -> Self {
         Self { consumed: Some(consumed), ..self }
     }
 }

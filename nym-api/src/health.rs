@@ -1,6 +1,4 @@
 //! The signer's part of the health model. Its status, its health routes, its gauges and its log report the same checks.
-//!
-//! The public items are for this project's programs alone.
 
 use std::path::Path;
 

@@ -23,12 +23,12 @@ impl Shutdown {
     }
 
     /// Whether the end has come.
-    pub fn is_triggered(&self) -> bool {
+    pub(crate) fn is_triggered(&self) -> bool {
         self.0.is_cancelled()
     }
 
     /// Returns when the end has come.
-    pub async fn triggered(&self) {
+    pub(crate) async fn triggered(&self) {
         self.0.cancelled().await;
     }
 
@@ -51,7 +51,7 @@ impl Shutdown {
     }
 
     /// Sleeps until something changes, at most for a time; false if the end came first.
-    pub async fn sleep_until_change(&self, changes: &mut watch::Receiver<u64>, at_most: Duration) -> bool {
+    pub(crate) async fn sleep_until_change(&self, changes: &mut watch::Receiver<u64>, at_most: Duration) -> bool {
         tokio::select! {
             awake = self.sleep(at_most) => awake,
             _ = changes.changed() => true,

@@ -58,7 +58,7 @@ impl Workers {
     ///
     /// # Errors
     /// [`Busy`] if too many wait already.
-    pub async fn acquire(&self) -> Result<Worker, Busy> {
+    pub(crate) async fn acquire(&self) -> Result<Worker, Busy> {
         let place = Waiting::enter(&self.waiting, self.limit)?;
         let permit = self.permits.clone().acquire_owned().await.map_err(|_| Busy)?;
         drop(place);

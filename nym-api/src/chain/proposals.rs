@@ -84,7 +84,7 @@ pub(crate) struct PayoutTerms {
 
 impl Proposal {
     /// Whether it can never have an effect any more: it was voted down, or its time is over. That is final.
-    pub fn is_rejected(&self) -> bool {
+    pub(crate) fn is_rejected(&self) -> bool {
         !self.open && !self.executed
     }
 }
@@ -189,7 +189,7 @@ impl QuorumChain {
     ///
     /// # Errors
     /// [`ClientError`] when the chain is silent.
-    pub async fn undecided_proposals(&self) -> Result<Vec<Proposal>, ClientError> {
+    pub(crate) async fn undecided_proposals(&self) -> Result<Vec<Proposal>, ClientError> {
         let undecided = match self.listed().await? {
             Some(listed) => listed,
             None => self.searched().await?,

@@ -24,12 +24,8 @@ pub struct Pace {
 
 /// Takes part in key generations until the end of the service. A step that is under way then is dropped; the next start
 /// finds out from the chain how far it came.
-pub async fn run(controller: Controller, pace: Pace, shutdown: Shutdown) {
-    run_on(controller, Changes::default(), pace, shutdown).await;
-}
-
-/// The same, woken by changes of the DKG contract and the group.
-pub(crate) async fn run_on(mut controller: Controller, mut changes: Changes, pace: Pace, shutdown: Shutdown) {
+/// Changes of the DKG contract and the group wake it.
+pub(crate) async fn run(mut controller: Controller, mut changes: Changes, pace: Pace, shutdown: Shutdown) {
     let mut complaints = Complaints::default();
     let mut failures = 0;
     let mut was_running = false;

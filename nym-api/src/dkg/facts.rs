@@ -161,7 +161,7 @@ impl Facts {
     }
 
     /// All registrations, as the cryptography judges them.
-    pub fn registrations(&self) -> impl Iterator<Item = Registration<'_>> {
+    pub(crate) fn registrations(&self) -> impl Iterator<Item = Registration<'_>> {
         self.dealers.iter().map(|(node, dealer)| Registration {
             node: *node,
             account: &dealer.address,
@@ -176,23 +176,23 @@ impl Facts {
     }
 
     /// Whether what dealers sent is final: nothing can be added any more.
-    pub fn dealings_are_closed(&self) -> bool {
+    pub(crate) fn dealings_are_closed(&self) -> bool {
         self.phase > Phase::DealingExchange
     }
 
     /// Whether every dealing of this dealer is there.
-    pub fn has_all_dealings(&self, node: u64) -> bool {
+    pub(crate) fn has_all_dealings(&self, node: u64) -> bool {
         self.complete_dealings.get(&node).is_some_and(|complete| *complete == self.key_size)
     }
 
     /// Whether a vote on this proposal would still be counted.
-    pub fn is_votable(&self, proposal: &Proposal) -> bool {
+    pub(crate) fn is_votable(&self, proposal: &Proposal) -> bool {
         let undecided = matches!(proposal.status, ProposalStatus::Open | ProposalStatus::Passed);
         undecided && proposal.expires.is_none_or(|end| self.block.time < end)
     }
 
     /// Who deals: everybody, or those who hold a verified share of the key that is reshared.
-    pub fn may_deal(&self, node: u64) -> bool {
+    pub(crate) fn may_deal(&self, node: u64) -> bool {
         let holds_base = |base: &InService| base.shares.contains_key(&node);
         self.dealers.contains_key(&node) && (!self.resharing || self.in_service.as_ref().is_some_and(holds_base))
     }

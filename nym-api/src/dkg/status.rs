@@ -322,23 +322,11 @@ impl Status {
     }
 }
 
-/// Writes the status, once or whenever it has changed.
+/// Writes the status, once or whenever it has changed. The text marks the row of the account `own`.
 ///
 /// # Errors
 /// [`CeremonyError`] when the chain does not answer (with `every`: only the first time) or `out` takes nothing.
 pub async fn show(
-    reader: Reader,
-    records: Option<&Store>,
-    every: Option<Duration>,
-    as_json: bool,
-    out: &mut (impl Write + Send),
-) -> Result<(), CeremonyError> {
-    show_to(None, reader, records, every, as_json, out).await
-}
-
-/// As [`show`], and the text marks the row of the account `own`. For this project's programs alone.
-#[doc(hidden)]
-pub async fn show_to(
     own: Option<&str>,
     mut reader: Reader,
     records: Option<&Store>,

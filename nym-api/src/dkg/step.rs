@@ -56,7 +56,7 @@ pub enum StepKind {
 
 impl StepKind {
     /// Whether one signer does it for all, so that others come too late.
-    pub fn is_for_any(self) -> bool {
+    pub(crate) fn is_for_any(self) -> bool {
         matches!(self, Self::Advance | Self::Execute)
     }
 }

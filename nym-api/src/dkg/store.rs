@@ -99,10 +99,7 @@ impl Store {
     }
 
     /// Remembers.
-    ///
-    /// # Errors
-    /// [`CeremonyError::Storage`].
-    pub fn save_record(&self, record: &Record) -> Result<(), CeremonyError> {
+    pub(crate) fn save_record(&self, record: &Record) -> Result<(), CeremonyError> {
         self.write(record.epoch, "record.json", &serde_json::to_vec_pretty(record)?)
     }
 
@@ -127,10 +124,7 @@ impl Store {
     }
 
     /// Keeps a pair of encryption keys. The public half is written last: where it is, the secret half is too.
-    ///
-    /// # Errors
-    /// [`CeremonyError::Storage`].
-    pub fn save_encryption_keys(&self, epoch: u64, keys: &KeyPair) -> Result<(), CeremonyError> {
+    pub(crate) fn save_encryption_keys(&self, epoch: u64, keys: &KeyPair) -> Result<(), CeremonyError> {
         let secret = keys.decryption.to_key_file_pem().unwrap_or_else(|| keys.decryption.to_pem());
         self.write(epoch, "decryption.pem", secret.as_bytes())?;
         self.write(epoch, "encryption.pem", keys.public.to_pem().as_bytes())
@@ -152,10 +146,7 @@ impl Store {
     }
 
     /// Keeps dealings, which are never made twice.
-    ///
-    /// # Errors
-    /// [`CeremonyError::Storage`].
-    pub fn save_dealings(&self, epoch: u64, dealings: &[Vec<u8>]) -> Result<(), CeremonyError> {
+    pub(crate) fn save_dealings(&self, epoch: u64, dealings: &[Vec<u8>]) -> Result<(), CeremonyError> {
         let mut bytes = Vec::with_capacity(dealings.iter().map(|dealing| dealing.len() + 8).sum());
         for dealing in dealings {
             bytes.extend((dealing.len() as u64).to_be_bytes());
@@ -187,31 +178,17 @@ impl Store {
     }
 
     /// Keeps what is known of a dealer.
-    ///
-    /// # Errors
-    /// [`CeremonyError::Storage`].
-    pub fn save_verdict(&self, epoch: u64, node: u64, verdict: &Verdict) -> Result<(), CeremonyError> {
+    pub(crate) fn save_verdict(&self, epoch: u64, node: u64, verdict: &Verdict) -> Result<(), CeremonyError> {
         self.write(epoch, &format!("{VERDICT}{node}"), &Zeroizing::new(serde_json::to_vec(verdict)?))
     }
 
     /// Wipes what is of no more use once an epoch is over: all but record and public key, also what a crash left beside
     /// them. Does nothing the second time.
-    ///
-    /// # Errors
-    /// [`CeremonyError::Storage`].
-    pub fn conclude(&self, epoch: u64) -> Result<(), CeremonyError> {
+    pub(crate) fn conclude(&self, epoch: u64) -> Result<(), CeremonyError> {
         self.files(epoch)?
             .iter()
             .filter(|(name, _)| !KEPT.contains(&name.as_str()))
             .try_for_each(|(_, path)| Ok(wipe(path)?))
-    }
-
-    /// Concludes all DKG epochs: none runs.
-    ///
-    /// # Errors
-    /// [`CeremonyError::Storage`].
-    pub fn conclude_all(&self) -> Result<(), CeremonyError> {
-        self.conclude_up_to(Some(u64::MAX))
     }
 
     /// Concludes the DKG epochs that are known to be over.
@@ -220,10 +197,7 @@ impl Store {
     }
 
     /// Whether there is something to conclude.
-    ///
-    /// # Errors
-    /// [`CeremonyError::Storage`].
-    pub fn has_leftovers(&self) -> Result<bool, CeremonyError> {
+    pub(crate) fn has_leftovers(&self) -> Result<bool, CeremonyError> {
         self.has_leftovers_up_to(Some(u64::MAX))
     }
 
@@ -363,7 +337,7 @@ mod tests {
         }
 
         assert!(store.has_leftovers().unwrap());
-        store.conclude_all().unwrap();
+        store.conclude_up_to(Some(4)).unwrap();
         store.conclude(4).unwrap();
         assert!(!store.has_leftovers().unwrap());
         assert!(store.verdicts(4).unwrap().is_empty());

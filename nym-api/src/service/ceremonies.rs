@@ -38,12 +38,12 @@ pub(super) fn task(
             .map(|controller| controller.in_quorum(kind).fenced_by(copy_check))
     };
     if let Some(chain_id) = chain_id {
-        return Ok(driver::run_on(begin(chain_id)?, changes, pace, shutdown).boxed());
+        return Ok(driver::run(begin(chain_id)?, changes, pace, shutdown).boxed());
     }
     Ok(Box::pin(async move {
         let Some(chain_id) = first_answer(chain.as_ref(), rate, &shutdown).await else { return };
         match begin(chain_id) {
-            Ok(controller) => driver::run_on(controller, changes, pace, shutdown).await,
+            Ok(controller) => driver::run(controller, changes, pace, shutdown).await,
             Err(error) => tracing::error!(%error, "this signer cannot take part in key generations"),
         }
     }))

@@ -49,10 +49,7 @@ impl Storage {
     }
 
     /// Counts of ticketbooks issued on a day.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn issued_counts_on(&self, issuance: EcashDay) -> Result<Vec<IssuedCount>> {
+    pub(crate) async fn issued_counts_on(&self, issuance: EcashDay) -> Result<Vec<IssuedCount>> {
         self.counts(
             sqlx::query(
                 "SELECT issuance_date, expiration_date, count FROM issued_ticketbooks_count

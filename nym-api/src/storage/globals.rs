@@ -29,10 +29,7 @@ impl Storage {
     }
 
     /// Stores a set of coin-index signatures.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn store_coin_indices(&self, kind: GlobalKind, epoch_id: u64, signatures: Vec<u8>) -> Result<()> {
+    pub(crate) async fn store_coin_indices(&self, kind: GlobalKind, epoch_id: u64, signatures: Vec<u8>) -> Result<()> {
         let statement = match kind {
             GlobalKind::Partial => "INSERT OR REPLACE INTO partial_coin_index_signatures VALUES (?, ?)",
             GlobalKind::Aggregated => "INSERT OR REPLACE INTO global_coin_index_signatures VALUES (?, ?)",
@@ -79,10 +76,7 @@ impl Storage {
     }
 
     /// Stores a set of expiration-date signatures.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn store_expiration_signatures(
+    pub(crate) async fn store_expiration_signatures(
         &self,
         kind: GlobalKind,
         epoch_id: u64,

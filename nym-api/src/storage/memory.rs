@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use futures::TryStreamExt as _;
 use nym_api_requests::memory::{DEPOSITS_PER_PAGE, DepositMemory};
-use nym_ecash::{EcashDay, SerialNumber};
+use nym_ecash::EcashDay;
 use sqlx::sqlite::SqliteRow;
 use sqlx::{AssertSqlSafe, Row, SqliteConnection};
 
@@ -63,10 +63,7 @@ impl Storage {
 
     /// Notes that this signer signs for a generation from now on, and votes for tickets that were spent after a day. What was
     /// noted before stays. A database that an earlier release kept covers everything.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn begin_memory(
+    pub(crate) async fn begin_memory(
         &self,
         epoch_id: u64,
         first_deposit: u32,
@@ -118,10 +115,7 @@ impl Storage {
     /// Notes that this signer has lost what it recorded, at least up to `records`: nothing that it took over counts any
     /// more, its own memory covers deposits from `first_deposit` on, and it votes for tickets that were spent after a day. The
     /// database is kept under `identity` from now on.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn lose_memory(
+    pub(crate) async fn lose_memory(
         &self,
         memory: GenerationMemory,
         records: u64,
@@ -154,10 +148,7 @@ impl Storage {
     }
 
     /// Whether it is known what a deposit before this signer's own memory was used for.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn recollection(&self, epoch_id: u64, deposit_id: u32) -> Result<Recollection> {
+    pub(crate) async fn recollection(&self, epoch_id: u64, deposit_id: u32) -> Result<Recollection> {
         let (is_inherited, is_undecided): (bool, bool) = sqlx::query_as(
             "SELECT EXISTS (SELECT 1 FROM inherited_page WHERE epoch_id = ?1 AND page = ?2),
                     EXISTS (SELECT 1 FROM undecided_deposit WHERE epoch_id = ?1 AND deposit_id = ?3)",
@@ -175,10 +166,7 @@ impl Storage {
     }
 
     /// Pages that were taken over completely.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn complete_pages(&self, epoch_id: u64) -> Result<Vec<u32>> {
+    pub(crate) async fn complete_pages(&self, epoch_id: u64) -> Result<Vec<u32>> {
         Ok(sqlx::query_scalar(
             "SELECT page FROM inherited_page p WHERE epoch_id = ?1 AND NOT EXISTS
                 (SELECT 1 FROM undecided_deposit u WHERE u.epoch_id = ?1
@@ -195,7 +183,13 @@ impl Storage {
     ///
     /// # Errors
     /// Of the database; what was written until then is written again with the next attempt.
-    pub async fn inherit(&self, epoch_id: u64, page: u32, expiration: EcashDay, mut list: Inheritance) -> Result<()> {
+    pub(crate) async fn inherit(
+        &self,
+        epoch_id: u64,
+        page: u32,
+        expiration: EcashDay,
+        mut list: Inheritance,
+    ) -> Result<()> {
         if self.recollection(epoch_id, page.saturating_mul(DEPOSITS_PER_PAGE)).await? != Recollection::Missing {
             let open = self.undecided(epoch_id, page).await?;
             list.used.retain(|deposit, _| open.binary_search(deposit).is_ok());
@@ -237,17 +231,6 @@ impl Storage {
                 })
             })
             .await
-    }
-
-    /// What is known of a page of deposits as a signer of a generation; `None` where that is not enough to speak of all of them.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn deposit_page(&self, epoch_id: u64, page: u32) -> Result<Option<Vec<DepositMemory>>> {
-        if self.first_known_deposit(epoch_id, page).await? > page.saturating_mul(DEPOSITS_PER_PAGE) {
-            return Ok(None);
-        }
-        self.deposit_list(epoch_id, page).await.map(Some)
     }
 
     /// What this signer tells others of a page, as a signer of a generation. Deposits that its records do not cover are unknown.
@@ -297,19 +280,6 @@ impl Storage {
             limited.bind(latest).execute(connection).await.map(drop)
         };
         self.writer.write(move |connection| Box::pin(async move { Ok(limit(connection).await?) })).await
-    }
-
-    /// Whether a vote was promised for the payment of a ticket.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn is_claimed(&self, serial: &SerialNumber) -> Result<bool> {
-        let claimed: Option<bool> =
-            sqlx::query_scalar("SELECT redemption IS NOT NULL FROM verified_tickets WHERE serial_number = ?")
-                .bind(&serial[..])
-                .fetch_optional(&self.pool)
-                .await?;
-        Ok(claimed.unwrap_or(false))
     }
 
     /// Returns when everything that was to be written before is on disk or given up.

@@ -29,10 +29,7 @@ pub enum Stated {
 
 impl Storage {
     /// Whom a provider has named.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn stated_payee(&self, provider: &[u8; 32]) -> Result<Stated> {
+    pub(crate) async fn stated_payee(&self, provider: &[u8; 32]) -> Result<Stated> {
         self.pool.with_connection(|mut connection| async move { stated(&mut connection, *provider).await }).await
     }
 

@@ -95,10 +95,7 @@ impl Storage {
     }
 
     /// Whether a vote for an account's proposal was promised before.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn is_promised(&self, proposal_id: u64, account: &str) -> Result<bool> {
+    pub(crate) async fn is_promised(&self, proposal_id: u64, account: &str) -> Result<bool> {
         let known: Option<i64> = sqlx::query_scalar("SELECT 1 FROM redemption WHERE proposal_id = ? AND account = ?")
             .bind(deposits::signed(proposal_id))
             .bind(account)
@@ -183,10 +180,7 @@ impl Storage {
     }
 
     /// Forgets a day that cannot have been meant: this machine's clock was ahead when it was noted.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn vote_after_at_most(&self, latest: EcashDay) -> Result<()> {
+    pub(crate) async fn vote_after_at_most(&self, latest: EcashDay) -> Result<()> {
         let limit = async move |connection: &mut SqliteConnection| {
             let limited = sqlx::query("UPDATE own_memory SET votes_after = ?1 WHERE votes_after > ?1");
             limited.bind(latest.to_string()).execute(connection).await.map(drop)
@@ -195,24 +189,13 @@ impl Storage {
     }
 
     /// Key generations that were ended before their time.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn ended_generations(&self) -> Result<BTreeSet<u64>> {
+    pub(crate) async fn ended_generations(&self) -> Result<BTreeSet<u64>> {
         let rows = sqlx::query("SELECT epoch FROM ended_generation").fetch_all(&self.pool).await?;
         rows.iter().map(|row| Ok(u64::from_be_bytes(deposits::array(row, 0, "epoch")?))).collect()
     }
 
     /// Notes which key generations were ended before their time. For their tickets no vote is promised, and none is cast that
-    /// was.
-    ///
-    /// # Errors
-    /// Of the database.
-    pub async fn end_generations(&self, ended: BTreeSet<u64>) -> Result<()> {
-        self.revoke(ended.into_iter().map(|epoch_id| (epoch_id, 0)).collect()).await
-    }
-
-    /// The same, except for tickets that were recorded by the Unix time given with each generation. The first time noted stays.
+    /// was. Tickets that were recorded by the Unix time given with each generation are exempt. The first time noted stays.
     pub(crate) async fn revoke(&self, ended: BTreeMap<u64, u64>) -> Result<()> {
         let restored: Vec<u64> =
             self.ended_generations().await?.into_iter().filter(|id| !ended.contains_key(id)).collect();

@@ -109,7 +109,6 @@ impl Storage {
     }
 
     /// Removes the payments that are no longer kept as evidence at a Unix time. Their tickets stay on record.
-    #[doc(hidden)]
     pub async fn remove_payments(&self, now: i64) -> Result<u64> {
         // Rows are numbered as they are recorded, so the oldest come first.
         self.remove_in_parts(format!(

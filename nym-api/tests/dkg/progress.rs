@@ -104,7 +104,7 @@ async fn a_status_in_json_is_one_line() {
     let network = Participants::new(2, 502).await;
     let reader = Reader::new(network.signers[0].ledger(), id(&network.world.dkg), false);
     let mut out = Vec::new();
-    show(reader, None, None, true, &mut out).await.unwrap();
+    show(None, reader, None, None, true, &mut out).await.unwrap();
     let text = String::from_utf8(out).unwrap();
     assert_eq!(text.lines().count(), 1);
     let json: serde_json::Value = serde_json::from_str(&text).unwrap();

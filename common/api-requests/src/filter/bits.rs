@@ -73,11 +73,6 @@ impl DayFilter {
     pub fn entries(&self) -> u64 {
         self.entries
     }
-
-    /// Bits that are set.
-    pub fn set_bits(&self) -> u64 {
-        self.words.iter().map(|word| u64::from(word.count_ones())).sum()
-    }
 }
 
 impl Default for DayFilter {
@@ -128,7 +123,11 @@ mod tests {
         let hits = (0..strangers).filter(|_| filter.contains(rng.next_u64() >> 24)).count();
         // docs/protocol/spent-tickets.md §7 states 2.2e-5 at a million entries.
         assert!(hits < 200, "{hits} of {strangers} strangers hit");
-        println_measure(hits, strangers, filter.set_bits());
+        println_measure(hits, strangers, set_bits(&filter));
+    }
+
+    fn set_bits(filter: &DayFilter) -> u64 {
+        filter.words.iter().map(|word| u64::from(word.count_ones())).sum()
     }
 
     #[allow(clippy::print_stdout, reason = "the measured rate goes into the documentation")]
@@ -161,7 +160,7 @@ mod tests {
         filter.distinct = BLOOM_CAPACITY;
         assert!([9, 5, 7].map(|fingerprint| filter.insert(fingerprint)) == [true; 3] && !filter.insert(5));
         assert_eq!((0..10).filter(|fingerprint| filter.contains(*fingerprint)).collect::<Vec<_>>(), [1, 5, 7, 9]);
-        assert!(filter.set_bits() <= u64::from(PROBES));
+        assert!(set_bits(&filter) <= u64::from(PROBES));
         (0..2000).for_each(|low| _ = filter.insert(1 << 24 | low));
         assert!(filter.overflow[1].len() == MAX_BLOCK_LIST && filter.contains(1 << 24 | 1999) && !filter.contains(2));
         filter.distinct = MAX_FINGERPRINTS;

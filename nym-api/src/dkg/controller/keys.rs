@@ -241,8 +241,7 @@ fn base_of(in_service: &InService) -> Base {
 }
 
 /// Checks a key share that a signer publishes against what the dealings gave; an error says why it must not be confirmed.
-#[doc(hidden)]
-pub fn examine<R: RngCore + CryptoRng + ?Sized>(
+fn examine<R: RngCore + CryptoRng + ?Sized>(
     keys: &PublicKeys,
     owner: u64,
     share: &str,
