@@ -56,7 +56,7 @@ impl NodeKeys {
 
     /// The public key of its VPN, if it runs one.
     pub fn wireguard_key(&self) -> [u8; 32] {
-        nym_tunnels::PublicKey::from(&crate::vpn::wireguard_secret(&self.services)).to_bytes()
+        nym_exits::tunnels::PublicKey::from(&crate::vpn::wireguard_secret(&self.services)).to_bytes()
     }
 
     /// The keys of a folder; those that are missing are made.

@@ -24,6 +24,7 @@ pub mod chain;
 pub mod clock;
 pub mod config;
 pub mod error;
+pub mod faces;
 mod fork;
 pub mod gas;
 pub mod genesis_doc;

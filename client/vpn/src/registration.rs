@@ -18,10 +18,11 @@ trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 /// Connects to a gateway's QUIC bridge.
-pub(crate) async fn bridge(entry: &Listed) -> Answer<nym_bridge::Client> {
+pub(crate) async fn bridge(entry: &Listed) -> Answer<nym_wireguard::bridge::Client> {
     let found = entry.bridge.as_ref().and_then(|bridge| Some((bridge.key()?, bridge.host.as_deref())));
     let ((key, host), address) = found.zip(entry.bridge_address()).ok_or(std::io::Error::other("it has no bridge"))?;
-    let connecting = async { Ok(nym_bridge::connect(access::udp_socket(address)?, address, host, key).await?) };
+    let connecting =
+        async { Ok(nym_wireguard::bridge::connect(access::udp_socket(address)?, address, host, key).await?) };
     soon(connecting).await
 }
 
@@ -29,7 +30,7 @@ pub(crate) async fn bridge(entry: &Listed) -> Answer<nym_bridge::Client> {
 pub(crate) async fn register(
     entry: &mut Tab<'_>,
     exit: &mut Tab<'_>,
-    bridge: Option<&nym_bridge::Client>,
+    bridge: Option<&nym_wireguard::bridge::Client>,
 ) -> Result<[Hop; 2]> {
     let may_fall_back = entry.client.settings.borrow().legacy;
     let outer = soon(dial(entry, bridge)).await;
@@ -66,7 +67,7 @@ pub(crate) async fn register(
     Ok([enrol(&mut outer, entry).await?, exit])
 }
 
-async fn dial(entry: &Tab<'_>, bridge: Option<&nym_bridge::Client>) -> Answer<Client<Box<dyn Stream>>> {
+async fn dial(entry: &Tab<'_>, bridge: Option<&nym_wireguard::bridge::Client>) -> Answer<Client<Box<dyn Stream>>> {
     let stream: Box<dyn Stream> = match bridge {
         Some(bridge) => Box::new(bridge.registration().await?),
         None => {

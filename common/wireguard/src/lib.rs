@@ -6,6 +6,7 @@
 //!
 //! A client runs a [`Path`]. A gateway keeps [`peers::Peers`]. Both stand on [`tunnel::Tunnel`] and [`port::Port`].
 
+pub mod bridge;
 mod mtu;
 mod path;
 pub mod peers;

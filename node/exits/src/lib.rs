@@ -11,6 +11,7 @@ mod link;
 pub mod packet_router;
 pub mod policy;
 pub mod requester;
+pub mod tunnels;
 
 pub use counters::{Counted, Counters};
 pub use exit::{Exit, Service};

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_admission::Places;
-use nym_bridge::{Caller, Datagrams, Server};
 use nym_exits::Counters;
 use nym_node_requests::BridgeParameters;
+use nym_wireguard::bridge::{Caller, Datagrams, Server};
 use nym_wireguard::port::{Inbox, Outbox, Port};
 use parking_lot::Mutex;
 use tokio::task::{JoinSet, yield_now};

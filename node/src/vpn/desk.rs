@@ -5,7 +5,7 @@ use std::sync::Arc;
 use nym_admission::{Peer as Source, Places};
 use nym_ecash::CredentialSpendingData;
 use nym_exits::Policy;
-use nym_tunnels::Kind;
+use nym_exits::tunnels::Kind;
 use nym_vpn_requests::Registered;
 
 use super::listed::Listed;

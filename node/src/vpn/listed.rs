@@ -5,8 +5,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_exits::tunnels::Tunnels;
 use nym_topology::{StakedTopology, Topology, is_allowed};
-use nym_tunnels::Tunnels;
 use tokio::sync::watch;
 use tokio::time::timeout;
 

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use nym_admission::RateLimit;
+use nym_exits::tunnels::Kind;
 use nym_io::clock;
 use nym_io::net::{TcpListener, TcpStream};
-use nym_tunnels::Kind;
 use nym_vpn_requests::lp::{Answer, Forward, Keys, Request, Role, Server};
 use nym_vpn_requests::{Error, Refusal};
 use tokio::io::{AsyncRead, AsyncWrite};

@@ -10,7 +10,7 @@ use axum::http::header::CONNECTION;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use nym_tunnels::MetadataConnection;
+use nym_exits::tunnels::MetadataConnection;
 use nym_vpn_requests::Refusal;
 use nym_vpn_requests::metadata::{
     AVAILABLE_PATH, MAX_BODY, Question, Request, TOP_UP_PATH, UPGRADE_MODE_PATH, VERSION, VERSION_PATH,

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use nym_exits::Counters;
+use nym_exits::tunnels::{Kind, Tunnels, Usage};
 use nym_io::clock;
-use nym_tunnels::{Kind, Tunnels, Usage};
 use nym_vpn_requests::Addresses;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
@@ -172,7 +172,7 @@ impl Peers {
 
     fn serve(&self, key: Key, Peer { psk, kind, place, balance, .. }: Peer) -> Result<(), Unserved> {
         let Addresses { ipv4, ipv6 } = place.addresses();
-        let peer = nym_tunnels::Peer { key: key.into(), psk, kind, ipv4, ipv6 };
+        let peer = nym_exits::tunnels::Peer { key: key.into(), psk, kind, ipv4, ipv6 };
         self.tunnels.add(peer, if self.is_free { FREE } else { balance }).map_err(|_| Unserved::Full)
     }
 

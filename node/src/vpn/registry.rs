@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use nym_ecash::TicketType;
-use nym_tunnels::{Kind, Usage};
+use nym_exits::tunnels::{Kind, Usage};
 use nym_vpn_requests::Addresses;
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6};
 use rand::Rng;

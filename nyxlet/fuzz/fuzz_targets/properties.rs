@@ -1,8 +1,8 @@
 //! What holds for any input, beside that nothing panics. The fuzzer and `tests/services/fuzz.rs` both run this.
 
-use nyxlet_faces::grpc::{self, Frames};
-use nyxlet_faces::rest::{self, Call};
-use nyxlet_faces::{Answer, methods, reflection};
+use nyxlet::faces::grpc::{self, Frames};
+use nyxlet::faces::rest::{self, Call};
+use nyxlet::faces::{Answer, methods, reflection};
 use serde_json::value::RawValue;
 
 use super::{Query, Request};

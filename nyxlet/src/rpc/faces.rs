@@ -1,4 +1,4 @@
-//! REST and gRPC on the port of the RPC. `nyxlet-faces` knows their forms; here they meet the chain and its limits.
+//! REST and gRPC on the port of the RPC. [`crate::faces`] knows their forms; here they meet the chain and its limits.
 
 mod broadcast;
 pub(super) mod grpc;
@@ -11,8 +11,6 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::response::Response;
 use cosmos_sdk_proto::cosmos::tx::v1beta1::GetTxRequest;
-use nyxlet_faces::rest::{self, Call};
-use nyxlet_faces::{Answer, Code, Question, Status};
 use prost::Message as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
@@ -20,6 +18,8 @@ use tokio::time::timeout;
 use super::http::read_body;
 use super::{Rpc, query};
 use crate::chain::Mining;
+use crate::faces::rest::{self, Call};
+use crate::faces::{Answer, Code, Question, Status};
 
 /// Threads that work for both faces at one time; the RPC keeps the others.
 const WORKERS: usize = 8;

@@ -122,7 +122,7 @@ async fn answer_body(rpc: Arc<Rpc>, caller: Caller, body: Bytes) -> Result<Optio
 
 /// `/method?param=value`, and the routes of REST.
 async fn uri(State(rpc): State<Arc<Rpc>>, caller: Caller, request: Request) -> Response {
-    if nyxlet_faces::rest::is_route(request.uri().path()) {
+    if crate::faces::rest::is_route(request.uri().path()) {
         return faces::rest(&rpc, request).await;
     }
     let Some(method) = routes::find(request.uri().path().trim_start_matches('/')) else {

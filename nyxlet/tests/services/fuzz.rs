@@ -4,10 +4,10 @@
 mod properties;
 
 use axum::http::Request;
+use nyxlet::faces::grpc::frame;
+use nyxlet::faces::methods;
 use nyxlet::index::query::Query;
 use nyxlet::{Config, Nyxlet};
-use nyxlet_faces::grpc::frame;
-use nyxlet_faces::methods;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;

@@ -5,9 +5,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use cosmrs::AccountId;
 use nym_network::LOCAL_CHAIN_ID;
+use nyxlet::faces::rest::Call;
+use nyxlet::faces::{Answer, Status};
 use nyxlet::{Config, Nyxlet, address};
-use nyxlet_faces::rest::Call;
-use nyxlet_faces::{Answer, Status};
 use serde_json::{Value, json};
 
 use crate::services::grpc::field;

@@ -6,11 +6,11 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_bridge::{Bytes, Datagrams};
 use rand::Rng;
 use tokio::time::Instant;
 
 use super::switch::Switch;
+use crate::bridge::{Bytes, Datagrams};
 use crate::port::{Inbox, Outbox, Port};
 use crate::tunnel::Header;
 

@@ -1,4 +1,5 @@
 //! The network requester and its SOCKS client: bytes, policy, faults without Sphinx, and both on a mixnet of real nodes.
+//! Also the VPN's tunnels.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 mod faults;
@@ -7,4 +8,5 @@ mod mixnet;
 mod policy;
 mod ports;
 mod rig;
+mod tunnels;
 mod vectors;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use nym_exits::tunnels::{Kind, Usage};
 use nym_node::machines::{Applicant, Place, Proof, Registry, Unserved};
-use nym_tunnels::{Kind, Usage};
 use rand::rngs::OsRng;
 
 const NOW: Duration = Duration::ZERO;

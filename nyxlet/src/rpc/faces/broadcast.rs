@@ -3,12 +3,12 @@
 use bytes::Bytes;
 use cosmos_sdk_proto::cosmos::base::abci::v1beta1::TxResponse;
 use cosmos_sdk_proto::cosmos::tx::v1beta1::{BroadcastMode, BroadcastTxRequest, BroadcastTxResponse};
-use nyxlet_faces::{Answer, Code, Status};
 use prost::Message as _;
 
 use crate::chain::SubmitError;
 use crate::chain::block::tx_hashes;
 use crate::error::Root;
+use crate::faces::{Answer, Code, Status};
 use crate::rpc::Rpc;
 
 pub(super) const PATH: &str = "/cosmos.tx.v1beta1.Service/BroadcastTx";

@@ -17,13 +17,13 @@ use hyper::body::{Frame, Incoming};
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use nyxlet_faces::grpc::{self, Frames};
-use nyxlet_faces::{Code, HEIGHT, Status, reflection};
 use tokio::net::TcpStream;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
 use super::{ask, await_wanted_tx, busy, unsent, work};
+use crate::faces::grpc::{self, Frames};
+use crate::faces::{Code, HEIGHT, Status, reflection};
 use crate::rpc::Rpc;
 use crate::rpc::slow_client::WriteDeadline;
 

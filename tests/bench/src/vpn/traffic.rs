@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use nym_tunnels::{Kind, Peer, Settings, Tunnels};
+use nym_exits::tunnels::{Kind, Peer, Settings, Tunnels};
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, Hop, Path, StaticSecret, TcpStream};
 use tokio::io::{self, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;

@@ -15,8 +15,8 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::Forwarded;
-use crate::PublicKey;
-use crate::plane::Plane;
+use crate::tunnels::PublicKey;
+use crate::tunnels::plane::Plane;
 
 /// Questions of one peer that are open, and of these the ones that occupy the resolver.
 const MOST_OPEN: usize = 128;

@@ -17,8 +17,8 @@ use tokio::task::yield_now;
 use tokio::time::interval;
 
 use super::{Forwarded, Task};
-use crate::PublicKey;
-use crate::plane::Plane;
+use crate::tunnels::PublicKey;
+use crate::tunnels::plane::Plane;
 
 /// Of one peer. A further one takes the place of the one that it has not used for longest,
 const MOST_RELAYS: usize = 4;

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::{MOST_STREAMS, REGISTRATION, Stream};
+use crate::bridge::{MOST_STREAMS, REGISTRATION, Stream};
 
 /// Bytes of the longest message.
 const LONGEST: u16 = 1500;

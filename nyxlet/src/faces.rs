@@ -3,6 +3,8 @@
 //! Both faces turn a request into the one form that a chain is asked in, a [`Question`], and its [`Answer`] or
 //! [`Status`] into a response. Routes, JSON and reflection come from one table, the descriptors of `proto/`: a new
 //! query needs its lines there and none here.
+//!
+//! A new query needs its definition in `proto/`, a handler, and a line in `tests/engines/faces/requests.txt`.
 
 pub mod grpc;
 mod json;

@@ -5,14 +5,14 @@ use std::str::FromStr;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
-use prost::Message as _;
+use prost_reflect::prost::Message as _;
 use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, ReflectMessage as _, Value};
 use serde_json::value::RawValue;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::{ANY, DEEPEST, TIMESTAMP};
-use crate::table::{self, Form};
+use crate::faces::table::{self, Form};
 
 /// The values of one body: each takes far more memory than the three bytes that can stand for it.
 const MOST_VALUES: usize = 100_000;

@@ -5,8 +5,8 @@ use bytes::Bytes;
 use prost::{Message, Oneof};
 use prost_reflect::FileDescriptor;
 
-use crate::table::POOL;
-use crate::{Code, Status};
+use crate::faces::table::POOL;
+use crate::faces::{Code, Status};
 
 /// The methods. Each message of a call gets one [`answer`].
 pub const PATHS: [&str; 2] = [

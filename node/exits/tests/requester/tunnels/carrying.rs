@@ -4,12 +4,12 @@ use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
-use nym_tunnels::Kind;
+use nym_exits::tunnels::Kind;
 use nym_wireguard::{Entry, Exit, Health, METADATA, Path, Settings, Side};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::wire::Wire;
-use crate::{Gateway, PLENTY, Pair, V4, V6, echo, in_time, key, next_datagram, peer, secret, socket, until};
+use crate::tunnels::wire::Wire;
+use crate::tunnels::{Gateway, PLENTY, Pair, V4, V6, echo, in_time, key, next_datagram, peer, secret, socket, until};
 
 #[tokio::test]
 async fn full_packets_fit_a_link_of_1500_bytes_in_both_versions_of_ip() {

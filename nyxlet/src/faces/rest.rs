@@ -6,12 +6,12 @@ use http::header::CONTENT_TYPE;
 use http::request::Parts;
 use http::{HeaderValue, Method as Verb, Response};
 use percent_encoding::percent_decode_str;
-use prost::Message as _;
 use prost_reflect::DynamicMessage;
+use prost_reflect::prost::Message as _;
 
-use crate::json::{read, write};
-use crate::table::{METHODS, Method};
-use crate::{Answer, Code, HEIGHT, Question, Status, wanted_height};
+use crate::faces::json::{read, write};
+use crate::faces::table::{METHODS, Method};
+use crate::faces::{Answer, Code, HEIGHT, Question, Status, wanted_height};
 
 /// A request that has found its route.
 pub struct Call {

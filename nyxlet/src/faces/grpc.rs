@@ -5,8 +5,8 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderValue};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 
-use crate::table::METHODS;
-use crate::{Code, Question, Status, wanted_height};
+use crate::faces::table::METHODS;
+use crate::faces::{Code, Question, Status, wanted_height};
 
 /// The content type of requests and responses.
 pub const CONTENT_TYPE: &str = "application/grpc";

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::{next_datagram, socket};
+use crate::tunnels::{next_datagram, socket};
 
 /// It ends with the test's runtime.
 pub struct Wire {

@@ -9,14 +9,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::{fmt, io, thread};
 
-use nym_exits::flows::{Limits, Outside};
-use nym_exits::requester::{Resolver, SystemResolver};
-use nym_exits::{Counters, Policy};
 pub use nym_wireguard::peers::{AddressTaken, Peer, Usage};
 pub use nym_wireguard::{Kind, PublicKey, StaticSecret, TcpStream};
 use parking_lot::Mutex;
 use plane::{Plane, Table};
 use tokio::sync::{mpsc, watch};
+
+use crate::flows::{Limits, Outside};
+use crate::requester::{Resolver, SystemResolver};
+use crate::{Counters, Policy};
 
 /// Connections to the metadata port that nobody has taken yet; further ones are refused.
 const BACKLOG: usize = 1024;

@@ -7,9 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{io, mem};
 
-use nym_exits::flows::Outside;
-use nym_exits::requester::Resolver;
-use nym_exits::{Counters, Policy, ThroughKernel as _};
 use nym_netstack::Mask;
 use nym_wireguard::peers::{Arrival, Fare, Line, Peers};
 use nym_wireguard::port::{Inbox, Outbox, Port};
@@ -20,8 +17,11 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::{JoinSet, yield_now};
 use tokio::time::sleep;
 
-use crate::link::Link;
-use crate::{Kind, MetadataConnection, PublicKey, Settings};
+use crate::flows::Outside;
+use crate::requester::Resolver;
+use crate::tunnels::link::Link;
+use crate::tunnels::{Kind, MetadataConnection, PublicKey, Settings};
+use crate::{Counters, Policy, ThroughKernel as _};
 
 /// Datagrams that the port's reader takes in a turn. It stands for all peers, so it gets some more for each.
 const TURN: usize = 128;

@@ -11,8 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use names::Names;
-use nym_exits::ThroughKernel as _;
-use nym_exits::flows::{Dropped, Flows, IpPair, admit};
 use nym_netstack::packet::{Content, Echo, Packet};
 use nym_netstack::{Settings, Stack};
 use nym_wireguard::peers::Fare;
@@ -23,8 +21,10 @@ use relay::Relays;
 use tokio::task::{AbortHandle, yield_now};
 use tokio::time::{Instant, sleep};
 
-use crate::plane::Plane;
-use crate::{Kind, MetadataConnection, Peer, PublicKey};
+use crate::ThroughKernel as _;
+use crate::flows::{Dropped, Flows, IpPair, admit};
+use crate::tunnels::plane::Plane;
+use crate::tunnels::{Kind, MetadataConnection, Peer, PublicKey};
 
 /// Packets for one peer before the next has its turn: two system calls' worth.
 const TURN: usize = 94;

@@ -8,8 +8,8 @@ use serde_json::value::RawValue;
 use time::OffsetDateTime;
 
 use super::{ANY, DEEPEST, DURATION, TIMESTAMP};
-use crate::table::{self, Form};
-use crate::{Code, Status};
+use crate::faces::table::{self, Form};
+use crate::faces::{Code, Status};
 
 /// The bytes of a page: the largest block, twice in base64, fits.
 const LARGEST: usize = 64 << 20;

@@ -1,5 +1,4 @@
 //! A client's path and two gateways' ports, without a node around them. Registration and tickets: `node/tests/network/vpn.rs`.
-#![allow(clippy::unwrap_used, reason = "tests")]
 
 mod carrying;
 mod hostile;
@@ -11,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_exits::requester::Resolver;
+use nym_exits::tunnels::{Kind, MetadataConnection, Peer, PublicKey, Settings, StaticSecret, Tunnels, Usage};
 use nym_exits::{Counters, Policy};
-use nym_tunnels::{Kind, MetadataConnection, Peer, PublicKey, Settings, StaticSecret, Tunnels, Usage};
 use nym_wireguard::{Hop, Path};
 use test_support::until;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use nym_exits::Policy;
 use nym_exits::requester::{Resolver, SystemResolver};
-use nym_tunnels::{Kind, Settings};
+use nym_exits::tunnels::{Kind, Settings};
 use nym_wireguard::{Path, RESOLVER};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, UdpSocket};
 
-use crate::{Gateway, PLENTY, POLICY, Pair, V4, in_time, next_datagram, secret, socket};
+use crate::tunnels::{Gateway, PLENTY, POLICY, Pair, V4, in_time, next_datagram, secret, socket};
 
 const A: u8 = 1;
 const PTR: u8 = 12;

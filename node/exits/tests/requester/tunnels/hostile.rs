@@ -7,15 +7,17 @@ use std::time::Duration;
 
 use nym_exits::flows::Limits;
 use nym_exits::requester::Resolver;
+use nym_exits::tunnels::{AddressTaken, Kind, Peer, Settings};
 use nym_exits::{Counters, Policy};
 use nym_netstack::packet::{Content, Packet, datagram};
-use nym_tunnels::{AddressTaken, Kind, Peer, Settings};
 use nym_wireguard::peers::Peers;
 use nym_wireguard::tunnel::{Header, Opened, Scratch, Tunnel};
 use nym_wireguard::{GATEWAY_IPV4, Hop, INNER_MTU, OUTER_MTU, RESOLVER};
 use tokio::net::UdpSocket;
 
-use crate::{Gateway, PLENTY, POLICY, Pair, V4, V6, echo, in_time, next_datagram, peer, secret, socket, until};
+use crate::tunnels::{
+    Gateway, PLENTY, POLICY, Pair, V4, V6, echo, in_time, next_datagram, peer, secret, socket, until,
+};
 
 /// A peer that writes its packets by hand.
 struct Sender {
