@@ -57,7 +57,7 @@ pub use monitors::NodeLoss;
 pub use network::Localnet;
 pub use node::{Node, PacketCounts};
 pub use process::{Process, beside, command};
-pub use program::{Extras, Options, appoint_rewarders, mixing, next_epoch, run, run_with, run_with_relay, walked};
+pub use program::{Options, appoint_rewarders, mixing, next_epoch, run, walked};
 pub use prompt::Prompt;
 pub use provider::{Provider, Refused};
 pub use setup::{Parameters, Setup};

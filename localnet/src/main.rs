@@ -3,8 +3,8 @@
 use std::io::{IsTerminal, Write, stderr};
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
-use localnet::{Extras, LocalnetError, Options, Prompt};
+use clap::{Parser, Subcommand};
+use localnet::{LocalnetError, Options, Prompt};
 use nym_program::{Common, Exit, KeptLog};
 
 /// What is logged unless `--log` says otherwise. Signers warn of nodes at private addresses, where all of a localnet's are; whether
@@ -20,24 +20,9 @@ struct Cli {
     #[command(flatten)]
     options: Options,
     #[command(flatten)]
-    extras: Extras,
-    #[command(flatten)]
     common: Common,
-    #[command(flatten)]
-    ignored: IgnoredFlags,
     #[command(subcommand)]
     command: Option<Command>,
-}
-
-// Flags of earlier releases.
-#[derive(Args, Default, PartialEq)]
-struct IgnoredFlags {
-    #[arg(long, hide = true)]
-    performance: Vec<String>,
-    #[arg(long, hide = true)]
-    default_performance: Option<String>,
-    #[arg(long, hide = true)]
-    seed: Option<u64>,
 }
 
 #[derive(Subcommand)]
@@ -47,14 +32,7 @@ enum Command {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    let Cli { options, extras, common, ignored, command } = nym_program::parse();
-    if ignored != IgnoredFlags::default() {
-        let _closed = writeln!(
-            stderr(),
-            "warning: --performance, --default-performance and --seed are deprecated and have no effect; \
-             use --lose to lower a node's measured performance"
-        );
-    }
+    let Cli { options, common, command } = nym_program::parse();
     let unseen = if stderr().is_terminal() && common.log_filter().is_none() {
         common.start_kept_log(LOG_ON_A_TERMINAL, &format!("{LOG},localnet::program=info"))
     } else {
@@ -66,7 +44,7 @@ async fn main() -> ExitCode {
     let result = match command {
         Some(Command::Client(prompt)) => prompt.run(common.output).await,
         None => match nym_program::stop_signal() {
-            Ok(stop) => localnet::run_with(&options, extras, &common, Box::pin(stop)).await,
+            Ok(stop) => localnet::run(&options, &common, Box::pin(stop)).await,
             Err(error) => return common.output.fail(&error, Exit::Other),
         },
     };

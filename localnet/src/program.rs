@@ -23,7 +23,7 @@ use std::num::NonZeroU8;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use clap::{Args, Parser};
+use clap::Parser;
 pub(crate) use epochs::{advance_as_rewarder, own_rewarders};
 pub use epochs::{appoint_rewarders, next_epoch};
 use futures::FutureExt as _;
@@ -69,12 +69,7 @@ pub struct Options {
     /// Write a JSON report with endpoints, addresses, mnemonics and step results.
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-}
 
-/// The program's options beyond [`Options`].
-#[derive(Clone, Debug, Default, Args)]
-#[non_exhaustive]
-pub struct Extras {
     /// List gateways in the env file, so that clients send all their requests through one. On nyxd they are always listed.
     #[arg(long)]
     pub relay: bool,
@@ -115,32 +110,6 @@ impl Options {
 pub fn run<'a>(
     options: &'a Options,
     common: &'a Common,
-    stop: LocalBoxFuture<'a, ()>,
-) -> LocalBoxFuture<'a, Result<bool, LocalnetError>> {
-    run_with_relay(options, false, common, stop)
-}
-
-/// As [`run`]. With `relay`, the network [lists gateways](Localnet::list_gateways) on any chain.
-///
-/// # Errors
-/// As [`run`].
-pub fn run_with_relay<'a>(
-    options: &'a Options,
-    relay: bool,
-    common: &'a Common,
-    stop: LocalBoxFuture<'a, ()>,
-) -> LocalBoxFuture<'a, Result<bool, LocalnetError>> {
-    run_with(options, Extras { relay, ..Extras::default() }, common, stop)
-}
-
-/// As [`run`], with all of the program's options.
-///
-/// # Errors
-/// As [`run`].
-pub fn run_with<'a>(
-    options: &'a Options,
-    extras: Extras,
-    common: &'a Common,
     mut stop: LocalBoxFuture<'a, ()>,
 ) -> LocalBoxFuture<'a, Result<bool, LocalnetError>> {
     // Boxed: so it is compiled here, and not once more in every program and test that calls it.
@@ -156,7 +125,7 @@ pub fn run_with<'a>(
         let told = screen.clone();
         let steps = Steps::announced_by(move |news| told.announce(news));
         let mut network = Localnet::prepare(setup, steps).await.inspect_err(|_| screen.rest())?;
-        network.lists_gateways = extras.relay;
+        network.lists_gateways = options.relay;
 
         let stop = async {
             tokio::select! {
@@ -164,7 +133,7 @@ pub fn run_with<'a>(
                 () = screen.unread() => {}
             }
         };
-        let result = walk_then_turn(options, &extras, &mut network, &screen, stop).await;
+        let result = walk_then_turn(options, &mut network, &screen, stop).await;
         screen.rest();
         let checked = network.steps.check().inspect_err(|error| tracing::info!("{error}"));
         let has_failed = !matches!(result, Ok(()) | Err(LocalnetError::Interrupted)) || checked.is_err();
@@ -242,7 +211,6 @@ pub fn mixing(setup: Setup) -> LocalBoxFuture<'static, Result<Localnet, Localnet
 
 async fn walk_then_turn(
     options: &Options,
-    extras: &Extras,
     network: &mut Localnet,
     screen: &Screen,
     stop: impl Future<Output = ()>,
@@ -250,9 +218,9 @@ async fn walk_then_turn(
     let (mut stop, meter) = (std::pin::pin!(stop), Meter::new(Instant::now()));
     let start = async {
         walk(network, options.once).await?;
-        if extras.governed {
+        if options.governed {
             let epoch = network.mixnet.current_interval().await?.interval.epoch_length();
-            network.hand_over(extras.delay.unwrap_or((epoch * governance::DELAY_EPOCHS).min(MAX_DELAY))).await?;
+            network.hand_over(options.delay.unwrap_or((epoch * governance::DELAY_EPOCHS).min(MAX_DELAY))).await?;
         }
         network.is_governed = network.is_handed_over().await?;
         Ok(())

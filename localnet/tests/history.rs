@@ -34,7 +34,7 @@ impl Chain {
     fn start() -> Self {
         let config =
             nyxlet::Config { genesis_time: Some(Nanos(4_133_980_801_000_000_000)), ..nyxlet::Config::default() };
-        Self(Nyxlet::start_with_wasm_limit(config, WasmLimit::new(2_000_000).unwrap()).unwrap())
+        Self(Nyxlet::start(nyxlet::Config { wasm_limit: WasmLimit::new(2_000_000).unwrap(), ..config }).unwrap())
     }
 
     fn rpc(&self) -> String {

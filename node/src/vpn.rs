@@ -170,11 +170,8 @@ fn start_tunnels(
             "the open file limit restricts the VPN to {connections} connections: raise it with `ulimit -n 262144`"
         );
     }
-    Tunnels::start_with(settings, vpn.uses_kernel.then(|| VPN_DEVICE.to_owned())).map_err(|source| NodeError::Listen {
-        what: "WireGuard",
-        address,
-        source,
-    })
+    settings.tun = vpn.uses_kernel.then(|| VPN_DEVICE.to_owned());
+    Tunnels::start(settings).map_err(|source| NodeError::Listen { what: "WireGuard", address, source })
 }
 
 fn published_record(keys: &Keys, control_port: u16) -> LewesDetails {

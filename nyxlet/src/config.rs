@@ -44,6 +44,8 @@ pub struct Config {
     pub controllers: Controllers,
     /// Bounds of what clients may ask for.
     pub limits: RpcLimits,
+    /// The largest upload. Above wasmd's 819,200 bytes, the limits for a transaction and for a request body grow with it.
+    pub wasm_limit: WasmLimit,
 }
 
 impl Default for Config {
@@ -62,6 +64,7 @@ impl Default for Config {
             genesis_time: None,
             controllers: Controllers::default(),
             limits: RpcLimits::default(),
+            wasm_limit: WasmLimit::default(),
         }
     }
 }

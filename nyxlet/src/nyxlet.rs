@@ -12,7 +12,7 @@ use crate::app::{App, AppOptions, GenesisAccount};
 use crate::app_state::NodeGenesis;
 use crate::chain::{Chain, ChainError, Limits, Production, Start, record};
 use crate::clock::Nanos;
-use crate::config::{Config, DENOMS, WasmLimit};
+use crate::config::{Config, DENOMS};
 use crate::genesis_doc::GenesisDoc;
 use crate::mnemonic::{DerivedAccount, MAX_ACCOUNTS, MnemonicError, derive_accounts};
 use crate::rpc::{self, Faucet, RpcStartError};
@@ -82,17 +82,8 @@ impl Nyxlet {
     ///
     /// # Errors
     /// [`NyxletError`].
-    pub fn start(config: Config) -> Result<Handle, NyxletError> {
-        Self::start_with_wasm_limit(config, WasmLimit::default())
-    }
-
-    /// As [`Nyxlet::start`], with another limit for uploads. Above wasmd's 819,200 bytes, the limits for a transaction and
-    /// for a request body grow with it.
-    ///
-    /// # Errors
-    /// [`NyxletError`].
-    pub fn start_with_wasm_limit(mut config: Config, wasm_limit: WasmLimit) -> Result<Handle, NyxletError> {
-        let extra_bytes = wasm_limit.extra_bytes;
+    pub fn start(mut config: Config) -> Result<Handle, NyxletError> {
+        let extra_bytes = config.wasm_limit.extra_bytes;
         // A simulation carries its transaction in hex.
         config.limits.body_bytes = config.limits.body_bytes.saturating_add(2 * extra_bytes);
         let mut loaded = config.load_state.as_deref().map(load_state).transpose()?;
@@ -123,7 +114,7 @@ impl Nyxlet {
                 None => loaded = Some(fork.fetch(&accounts).map_err(NyxletError::Fork)?),
             }
         }
-        let app = App::open(db.clone(), app_options(&config, wasm_limit)?)?;
+        let app = App::open(db.clone(), app_options(&config)?)?;
         let (chain, production) = Chain::start(Start {
             db,
             app,
@@ -154,13 +145,13 @@ impl Nyxlet {
     }
 }
 
-fn app_options(config: &Config, wasm_limit: WasmLimit) -> Result<AppOptions, NyxletError> {
+fn app_options(config: &Config) -> Result<AppOptions, NyxletError> {
     let mut engine = match &config.home {
         Some(home) => Engine::open(&home.join("wasm")),
         None => Engine::in_memory(),
     }
     .map_err(|error| NyxletError::Engine(error.to_string()))?;
-    engine.max_wasm = wasm_limit.bytes();
+    engine.max_wasm = config.wasm_limit.bytes();
     Ok(AppOptions { modules: vec![Box::new(Wasm::with_engine(engine))], ..AppOptions::default() })
 }
 

@@ -57,8 +57,9 @@ impl<'a> Tunnel<'a> {
         mtu: u16,
     ) -> Result<Self> {
         let is_bridged = matches!(transport, Transport::Bridge(_));
-        let settings = nym_wireguard::Settings { mtu, ..Default::default() };
-        let path = Path::start_for(stack, transport, hops.clone(), settings)?;
+        let settings =
+            nym_wireguard::Settings { mtu, transport: Some(transport), stack: Some(stack), ..Default::default() };
+        let path = Path::start(hops[0].clone(), hops[1].clone(), settings)?;
         let mut tunnel = Self { keepers: tabs.map(|tab| Keeper::new(tab, path.clone())), path, hops, is_bridged };
         // The entry first: without a balance it lets nothing through to the exit.
         let outer = tunnel

@@ -21,7 +21,6 @@ use tokio::time::{Instant, sleep_until};
 pub use wire::Transport;
 use wire::Wire;
 
-use crate::port::Port;
 use crate::{INNER_MTU, Kind, METADATA, PublicKey, RESOLVER, StaticSecret};
 
 /// What a registration with one gateway has settled.
@@ -42,7 +41,6 @@ pub struct Hop {
 }
 
 /// What a user may choose.
-#[derive(Clone, Debug)]
 pub struct Settings {
     /// The most for the inner tunnel, taken to be within 576 and [`INNER_MTU`]. The outer one has 80 bytes more. A path lowers it
     /// by itself where longer packets are lost.
@@ -51,6 +49,11 @@ pub struct Settings {
     pub patience: Duration,
     /// By default the exit, and public servers through the exit if that has no resolver.
     pub resolver: Resolver,
+    /// A first hop that is harder to recognise than the default, plain UDP.
+    pub transport: Option<Transport>,
+    /// The caller's stack for applications, and the moment from which its time counts. It stays open when the path ends, so its
+    /// connections can continue on the next path to the same exit.
+    pub stack: Option<(Stack, Instant)>,
 }
 
 /// How a path is. The entry is named first: nothing is known of an exit behind a silent one.
@@ -115,44 +118,18 @@ impl Path {
     /// Begins the handshakes in a task. Sockets can be used at once, and wait for them.
     ///
     /// # Errors
-    /// The machine has no socket for the entry's address.
-    pub fn start(entry: Hop, exit: Hop, settings: Settings) -> io::Result<Self> {
-        let address = SocketAddr::new(entry.endpoint.ip().to_canonical(), entry.endpoint.port());
-        Ok(Self::on(Wire::udp(Port::towards(address)?, address, false), &entry, exit, settings, None))
-    }
-
-    /// As [`Self::start`], with a first hop that is harder to recognise.
-    ///
-    /// # Errors
-    /// The socket cannot be used.
-    pub fn start_over(transport: Transport, entry: &Hop, exit: Hop, settings: Settings) -> io::Result<Self> {
-        Ok(Self::on(Wire::of(transport, entry.endpoint)?, entry, exit, settings, None))
-    }
-
-    /// As [`Self::start_over`], with the caller's stack for applications. That stays open when the path ends, so its connections
-    /// can continue on the next path to the same exit. It comes with the moment from which its time counts.
-    ///
-    /// # Errors
-    /// The socket cannot be used.
-    pub fn start_for(
-        stack: (Stack, Instant),
-        transport: Transport,
-        [entry, exit]: [Hop; 2],
-        settings: Settings,
-    ) -> io::Result<Self> {
-        Ok(Self::on(Wire::of(transport, entry.endpoint)?, &entry, exit, settings, Some(stack)))
-    }
-
-    fn on(wire: Wire, entry: &Hop, mut exit: Hop, settings: Settings, applications: Option<(Stack, Instant)>) -> Self {
+    /// The machine has no socket for the entry's address, or the transport's cannot be used.
+    pub fn start(entry: Hop, mut exit: Hop, mut settings: Settings) -> io::Result<Self> {
+        let wire = Wire::new(settings.transport.take(), entry.endpoint)?;
         exit.endpoint.set_ip(exit.endpoint.ip().to_canonical());
-        let (applications, start) = applications.unzip();
-        let switch = Box::new(Switch::new(entry, &exit, &settings, applications));
+        let (applications, start) = settings.stack.take().unzip();
+        let switch = Box::new(Switch::new(&entry, &exit, &settings, applications));
         let ((reports, health), stacks) = (watch::channel(switch.health()), switch.stacks.clone());
         let traffic = Arc::default();
         let driver =
             tokio::spawn(drive(switch, wire, start.unwrap_or_else(Instant::now), reports, Arc::clone(&traffic)))
                 .abort_handle();
-        Self(Arc::new(Running { stacks, traffic, health, resolver: settings.resolver, driver }))
+        Ok(Self(Arc::new(Running { stacks, traffic, health, resolver: settings.resolver, driver })))
     }
 
     /// The stack that applications use. Unlike [`Self::tcp_connect`], it lets them reach the exit's metadata service.
@@ -261,7 +238,7 @@ impl Default for Settings {
     fn default() -> Self {
         let mut resolver = Resolver::default();
         resolver.servers.insert(0, RESOLVER);
-        Self { mtu: INNER_MTU, patience: Duration::from_secs(10), resolver }
+        Self { mtu: INNER_MTU, patience: Duration::from_secs(10), resolver, transport: None, stack: None }
     }
 }
 

@@ -9,7 +9,6 @@ use nym_files::write_private;
 use nyxd_client::AccountId;
 use serde::Serialize;
 
-use crate::accounts::Account;
 use crate::error::LocalnetError;
 use crate::network::Localnet;
 use crate::node::Node;
@@ -47,8 +46,6 @@ struct Report<'a> {
     steps: Vec<Step>,
     /// True if every step held.
     ok: bool,
-    /// Deprecated and always 0: roles are drawn from the chain.
-    seed: u64,
 }
 
 /// Where the network answers.
@@ -143,12 +140,9 @@ pub fn write(
     playground: Option<&str>,
     file: &Path,
 ) -> Result<(), LocalnetError> {
-    // Deprecated: the account that stood in for the vesting contract in earlier releases.
-    let vesting = Account::derive(&network.accounts.master.mnemonic, "vesting")?;
     let keys = (1..=network.signers.len()).filter(|_| network.is_governed);
     let keys: Vec<_> = keys.map(|number| network.governance_key(number)).collect();
-    let accounts =
-        || network.accounts.all().chain([&vesting]).chain(&keys).map(|account| (account.role.as_str(), account));
+    let accounts = || network.accounts.all().chain(&keys).map(|account| (account.role.as_str(), account));
     let report = Report {
         chain_id: network.chain.id(),
         endpoints: Endpoints {
@@ -173,7 +167,6 @@ pub fn write(
         exits: network.exits().iter().map(exit).collect(),
         steps: network.steps(),
         ok: walked_through && network.steps.check().is_ok(),
-        seed: 0,
     };
     write_json(&report, file)
 }

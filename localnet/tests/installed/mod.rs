@@ -5,7 +5,6 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use nym_network::{Network, NetworkChoice, parse_variables};
-use serde_json::Value;
 
 use crate::released::{change_code, copy_contracts};
 
@@ -30,7 +29,6 @@ fn it_finds_and_verifies_its_contracts_and_takes_released_flags() {
         "--json=report.json",
         "--output=json",
     ]);
-    command.args(["--seed=7", "--performance=1=0.9,4=0", "--default-performance=0.5"]);
     let mut running = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(running.stdout.take().unwrap()).lines().map(Result::unwrap);
     let advice = lines.find(|line| line.contains("\"next\""));
@@ -43,14 +41,11 @@ fn it_finds_and_verifies_its_contracts_and_takes_released_flags() {
     // It stops when nobody reads its output.
     drop(lines);
     let output = running.wait_with_output().unwrap();
-    assert!(output.status.success() && String::from_utf8_lossy(&output.stderr).contains("deprecated"), "{output:?}");
+    assert!(output.status.success(), "{output:?}");
 
     assert!(!advice.unwrap().contains("nym account"), "nym-cli is not installed");
     let exported = parse_variables(&String::from_utf8(shell.unwrap().stdout).unwrap(), "the shell").unwrap();
     assert_eq!(NetworkChoice::default().resolve(&exported).unwrap().to_env_text(), described.unwrap().to_env_text());
-    let report: Value = serde_json::from_slice(&fs::read(home.join("report.json")).unwrap()).unwrap();
-    assert_eq!(report["addresses"]["vesting"], "n1lle7t60hj8u8v8vy9gzeltqq8g0gfr3l2d6kcl");
-    assert!(report["seed"].is_u64() && report["mnemonics"]["vesting"].is_string());
 
     change_code(&contracts.join("cw4_group.wasm"));
     let output = command.arg("--once").output().unwrap();

@@ -60,7 +60,7 @@ impl MixedQuorum {
     pub async fn start(folder: &Path, programs: [Program; 4]) -> Self {
         drop(fs::remove_dir_all(folder));
         let config = nyxlet::Config { mining: Mining::Mixed(Duration::from_secs(1)), ..nyxlet::Config::default() };
-        let chain = Nyxlet::start_with_wasm_limit(config, WasmLimit::new(2_000_000).unwrap()).unwrap();
+        let chain = Nyxlet::start(nyxlet::Config { wasm_limit: WasmLimit::new(2_000_000).unwrap(), ..config }).unwrap();
         let queries = QueryClient::connect(Config::new(chain.rpc_url().parse().unwrap())).unwrap();
         let admin = SigningClient::new(queries, AccountKey::from_mnemonic(PUBLIC_MNEMONIC, 0, "n").unwrap());
         let words = [1, 2, 3, 4].map(|seed| bip39::Mnemonic::from_entropy(&[seed; 32]).unwrap().to_string());

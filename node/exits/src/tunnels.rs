@@ -36,6 +36,8 @@ pub struct Settings {
     pub resolver: Arc<dyn Resolver>,
     /// Are told of bytes, tunnels, flows, and all that is dropped.
     pub counters: Counters,
+    /// With a TUN device of this name, an exit's packets go through the kernel.
+    pub tun: Option<String>,
 }
 
 /// A connection to the metadata port. A peer has eight at most.
@@ -62,7 +64,7 @@ impl Settings {
     /// With the usual limits and the system's resolver.
     pub fn new(bind: SocketAddr, secret: StaticSecret, policy: Option<Policy>) -> Self {
         let resolver = Arc::new(SystemResolver::default());
-        Self { bind, secret, policy, limits: Limits::default(), resolver, counters: Counters::default() }
+        Self { bind, secret, policy, limits: Limits::default(), resolver, counters: Counters::default(), tun: None }
     }
 }
 
@@ -70,26 +72,11 @@ impl Tunnels {
     /// Opens the port, without peers. The connections end when the port does.
     ///
     /// # Errors
-    /// The port is taken, or the system has no thread.
+    /// The port is taken, the TUN device cannot be used, or the system has no thread.
     pub fn start(settings: Settings) -> io::Result<(Self, mpsc::Receiver<MetadataConnection>)> {
-        Self::open(settings, None)
-    }
-
-    /// As [`Self::start`]. With a TUN device, an exit's packets go through the kernel.
-    ///
-    /// # Errors
-    /// Also if the device cannot be used.
-    pub fn start_with(
-        settings: Settings,
-        tun: Option<String>,
-    ) -> io::Result<(Self, mpsc::Receiver<MetadataConnection>)> {
-        Self::open(settings, tun)
-    }
-
-    fn open(settings: Settings, tun: Option<String>) -> io::Result<(Self, mpsc::Receiver<MetadataConnection>)> {
         let ((metadata, connections), (stop, mut stopped)) = (mpsc::channel(BACKLOG), watch::channel(()));
         let open = move || {
-            let plane = Arc::new(Plane::new(settings, tun.as_deref(), metadata)?);
+            let plane = Arc::new(Plane::new(settings, metadata)?);
             let (table, outside) = (plane.table.clone(), plane.outside.clone());
             io::Result::Ok((Self { table, outside, address: plane.port.address()?, stop }, plane))
         };

@@ -125,7 +125,8 @@ async fn wireguard_go_accepts_a_client_that_sends_decoys() {
     };
     let start = |port| {
         let transport = Transport::Decoys(UdpSocket::bind("127.0.0.1:0").unwrap());
-        Path::start_over(transport, &hop(port), hop(1), Default::default()).unwrap()
+        Path::start(hop(port), hop(1), nym_wireguard::Settings { transport: Some(transport), ..Default::default() })
+            .unwrap()
     };
 
     let listener = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();

@@ -34,16 +34,14 @@ pub(super) enum Wire {
 }
 
 impl Wire {
-    pub(super) fn udp(port: Arc<Port>, mut entry: SocketAddr, has_decoys: bool) -> Self {
+    pub(super) fn new(transport: Option<Transport>, mut entry: SocketAddr) -> io::Result<Self> {
         entry.set_ip(entry.ip().to_canonical());
-        Self::Udp { port, entry, has_decoys, inbox: Box::default(), outbox: Outbox::default() }
-    }
-
-    pub(super) fn of(transport: Transport, entry: SocketAddr) -> io::Result<Self> {
-        Ok(match transport {
-            Transport::Decoys(socket) => Self::udp(Port::of(socket.into())?, entry, true),
-            Transport::Bridge(datagrams) => Self::Bridge { datagrams, received: Vec::new() },
-        })
+        let (port, has_decoys) = match transport {
+            None => (Port::towards(entry)?, false),
+            Some(Transport::Decoys(socket)) => (Port::of(socket.into())?, true),
+            Some(Transport::Bridge(datagrams)) => return Ok(Self::Bridge { datagrams, received: Vec::new() }),
+        };
+        Ok(Self::Udp { port, entry, has_decoys, inbox: Box::default(), outbox: Outbox::default() })
     }
 
     /// Hands the switch what has arrived, and sends what it has. Returns the time, and that of the next turn at the latest.

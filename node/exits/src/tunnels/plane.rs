@@ -61,17 +61,14 @@ pub(crate) struct Output {
 }
 
 impl Plane {
-    pub(crate) fn new(
-        settings: Settings,
-        tun: Option<&str>,
-        metadata: mpsc::Sender<MetadataConnection>,
-    ) -> io::Result<Self> {
-        let Settings { bind, secret, policy, limits, resolver, counters } = settings;
+    pub(crate) fn new(settings: Settings, metadata: mpsc::Sender<MetadataConnection>) -> io::Result<Self> {
+        let Settings { bind, secret, policy, limits, resolver, counters, tun } = settings;
         let mask = Mask::new(secret.as_bytes());
         let peers = Peers::new(secret).for_router();
         let table = Arc::new(Mutex::new(Table { peers, listed: HashSet::new(), is_open_to_entry_peers: false }));
-        let outside =
-            Outside::new(limits, counters.clone()).wide(INNER_MTU).through(tun.filter(|_| policy.is_some()))?;
+        let outside = Outside::new(limits, counters.clone())
+            .wide(INNER_MTU)
+            .through(tun.as_deref().filter(|_| policy.is_some()))?;
         Ok(Self {
             table,
             port: Port::bind(bind)?,

@@ -57,7 +57,7 @@ fn run(options: &Options) -> Result<(), Failure> {
     {
         return Err(Failure::StateFile(file.clone()));
     }
-    let handle = Nyxlet::start_with_wasm_limit(config.clone(), options.max_wasm_size.unwrap_or_default())?;
+    let handle = Nyxlet::start(config.clone())?;
     // Before the banner: whoever has read it may stop the program at once, and expects the dump.
     let signals = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let stopped = signals.block_on(async { nym_program::stop_signal() })?;

@@ -136,6 +136,7 @@ impl Options {
             }),
             faucet: self.faucet.map(NonZeroU128::get),
             limits: RpcLimits { connections: self.max_connections, ..RpcLimits::default() },
+            wasm_limit: self.max_wasm_size.unwrap_or_default(),
         }
     }
 }

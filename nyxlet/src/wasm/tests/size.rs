@@ -23,7 +23,7 @@ async fn a_raised_limit_admits_a_larger_contract() {
     let (limit, larger) = (wasm.len(), [wasm.as_slice(), &[0]].concat());
     let home = tempfile::tempdir().unwrap();
     let config = Config { home: Some(home.path().to_owned()), ..Config::default() };
-    let chain = Nyxlet::start_with_wasm_limit(config.clone(), WasmLimit::new(limit).unwrap()).unwrap();
+    let chain = Nyxlet::start(Config { wasm_limit: WasmLimit::new(limit).unwrap(), ..config.clone() }).unwrap();
 
     for (account, code) in [(0, wasm.clone()), (1, gzip(&wasm))] {
         let answer = upload(&chain, account, code).await;

@@ -47,7 +47,7 @@ struct Server {
 
 pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let (folder, limit) = (tempfile::tempdir()?, WasmLimit::new(2_000_000).context("the limit is in range")?);
-    let chain = Nyxlet::start_with_wasm_limit(nyxlet::Config::default(), limit)?;
+    let chain = Nyxlet::start(nyxlet::Config { wasm_limit: limit, ..nyxlet::Config::default() })?;
     let deployed = Deployed::new(&chain.rpc_url(), PUBLIC_MNEMONIC, &options.contracts, 1).await;
     bond_nodes(&deployed).await?;
 

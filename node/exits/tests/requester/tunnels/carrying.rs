@@ -163,9 +163,9 @@ async fn a_kept_stack_repeats_on_the_next_path_what_the_last_one_has_lost() {
             stack.changed().await;
             let _lost = stack.transmit(age).unwrap();
             let transport = nym_wireguard::Transport::Decoys(std::net::UdpSocket::bind((V4, 0)).unwrap());
-            let (kept, hops) =
-                ((stack.clone(), tokio::time::Instant::now() - age), [pair.outer.clone(), pair.inner.clone()]);
-            Path::start_for(kept, transport, hops, Settings::default()).unwrap()
+            let kept = (stack.clone(), tokio::time::Instant::now() - age);
+            let settings = Settings { transport: Some(transport), stack: Some(kept), ..Settings::default() };
+            Path::start(pair.outer.clone(), pair.inner.clone(), settings).unwrap()
         };
         let (connected, path) = tokio::join!(stack.tcp_connect(server.local_addr().unwrap()), next_path);
         connected.unwrap();
