@@ -2,12 +2,13 @@
 //! (`docs/protocol/crypto.md` §8.2).
 
 use nym_curve::{G1, G1Affine, G2, G2Affine, Point, Scalar, hash_parts_to_scalar};
+use nym_files::pem;
 use rand::{CryptoRng, RngCore};
 use zeroize::{Zeroize, Zeroizing};
 
 use crate::encoding::{Reader, put_count, put_g1s, put_g2s};
 use crate::setup::{TREE_HEIGHT, setup, tree};
-use crate::{Binding, DkgError, pem};
+use crate::{Binding, DkgError};
 
 const PROOF_DOMAIN: &[u8] = b"NYM_COCONUT_NIDKG_V01_CS01_WITH_BLS12381_XMD:SHA-256_SSWU_RO_PROOF_DISCRETE_LOG";
 
@@ -118,13 +119,13 @@ impl PublicKeyWithProof {
 
     /// PEM, tag `DKG PUBLIC KEY WITH PROOF`.
     pub fn to_pem(&self) -> String {
-        pem::encode(PUBLIC_KEY_TAG, &self.to_bytes())
+        pem::encode(PUBLIC_KEY_TAG, &self.to_bytes()).to_string()
     }
 
     /// # Errors
     /// As [`Self::from_bytes`]; [`DkgError::NotPem`].
     pub fn from_pem(text: &str) -> Result<Self, DkgError> {
-        Self::from_bytes(&pem::decode(PUBLIC_KEY_TAG, text)?)
+        Self::from_bytes(&decode_pem(PUBLIC_KEY_TAG, text)?)
     }
 }
 
@@ -226,12 +227,12 @@ impl DecryptionKey {
 
     /// PEM of the peers' form, tag `DKG DECRYPTION KEY`.
     pub fn to_pem(&self) -> Zeroizing<String> {
-        Zeroizing::new(pem::encode(DECRYPTION_KEY_TAG, &self.to_bytes()))
+        pem::encode(DECRYPTION_KEY_TAG, &self.to_bytes())
     }
 
     /// PEM of our own key file, tag `NYM DKG KEY FILE`. `None` if x is not known.
     pub fn to_key_file_pem(&self) -> Option<Zeroizing<String>> {
-        self.to_key_file().map(|file| Zeroizing::new(pem::encode(KEY_FILE_TAG, &file)))
+        self.to_key_file().map(|file| pem::encode(KEY_FILE_TAG, &file))
     }
 
     /// Reads PEM of either form.
@@ -239,9 +240,9 @@ impl DecryptionKey {
     /// # Errors
     /// As [`Self::from_bytes`] and [`Self::from_key_file`]; [`DkgError::NotPem`].
     pub fn from_pem(text: &str) -> Result<Self, DkgError> {
-        match pem::decode(KEY_FILE_TAG, text) {
+        match decode_pem(KEY_FILE_TAG, text) {
             Ok(file) => Self::from_key_file(&file),
-            Err(_) => Self::from_bytes(&pem::decode(DECRYPTION_KEY_TAG, text)?),
+            Err(_) => Self::from_bytes(&decode_pem(DECRYPTION_KEY_TAG, text)?),
         }
     }
 
@@ -317,6 +318,10 @@ impl KeyPair {
         let a = setup().g1.mul(&rho).to_affine();
         Self { public, decryption: DecryptionKey::assemble(a, b, d, e, Some(*x)) }
     }
+}
+
+fn decode_pem(tag: &'static str, text: &str) -> Result<Zeroizing<Vec<u8>>, DkgError> {
+    pem::decode(tag, text.as_bytes()).map_err(|_| DkgError::NotPem { tag })
 }
 
 #[cfg(test)]

@@ -80,7 +80,6 @@ mod index;
 mod keys;
 #[cfg(test)]
 mod malicious;
-mod pem;
 mod proofs;
 #[cfg(test)]
 mod published;

@@ -1,12 +1,12 @@
 //! Files that survive a crash: written beside their place, synced, then renamed over it.
 
 use std::fs::{self, File, OpenOptions};
-use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind, Write};
 #[cfg(unix)]
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use tempfile::{Builder, NamedTempFile, PersistError, TempPath};
 use zeroize::Zeroizing;
 
 use crate::{FileLock, Kind};
@@ -111,7 +111,7 @@ pub fn write_public(path: &Path, content: &[u8]) -> Result<(), FileError> {
 fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     let folder = folder_of(path);
     fs::create_dir_all(folder)?;
-    // Two writers must not use the temporary file at the same time.
+    // The temporary file has a fixed name, so that the next write removes a secret that a crash has left. Writers take turns.
     let _lock = FileLock::wait_for_folder(folder)?;
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(".new");
@@ -121,45 +121,40 @@ fn replace(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
         _ => {}
     }
-    write_new(&beside, content, mode)?;
-    fs::rename(&beside, path)?;
-    // The rename itself is durable once the folder is.
-    File::open(folder)?.sync_all()
+    let beside = NamedTempFile::from_parts(new_file(&beside, mode)?, TempPath::try_from_path(beside)?);
+    commit(beside, content, path, NamedTempFile::persist)
 }
 
-fn write_new(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
-    let mut file = with_mode(mode).write(true).create_new(true).open(path)?;
-    file.write_all(content)?;
-    file.sync_all()
+fn new_file(path: &Path, mode: u32) -> io::Result<File> {
+    with_mode(mode).write(true).create_new(true).open(path)
+}
+
+/// Fills a temporary file and renames it. It is removed if that fails.
+fn commit<'a>(
+    mut beside: NamedTempFile,
+    content: &[u8],
+    path: &'a Path,
+    persist: fn(NamedTempFile, &'a Path) -> Result<File, PersistError>,
+) -> io::Result<()> {
+    beside.as_file_mut().write_all(content)?;
+    beside.as_file().sync_all()?;
+    persist(beside, path)?;
+    // The rename itself is durable once the folder is.
+    File::open(folder_of(path))?.sync_all()
 }
 
 /// Writes a file that only its owner may read and that was not there before. When this returns, it is on disk. After a crash it
-/// is whole or missing; on a file system without hard links it may also be empty.
+/// is whole or missing.
 ///
 /// # Errors
 /// Also if there is a file already: nothing is overwritten.
 pub fn create_private(path: &Path, content: &[u8]) -> Result<(), FileError> {
-    // A random name, because the folder may hold a user's files and have other writers.
-    let beside = folder_of(path).join(format!(".{:016x}.new", RandomState::new().hash_one(path)));
-    write_new(&beside, content, 0o600)
-        .and_then(|()| rename_without_replacing(&beside, path))
-        .inspect_err(|_| drop(fs::remove_file(&beside)))
-        .map_err(failed("write", path))
-}
-
-/// Renames a file and syncs its new folder. On a file system without hard links, a crash can leave an empty file at `to`.
-///
-/// # Errors
-/// Also if `to` exists.
-pub fn rename_without_replacing(from: &Path, to: &Path) -> io::Result<()> {
-    // Unlike a rename, a link replaces nothing. Without links, an empty file claims the name first.
-    if fs::hard_link(from, to).is_ok() {
-        drop(fs::remove_file(from));
-    } else {
-        owner_only().write(true).create_new(true).open(to)?;
-        fs::rename(from, to).inspect_err(|_| drop(fs::remove_file(to)))?;
-    }
-    File::open(folder_of(to))?.sync_all()
+    let create = || {
+        // A random name, because the folder may hold a user's files and have other writers.
+        let beside = Builder::new().make_in(folder_of(path), |name| new_file(name, 0o600))?;
+        commit(beside, content, path, NamedTempFile::persist_noclobber)
+    };
+    create().map_err(failed("write", path))
 }
 
 /// The folder that holds a file: `.` for a bare name.
@@ -248,14 +243,6 @@ mod tests {
         assert_eq!(fs::read(&path).unwrap(), b"one");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
         assert_eq!(mode(&path), 0o600);
-    }
-
-    #[test]
-    fn a_failed_rename_leaves_no_empty_file() {
-        let folder = tempfile::tempdir().unwrap();
-        let error = rename_without_replacing(&folder.path().join("missing"), &folder.path().join("new")).unwrap_err();
-        assert_eq!(error.kind(), ErrorKind::NotFound);
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     }
 
     #[test]

@@ -55,15 +55,10 @@ pub enum Reach {
 }
 
 impl Reach {
-    /// Judges a URL in the normal form that `url::Url` gives it.
-    pub fn of_url(url: &impl AsRef<str>) -> Self {
-        let without_query = url.as_ref().split(['?', '#']).next().unwrap_or_default();
-        let Some((_, rest)) = without_query.split_once("://") else { return Self::Nobody };
-        let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-        let place = authority.rsplit('@').next().unwrap_or_default();
-        let (host, port) = place.rsplit_once(':').filter(|(_, port)| is_digits(port)).unwrap_or((place, ""));
-        let is_list = [",http", ";http", "%20http"].iter().any(|second| path.contains(second));
-        if is_list || port == "0" { Self::Nobody } else { Self::of_host(host) }
+    /// Judges a URL. Several that were written as one reach nobody.
+    pub fn of_url(url: &url::Url) -> Self {
+        let is_list = [",http", ";http", "%20http"].iter().any(|second| url.path().contains(second));
+        url.host_str().filter(|_| !is_list && url.port() != Some(0)).map_or(Self::Nobody, Self::of_host)
     }
 
     /// Judges a DNS name or an IP address, which may stand in brackets.

@@ -65,7 +65,7 @@ impl Kind {
         self.bytes_from(file, size)
     }
 
-    /// Reads a UTF-8 or UTF-16 file. The result has no byte-order mark, and its lines end with `\n`.
+    /// Reads UTF-8, or UTF-16 with a byte-order mark. The result has no byte-order mark, and its lines end with `\n`.
     ///
     /// In tables, keys and exit policies only ASCII has a meaning, so notes in a legacy code page are let through as
     /// U+FFFD.
@@ -73,7 +73,7 @@ impl Kind {
     /// # Errors
     /// As [`Self::read_bytes`], or [`ErrorKind::InvalidData`]. No error quotes the content.
     pub fn read_text(self, path: &Path) -> io::Result<Zeroizing<String>> {
-        self.decode(self.read_bytes(path)?)
+        self.decode(&self.read_bytes(path)?)
     }
 
     /// As [`Self::read_text`], where `-` means standard input.
@@ -89,7 +89,7 @@ impl Kind {
     /// # Errors
     /// As [`Self::read_text`].
     pub fn text_from(self, reader: impl Read) -> io::Result<Zeroizing<String>> {
-        self.decode(self.bytes_from(reader, None)?)
+        self.decode(&self.bytes_from(reader, None)?)
     }
 
     fn bytes_from(self, reader: impl Read, size: Option<usize>) -> io::Result<Zeroizing<Vec<u8>>> {
@@ -113,20 +113,16 @@ impl Kind {
         Err(io::Error::new(ErrorKind::FileTooLarge, format!("it is too large, the limit is {limit}; {advice}")))
     }
 
-    fn decode(self, mut bytes: Zeroizing<Vec<u8>>) -> io::Result<Zeroizing<String>> {
-        let text = match bytes[..] {
-            [b'P', b'K', 3, 4, ..] | [0xd0, 0xcf, 0x11, 0xe0, ..] | [b'{', b'\\', b'r', b't', b'f', ..] => {
-                return Err(self.not_text("it is a workbook, document or archive"));
-            }
-            [0xff, 0xfe, ..] | [1..=0xff, 0, 1..=0xff, 0, ..] => self.decode_utf16(&bytes, u16::from_le_bytes)?,
-            [0xfe, 0xff, ..] | [0, 1..=0xff, 0, 1..=0xff, ..] => self.decode_utf16(&bytes, u16::from_be_bytes)?,
-            _ => match String::from_utf8(std::mem::take(&mut *bytes)) {
-                Ok(text) => Zeroizing::new(text),
-                Err(error) => self.decode_legacy(&Zeroizing::new(error.into_bytes()))?,
-            },
-        };
+    fn decode(self, bytes: &[u8]) -> io::Result<Zeroizing<String>> {
+        let (text, encoding, is_malformed) = encoding_rs::UTF_8.decode(bytes);
+        let text = Zeroizing::new(text.into_owned());
+        // Workbooks have zero bytes, and so has UTF-16 without its byte-order mark.
         if let Some(offset) = text.find('\0') {
             return Err(self.not_text(&format!("line {} has binary data or another encoding", line_at(&text, offset))));
+        }
+        if is_malformed && !matches!(self, Self::Table | Self::Key | Self::ExitPolicy) {
+            let line = line_at(&text, text.find(char::REPLACEMENT_CHARACTER).unwrap_or_default());
+            return Err(self.not_text(&format!("line {line} is not valid {}", encoding.name())));
         }
         if !text.contains('\r') && !text.contains(BYTE_ORDER_MARK) {
             return Ok(text);
@@ -136,28 +132,6 @@ impl Kind {
             clean.extend([if number == 1 { "" } else { "\n" }, line]);
         }
         Ok(clean)
-    }
-
-    fn decode_utf16(self, bytes: &[u8], unit: fn([u8; 2]) -> u16) -> io::Result<Zeroizing<String>> {
-        let (pairs, rest) = bytes.as_chunks();
-        let mut text = Zeroizing::new(String::with_capacity(pairs.len().saturating_mul(3)));
-        let mut characters = char::decode_utf16(pairs.iter().copied().map(unit));
-        if characters.try_for_each(|next| next.map(|character| text.push(character))).is_err() || !rest.is_empty() {
-            return Err(self.not_text(&format!("line {} is not valid UTF-16", line_at(&text, text.len()))));
-        }
-        Ok(text)
-    }
-
-    fn decode_legacy(self, bytes: &[u8]) -> io::Result<Zeroizing<String>> {
-        if !matches!(self, Self::Table | Self::Key | Self::ExitPolicy) {
-            let valid = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
-            return Err(self.not_text(&format!("line {} is not valid UTF-8", line_at(valid, valid.len()))));
-        }
-        let parts = bytes.utf8_chunks();
-        let parts = parts.flat_map(|chunk| [chunk.valid(), if chunk.invalid().is_empty() { "" } else { "\u{fffd}" }]);
-        let mut text = Zeroizing::new(String::with_capacity(parts.clone().map(str::len).sum()));
-        text.extend(parts);
-        Ok(text)
     }
 
     fn not_text(self, cause: &str) -> io::Error {

@@ -155,7 +155,8 @@ fn look(written: &Table, known: &Table, earlier: &[(&str, &str)], path: &str, un
             (None, _) => {
                 // Who has written the right one as well has meant something else with this.
                 let candidates = known.keys().filter(|candidate| !written.contains_key(*candidate));
-                let closest = candidates.map(|candidate| (distance(key, candidate), candidate)).min();
+                let closest =
+                    candidates.map(|candidate| (strsim::levenshtein(&key.to_lowercase(), candidate), candidate)).min();
                 let meant = closest.filter(|(slips, _)| *slips <= SLIPS && 2 * slips < key.len());
                 let meant = meant.map(|(_, meant)| format!("{path}{meant}"));
                 unknown.push(Unknown { line: None, name: format!("{path}{key}"), meant });
@@ -216,20 +217,6 @@ fn line(text: &str, name: &str) -> Option<usize> {
         name.strip_suffix(key).is_some_and(|rest| !key.is_empty() && rest.trim_end_matches('.') == section)
     });
     number.map(|number| number + 1)
-}
-
-/// Letters to insert, remove or replace.
-fn distance(one: &str, other: &str) -> usize {
-    let mut row: Vec<usize> = (0..=other.len()).collect();
-    for (i, left) in one.bytes().enumerate() {
-        let mut diagonal = std::mem::replace(&mut row[0], i + 1);
-        for (j, right) in other.bytes().enumerate() {
-            let replaced = diagonal + usize::from(!left.eq_ignore_ascii_case(&right));
-            diagonal = row[j + 1];
-            row[j + 1] = replaced.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[other.len()]
 }
 
 #[cfg(test)]

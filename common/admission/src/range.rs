@@ -4,36 +4,24 @@ use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use ipnet::IpNet;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// An address, or a network of them: `127.0.0.1`, `172.16.0.0/12`, `fd00::/8`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AddressRange {
-    first: IpAddr,
-    /// Leading bits that count.
-    bits: u32,
-}
+pub struct AddressRange(IpNet);
 
 impl AddressRange {
-    /// Whether an address lies in it.
+    /// Whether an address lies in it. An IPv4-mapped address counts as IPv4.
     pub fn contains(&self, address: IpAddr) -> bool {
-        match (self.first, address.to_canonical()) {
-            (IpAddr::V4(first), IpAddr::V4(address)) => {
-                (first.to_bits() ^ address.to_bits()).checked_shr(32 - self.bits).is_none_or(|rest| rest == 0)
-            }
-            (IpAddr::V6(first), IpAddr::V6(address)) => {
-                (first.to_bits() ^ address.to_bits()).checked_shr(128 - self.bits).is_none_or(|rest| rest == 0)
-            }
-            _ => false,
-        }
+        self.0.contains(&address.to_canonical())
     }
 }
 
 impl From<IpAddr> for AddressRange {
     fn from(address: IpAddr) -> Self {
-        let first = address.to_canonical();
-        Self { first, bits: if first.is_ipv4() { 32 } else { 128 } }
+        Self(address.to_canonical().into())
     }
 }
 
@@ -41,17 +29,19 @@ impl FromStr for AddressRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("{text:?} is not an IP address or range: expected a form like 10.0.0.7 or 10.0.0.0/8");
-        let (first, bits) = text.split_once('/').map_or((text, None), |(first, bits)| (first, Some(bits)));
-        let whole = Self::from(first.parse::<IpAddr>().map_err(|_| wrong())?);
-        let bits = bits.map_or(Ok(whole.bits), |bits| bits.parse().map_err(|_| wrong()))?;
-        if bits > whole.bits { Err(wrong()) } else { Ok(Self { bits, ..whole }) }
+        let range = match text.parse::<IpNet>() {
+            Ok(range) => IpNet::new(range.addr().to_canonical(), range.prefix_len()).ok().map(Self),
+            Err(_) => text.parse::<IpAddr>().ok().map(Self::from),
+        };
+        range.ok_or_else(|| {
+            format!("{text:?} is not an IP address or range: expected a form like 10.0.0.7 or 10.0.0.0/8")
+        })
     }
 }
 
 impl fmt::Display for AddressRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if *self == Self::from(self.first) { self.first.fmt(f) } else { write!(f, "{}/{}", self.first, self.bits) }
+        if *self == Self::from(self.0.addr()) { self.0.addr().fmt(f) } else { self.0.fmt(f) }
     }
 }
 

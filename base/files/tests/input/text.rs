@@ -12,9 +12,11 @@ fn every_encoding_and_line_end_gives_the_same_text() {
         for mark in ["", "\u{feff}"] {
             let text = format!("{mark}{}", clean.replace('\n', end));
             assert_eq!(line_at(&text, text.find('B').unwrap()), 4);
-            let utf16 = |order: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(order).collect();
-            for bytes in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
-                assert_eq!(*Kind::Settings.text_from(&bytes[..]).unwrap(), clean, "{bytes:?}");
+            let utf16 = |order: fn(u16) -> [u8; 2]| Vec::from_iter(text.encode_utf16().flat_map(order));
+            assert_eq!(*Kind::Settings.text_from(text.as_bytes()).unwrap(), clean);
+            for bytes in [utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+                let read = Kind::Settings.text_from(&bytes[..]).ok();
+                assert_eq!(read.as_ref().map(|text| text.as_str()), (!mark.is_empty()).then_some(clean), "{bytes:?}");
             }
         }
     }
@@ -26,8 +28,8 @@ fn other_content_is_refused_with_its_cause_and_line() {
     for (bytes, cause) in [
         (&b"a\r\nb\r\n\xfc"[..], "line 3 is not valid UTF-8"),
         (b"A=1\nB\0=\0", "line 2 has binary data or another encoding"),
-        (b"\xff\xfea\0\n\0b", "line 2 is not valid UTF-16"),
-        (b"PK\x03\x04", "it is a workbook, document or archive"),
+        (b"\xff\xfea\0\n\0b", "line 2 is not valid UTF-16LE"),
+        (b"PK\x03\x04\x14\0", "line 1 has binary data or another encoding"),
     ] {
         let error = Kind::Settings.text_from(bytes).unwrap_err();
         assert_eq!(error.to_string(), format!("{cause}; save it as plain text in UTF-8"));

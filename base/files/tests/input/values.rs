@@ -124,7 +124,7 @@ fn urls_are_judged_by_their_host_and_port() {
         ("https://a.example/,https://b.example/", Nobody),
         ("localhost:26657", Nobody),
     ] {
-        assert_eq!(Reach::of_url(&url), reach, "{url}");
+        assert_eq!(Reach::of_url(&url.parse().unwrap()), reach, "{url}");
     }
 }
 
