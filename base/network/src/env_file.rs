@@ -85,7 +85,7 @@ pub fn parse_variables(text: &str, source_name: &str) -> Result<BTreeMap<String,
     Ok(variables.into_iter().map(|(name, (_, value))| (name.to_owned(), value)).collect())
 }
 
-/// One line of an env file. Values with JSON in them stay unquoted where that is safe, which is what other programs write.
+/// One line of an env file, which upstream's programs read with `dotenvy`.
 pub(crate) fn line(name: &str, value: &str) -> String {
     format!("{name}={}\n", quote(value))
 }
@@ -134,11 +134,11 @@ fn is_trailer(text: &str) -> bool {
 }
 
 fn quote(value: &str) -> String {
-    // A value of JSON starts with a bracket, so its inner quotes are read literally.
-    let plain = value.starts_with('[') || value.starts_with('{');
-    let safe = |c: char| c.is_ascii_graphic() && !matches!(c, '#' | '$' | '\\' | '\'' | '`') && (plain || c != '"');
-    if value.chars().all(safe) {
+    if value.chars().all(|c| c.is_ascii_graphic() && !matches!(c, '#' | '$' | '\\' | '\'' | '`' | '"')) {
         return value.to_owned();
+    }
+    if !value.contains(['\'', '\n', '\\']) {
+        return format!("'{value}'");
     }
     let mut quoted = String::from("\"");
     for character in value.chars() {
@@ -189,6 +189,13 @@ mod tests {
         fn any_value_survives_writing_and_reading(value in "[^\r\u{85}\u{2028}\u{2029}]*") {
             let read = parse_variables(&line("NAME", &value), "test").unwrap();
             prop_assert_eq!(&read["NAME"], &value);
+        }
+
+        #[test]
+        fn upstreams_reader_gets_the_same_value(value in r#"\[\{"url":"[ -~]{0,20}"\}\]|[ -~]{0,20}"#) {
+            let text = line("NAME", &value);
+            let read: Vec<_> = dotenvy::from_read_iter(text.as_bytes()).map(Result::unwrap).collect();
+            prop_assert_eq!(read, [("NAME".to_owned(), value)]);
         }
     }
 }

@@ -17,7 +17,9 @@ fn released_env_files_keep_every_value() {
         let network = Network::from_env_text(&text).unwrap();
         assert_eq!(network.chain_id.as_deref(), chain_id);
         assert_eq!(network.details.contracts.mixnet_contract_address.as_deref(), Some(mixnet));
-        let written = network.to_env_text();
-        assert_eq!(text.lines().find(|line| !written.lines().any(|kept| kept == *line)), None, "{commit}");
+        let written = nym_network::parse_variables(&network.to_env_text(), "the copy").unwrap();
+        for (name, value) in nym_network::parse_variables(&text, commit).unwrap() {
+            assert_eq!(written.get(&name), Some(&value), "{commit} {name}");
+        }
     }
 }
