@@ -1,14 +1,14 @@
 //! The chain: transactions wait, blocks are produced on a thread of their own, readers look at the last committed block.
 
 pub(crate) mod audience;
-pub mod block;
+pub(crate) mod block;
 mod control;
 mod mempool;
-pub mod merkle;
+pub(crate) mod merkle;
 mod producer;
 pub mod record;
 mod snapshots;
-pub mod validator;
+pub(crate) mod validator;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;

@@ -22,7 +22,7 @@ pub mod app;
 pub mod app_state;
 pub mod chain;
 pub mod clock;
-pub mod config;
+pub(crate) mod config;
 pub mod error;
 pub mod faces;
 mod fork;

@@ -1,9 +1,9 @@
 //! The native modules: accounts, balances, and the small parts of other modules that transactions touch.
 
-pub mod auth;
+pub(crate) mod auth;
 pub mod bank;
-pub mod circuit;
+pub(crate) mod circuit;
 pub mod coins;
-pub mod distribution;
-pub mod paging;
-pub mod tx_service;
+pub(crate) mod distribution;
+pub(crate) mod paging;
+pub(crate) mod tx_service;

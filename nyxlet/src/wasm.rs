@@ -7,13 +7,13 @@
 //! It is not a full wasmd: there are no channels to other chains and no governance, so messages and queries for those
 //! are refused, with a node's codes where a node would refuse them too.
 
-pub mod account;
-pub mod address;
-pub mod coins;
-pub mod contract;
-pub mod error;
+pub(crate) mod account;
+pub(crate) mod address;
+pub(crate) mod coins;
+pub(crate) mod contract;
+pub(crate) mod error;
 mod export;
-pub mod go_json;
+pub(crate) mod go_json;
 mod history;
 pub mod keeper;
 pub mod keys;

@@ -34,8 +34,8 @@ pub use country::{CountryError, country};
 pub use date::{DateError, moment, unix_seconds};
 pub use escape::{escape, escape_json, escape_lines, quote, shell_word, shorten};
 pub use files::{
-    FileError, create_private, failed, folder_of, owner_only, read, read_text, rename_without_replacing,
-    warn_if_others_can_read, wipe, write_private, write_public,
+    FileError, create_private, failed, folder_of, owner_only, read, read_text, warn_if_others_can_read, wipe,
+    write_private, write_public,
 };
 pub use format::FolderFormat;
 pub use host::{HostError, Reach, check_host, is_private};

@@ -198,11 +198,6 @@ impl Pending {
         self.listed(self.proposals.iter(), max, PendingProposal::summary)
     }
 
-    /// The same, of those that reach stakes.
-    pub fn lines_for_stakers(&self, max: usize) -> Vec<String> {
-        self.listed(self.reaching_stakes(), max, PendingProposal::summary)
-    }
-
     /// As [`Self::lines`], with every action in full.
     pub fn text(&self, max: usize) -> String {
         let blocks = self.listed(self.proposals.iter(), max, ToString::to_string);

@@ -38,12 +38,7 @@ pub struct BlockInfo {
     pub proposer: Vec<u8>,
 }
 
-impl BlockInfo {
-    /// Block time in whole seconds since 1970.
-    pub fn time_seconds(&self) -> u64 {
-        self.time_nanos / 1_000_000_000
-    }
-}
+impl BlockInfo {}
 
 /// The contracts that a transaction has called so far: a second call of one is charged as a cached one. Clones are the
 /// same set.
@@ -165,12 +160,6 @@ impl Context {
     #[must_use]
     pub fn with_new_events(&self) -> Self {
         Self { events: EventManager::default(), ..self.clone() }
-    }
-
-    /// The same context above a separate copy of the state: nothing written through it reaches this one.
-    #[must_use]
-    pub fn with_forked_state(&self) -> Self {
-        Self { layers: self.layers.fork(), ..self.clone() }
     }
 
     /// Runs `work` on a new layer of the state: its changes stay when it succeeds and vanish when it fails. Events are

@@ -70,11 +70,6 @@ impl GasMeter {
         self.limit.is_none()
     }
 
-    /// Whether more than the limit was consumed.
-    pub fn is_past_limit(&self) -> bool {
-        self.limit.is_some_and(|limit| self.consumed() > limit)
-    }
-
     /// Whether nothing is left.
     pub fn is_out_of_gas(&self) -> bool {
         self.limit.is_some_and(|limit| self.consumed() >= limit)
@@ -119,7 +114,7 @@ mod tests {
     fn consumption_past_the_limit_stays_counted() {
         let meter = GasMeter::new(10);
         meter.consume(10, "exact").unwrap();
-        assert!(meter.is_out_of_gas() && !meter.is_past_limit());
+        assert!(meter.is_out_of_gas());
         let error = meter.consume(5, "WriteFlat").unwrap_err();
         assert_eq!(error.to_string(), "out of gas in location: WriteFlat");
         assert_eq!((meter.consumed(), meter.consumed_to_limit(), meter.remaining()), (15, 10, 0));

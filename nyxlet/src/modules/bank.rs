@@ -9,7 +9,7 @@ mod state;
 use cosmos_sdk_proto::Any;
 pub use genesis::default_metadata;
 pub use msg::require_send_enabled;
-pub use send::{burn_coins, mint_coins, overwrite_balance, send_coins, send_to_module};
+pub use send::{burn_coins, overwrite_balance, send_coins, send_to_module};
 pub use state::{all_balances, balance, supply};
 
 pub use super::coins::Coin;

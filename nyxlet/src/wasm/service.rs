@@ -1,10 +1,10 @@
 //! What clients send and ask: the module's messages and its query service, as wasmd v0.61 has them.
 
-pub mod access;
+pub(crate) mod access;
 pub(super) mod amino;
 mod checks;
 mod fields;
-pub mod msg;
+pub(crate) mod msg;
 pub mod proto;
-pub mod proto_query;
+pub(crate) mod proto_query;
 pub(super) mod query;

@@ -1,10 +1,10 @@
 //! What runs contracts: the virtual machine, what a running contract can reach, and what follows its answer.
 
-pub mod api;
-pub mod calls;
+pub(crate) mod api;
+pub(crate) mod calls;
 mod dispatch;
 pub mod engine;
-pub mod gas_register;
-pub mod querier;
+pub(crate) mod gas_register;
+pub(crate) mod querier;
 mod shared_cache;
-pub mod storage;
+pub(crate) mod storage;

@@ -54,11 +54,6 @@ impl Account {
         }
     }
 
-    /// Bech32 address.
-    pub fn address(&self) -> &str {
-        &self.base.address
-    }
-
     /// Account number.
     pub fn number(&self) -> u64 {
         self.base.account_number
@@ -92,11 +87,6 @@ impl Account {
     /// Moves to the next sequence.
     pub fn increment_sequence(&mut self) {
         self.base.sequence += 1;
-    }
-
-    /// Sets the sequence.
-    pub fn set_sequence(&mut self, sequence: u64) {
-        self.base.sequence = sequence;
     }
 
     /// The account as a message of its kind.

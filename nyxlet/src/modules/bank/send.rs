@@ -33,23 +33,6 @@ pub fn send_to_module(ctx: &Context, from: &[u8], module: &str, amount: &[Coin])
     send_coins(ctx, from, &address::module(module), amount)
 }
 
-/// Creates coins on a module's account.
-///
-/// # Errors
-/// The module has no permission to mint, the list of coins is invalid, the supply would not fit 128 bits, out of gas.
-pub fn mint_coins(ctx: &Context, module: &str, amount: &[Coin]) -> ExecResult<()> {
-    require_permission(ctx, module, "minter", "mint")?;
-    require_valid(amount)?;
-    let module = address::module(module);
-    receive(ctx, &module, &address::encode(&module), amount)?;
-    for coin in amount {
-        let sum = supply(ctx, &coin.denom)?.checked_add(coin.amount).ok_or_else(overflow)?;
-        set_supply(ctx, &coin.denom, sum)?;
-    }
-    ctx.events.emit(event("coinbase", [("minter", address::encode(&module)), ("amount", coins::text(amount))]));
-    Ok(())
-}
-
 /// Destroys coins of a module's account.
 ///
 /// # Errors

@@ -8,7 +8,6 @@ use super::proto::AccessConfig;
 use crate::error::{Root, SdkError};
 use crate::wasm::address::MAX_SALT;
 use crate::wasm::error::WasmError;
-use crate::wasm::keeper::MAX_WASM;
 use crate::wasm::{account as addresses, coins, go_json};
 
 /// Longest label, in bytes.
@@ -52,14 +51,7 @@ impl Msg {
     }
 
     /// The checks in the order of a Go node: the first failure is the one that clients see.
-    ///
-    /// # Errors
-    /// What is wrong with the message.
-    pub fn validate_basic(&self) -> Check {
-        self.validate(MAX_WASM)
-    }
-
-    /// The same on a chain that takes code of up to `max_wasm` bytes.
+    /// The chain takes code of up to `max_wasm` bytes.
     pub(crate) fn validate(&self, max_wasm: usize) -> Check {
         match self {
             Msg::StoreCode(msg) => {

@@ -15,8 +15,6 @@ const ATTRIBUTE_BYTE_COST: u64 = 1;
 /// Attribute bytes of one response that are free.
 const ATTRIBUTE_FREE_BYTES: u64 = 100;
 const CUSTOM_EVENT_COST: u64 = 20;
-/// Putting a code into, or taking it out of, the pinned set.
-pub const PIN_CODE_COST: u64 = 500_000;
 /// Turning bytes into a human readable address, in CosmWasm gas.
 pub const HUMANIZE_COST: u64 = 5 * GAS_MULTIPLIER;
 /// Decoding a human readable address, in CosmWasm gas.
