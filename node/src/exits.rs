@@ -17,7 +17,7 @@ use nym_sdk::mixnet::{
     NodeIdentity, NymNetworkDetails, RawFd, Recipient, ed25519, x25519,
 };
 use nym_sdk::{DebugConfig, Error};
-use nym_topology::StakedTopology;
+use nym_topology::Topology;
 use rand::rngs::OsRng;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -70,7 +70,7 @@ pub(crate) fn embed(
     exit: Exit,
     keys: &ServiceKeys,
     data_plane: Arc<DataPlane>,
-    topology: watch::Receiver<Option<StakedTopology>>,
+    topology: watch::Receiver<Option<Arc<Topology>>>,
 ) -> impl Future<Output = ()> + use<> {
     let name = exit.service.name();
     exit.serve_link(link(name, keys, data_plane, topology))
@@ -82,7 +82,7 @@ pub(crate) fn link(
     name: &'static str,
     keys: &ServiceKeys,
     data_plane: Arc<DataPlane>,
-    topology: watch::Receiver<Option<StakedTopology>>,
+    topology: watch::Receiver<Option<Arc<Topology>>>,
 ) -> Link {
     let (keys, address) = client_keys(keys, name);
     let clients = &data_plane.router().clients;
@@ -103,7 +103,7 @@ impl Inside {
         self,
         keys: ClientKeys,
         mut config: DebugConfig,
-        topology: watch::Receiver<Option<StakedTopology>>,
+        topology: watch::Receiver<Option<Arc<Topology>>>,
     ) -> Result<MixnetClient, Error> {
         // An exit that nobody has written to costs nothing, and one that is not bonded yet does not complain.
         while !self.data_plane.router().clients.has_messages(client_of(self.address)) {
@@ -115,7 +115,7 @@ impl Inside {
         let builder = MixnetClientBuilder::new_with_storage(storage)
             .network_details(NymNetworkDetails::new_empty())
             .debug_config(config)
-            .follow_staked_topology(topology)
+            .follow_topology(topology)
             .custom_gateway_transceiver(Box::new(self));
         builder.build()?.connect_to_mixnet().await
     }

@@ -24,7 +24,7 @@ use nym_files::Secret;
 use nym_io::accept::Listener;
 use nym_io::http::Limits;
 use nym_io::net::TcpStream;
-use nym_topology::{Cache, StakedTopology};
+use nym_topology::{Cache, Topology};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 use tower_http::cors::{Any, CorsLayer};
@@ -76,7 +76,7 @@ pub(crate) struct Told {
     /// What the network thinks of the node, once it has said so.
     pub(crate) standing: watch::Receiver<Option<Standing>>,
     pub(crate) health: Arc<crate::health::Health>,
-    pub(crate) topology: watch::Receiver<Option<StakedTopology>>,
+    pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
     /// Empty in a node without clients.
     pub(crate) cache: Arc<Cache>,
     /// Who has it may read the metrics.

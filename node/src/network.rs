@@ -11,7 +11,7 @@ use nym_api_requests::directory::KeyRotationInfo;
 use nym_io::clock;
 use nym_io::supervisor::idle;
 use nym_net::Route;
-use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources, StakedTopology};
+use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources, Topology};
 use nyxd_client::{Changes, QueryClient, Watcher, machine_time};
 use rand::rngs::OsRng;
 use tokio::sync::watch;
@@ -63,7 +63,7 @@ pub(crate) struct NetworkListener {
     /// Signs requests to be asked for new keys.
     pub(crate) identity: SigningKey,
     /// For whoever wants to know it.
-    pub(crate) topology: watch::Sender<Option<StakedTopology>>,
+    pub(crate) topology: watch::Sender<Option<Arc<Topology>>>,
     /// What a gateway serves to clients.
     pub(crate) cache: Arc<Cache>,
 }
@@ -95,11 +95,11 @@ impl NetworkListener {
         let (heard, mut latest) = watch::channel(None);
         let next_hops = self.next_hops.clone();
         let topology = async move {
-            let tell = |network: StakedTopology, is_upstream: bool| {
+            let tell = |network, is_upstream: bool| {
                 next_hops.upstream.set_upstream(is_upstream);
                 heard.send_replace(Some(network));
             };
-            follower.follow_with_kind(|| next_hops.take_missed(), tell).await;
+            follower.follow(|| next_hops.take_missed(), tell).await;
         };
         let this = Arc::new(self);
         let agents = agents
@@ -111,8 +111,8 @@ impl NetworkListener {
                     Ok(Err(_follower_has_ended)) => return,
                     changed => changed.is_ok(),
                 };
-                let news: Option<StakedTopology> = has_news.then(|| latest.borrow_and_update().clone()).flatten();
-                rotation = news.as_ref().map(|network| network.topology.rotation).or(rotation);
+                let news: Option<Arc<Topology>> = has_news.then(|| latest.borrow_and_update().clone()).flatten();
+                rotation = news.as_ref().map(|network| network.rotation).or(rotation);
                 let is_new = rotation.is_some_and(|rotation| this.keep_keys(&mut schedule, &rotation, &mut are_stored));
                 news.into_iter().for_each(|network| this.apply(network));
                 if is_new {
@@ -141,13 +141,12 @@ impl NetworkListener {
         self.next_hops.upstream.agent_reads.serve(watcher, changes, pause, read).await;
     }
 
-    fn apply(&self, network: StakedTopology) {
-        let topology = &network.topology;
+    fn apply(&self, topology: Arc<Topology>) {
         if !topology.nodes.is_empty() {
             let rotation = topology.rotation.progress.current_key_rotation_id;
             self.next_hops.replace_list(rotation, &topology.nodes);
         }
-        self.topology.send_replace(Some(network));
+        self.topology.send_replace(Some(topology));
     }
 
     /// Returns whether it has a key to announce that it did not announce before. Changes of `are_stored` are logged.

@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use nym_io::net::TcpListener;
 use nym_io::runtime::is_simulated;
-use nym_topology::{StakedTopology, Topology};
+use nym_topology::Topology;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -38,7 +38,7 @@ pub struct Node {
     mixnet_address: SocketAddr,
     loss: Arc<Loss>,
     next_hops: Arc<NextHops>,
-    topology: watch::Receiver<Option<StakedTopology>>,
+    topology: watch::Receiver<Option<Arc<Topology>>>,
     counters: Arc<Counters>,
     data_plane: Arc<DataPlane>,
     store: Store,
@@ -82,7 +82,7 @@ impl Node {
 
     /// What it knows of the network, and how far that can be believed.
     pub fn topology(&self) -> Option<Arc<Topology>> {
-        self.topology.borrow().as_ref().map(|network| network.topology.clone())
+        self.topology.borrow().clone()
     }
 
     /// Returns once the node knows the network's nodes. It does not get to know them without a nym-api or the chain.

@@ -25,7 +25,7 @@ use nym_exits::tunnels::{MetadataConnection, PublicKey, Settings, StaticSecret, 
 use nym_exits::{Counters, Link, Policy, VPN_DEVICE};
 use nym_io::net::TcpListener;
 use nym_node_requests::{BridgeParameters, Declaration, Digest, Kem, LewesDetails, Signed, Vpn};
-use nym_topology::StakedTopology;
+use nym_topology::Topology;
 use nym_vpn_requests::lp::{Digests, Keys};
 use peers::Peers;
 use tokio::sync::{mpsc, watch};
@@ -127,7 +127,7 @@ impl Ports {
         store: Store,
         payments: Option<Arc<Payments>>,
         link: Link,
-        topology: watch::Receiver<Option<StakedTopology>>,
+        topology: watch::Receiver<Option<Arc<Topology>>>,
     ) {
         let Self { peers, told: Told { announced, .. }, control, bridge, metadata, secrets, keys, listed, policy } =
             self;

@@ -9,7 +9,7 @@ use clap::Args;
 use futures::future::join_all;
 use nym_program::sentence;
 use nym_sdk::mixnet::ExitKind;
-use nym_topology::{ChainSource, Follower, HopStake, Service, Settings, Sources, StakedTopology};
+use nym_topology::{ChainSource, Follower, HopStake, Service, Settings, Sources, Topology};
 use report::{Outcome, Report, Stage};
 use url::Url;
 
@@ -55,11 +55,11 @@ impl Diagnosis {
         let read = async {
             let mut follower = self.follower(sources)?.with_stakes();
             let topology = follower.read().await?;
-            Ok::<_, nym_topology::TopologyError>((follower.staked(topology), follower.verification()))
+            Ok::<_, nym_topology::TopologyError>((topology, follower.verification()))
         };
         let read = read.await.map_err(|error| sentence(&error));
         let (network, verification) = self.report.unless_failed(Stage::Nodes, read)?;
-        let found = format!("{} nodes; {}; {verification}", network.topology.nodes.len(), network.topology.status);
+        let found = format!("{} nodes; {}; {verification}", network.nodes.len(), network.status);
         self.report.tried(Stage::Nodes, vec![Ok(found)]);
         self.stakes(&network)?;
         let gateway = self.packets(&network).await?;
@@ -99,7 +99,7 @@ impl Diagnosis {
     }
 
     /// A hop's warning is a failure only for a client that requires the floors.
-    fn stakes(&mut self, network: &StakedTopology) -> Option<()> {
+    fn stakes(&mut self, network: &Topology) -> Option<()> {
         let services = [Service::MixnetEntry].into_iter().chain((1..=3).map(Service::Layer));
         let hops = services.chain([Service::NetworkRequester]).map(|service| network.default_pool(service).report());
         let (held, low): (Vec<HopStake>, Vec<HopStake>) = hops.partition(|hop| hop.warning().is_none());

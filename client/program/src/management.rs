@@ -134,7 +134,7 @@ async fn init(kind: Kind, mut home: Home, connection: Connection, global: &Globa
         setup.resolve(provider).await?;
     }
     let gateway = register(&setup, storage.clone()).await?;
-    let topology = setup.topology().await.ok().map(|network| network.topology);
+    let topology = setup.topology().await.ok();
     home.config = setup.config;
     home.config.client.gateway = Some(gateway.to_string());
     home.save()?;

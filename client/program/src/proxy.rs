@@ -56,7 +56,7 @@ impl Client {
         let server = setup.resolve(&self.server_address).await?;
         // Its clients connect later, when nobody may be watching any more.
         let is_gateway = |node: &nym_topology::Node| node.identity == server.gateway().to_bytes();
-        if setup.file_of_nodes.is_none() && !setup.topology().await?.topology.nodes.iter().any(is_gateway) {
+        if setup.file_of_nodes.is_none() && !setup.topology().await?.nodes.iter().any(is_gateway) {
             return Err(
                 nym_sdk::Error::from(nym_sdk::ClientCoreError::NoGatewayWithId(server.gateway().to_string())).into()
             );

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf, absolute};
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
@@ -11,7 +12,7 @@ use futures::stream::FuturesUnordered;
 use nym_net::{RelayOptions, Route};
 use nym_network::{ApiUrl, NetworkChoice, NetworkError, NymNetworkDetails, ValidatorDetails};
 use nym_sdk::mixnet::{AddressBook, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient};
-use nym_topology::{Follower, HardcodedTopologyProvider, Node, Pool, Service, Settings, Sources, StakedTopology};
+use nym_topology::{Follower, HardcodedTopologyProvider, Node, Pool, Service, Settings, Sources, Topology};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use url::Url;
@@ -170,18 +171,14 @@ impl Setup {
         route
     }
 
-    pub async fn topology(&self) -> Result<StakedTopology> {
+    pub async fn topology(&self) -> Result<Arc<Topology>> {
         let sources = Sources::of(&self.network)?;
         let settings = Settings::for_client(&sources);
-        Ok(Follower::new(sources, settings, &self.route())?.read_staked().await?)
+        Ok(Follower::new(sources, settings, &self.route())?.with_stakes().read().await?)
     }
 
     /// The gateways that this client may use, with their websockets.
-    pub fn gateways<'t>(
-        &self,
-        network: &'t StakedTopology,
-        except: &[NodeIdentity],
-    ) -> Result<Pool<(&'t Node, SocketAddr)>> {
+    pub fn gateways<'t>(&self, network: &'t Topology, except: &[NodeIdentity]) -> Result<Pool<(&'t Node, SocketAddr)>> {
         let is_allowed = |node: &&Node| {
             (tls(node).is_some() || !self.config.client.force_tls)
                 && except.iter().all(|known| known.to_bytes() != node.identity)

@@ -182,25 +182,14 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     }
 
     /// The nodes of a program that follows the network anyway, as a node does. Connecting waits until they can carry packets, and
-    /// until the gateway of [`Self::custom_gateway_transceiver`] is among them. They come without stakes, so the client chooses
-    /// evenly, and warns of that.
+    /// until the gateway of [`Self::custom_gateway_transceiver`] is among them. The client chooses by their stakes, which
+    /// a follower reads after `with_stakes`. Without stakes it chooses evenly, and warns of that.
     #[must_use]
     pub fn follow_topology(
         mut self,
         network: tokio::sync::watch::Receiver<Option<Arc<nym_topology::Topology>>>,
     ) -> Self {
         self.settings.provider = Some(Provider::Followed(network));
-        self.with_wait_for_initial_topology(true)
-    }
-
-    /// The same with stakes. For this project's programs alone.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn follow_staked_topology(
-        mut self,
-        network: tokio::sync::watch::Receiver<Option<nym_topology::StakedTopology>>,
-    ) -> Self {
-        self.settings.provider = Some(Provider::Staked(network));
         self.with_wait_for_initial_topology(true)
     }
 

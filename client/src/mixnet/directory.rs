@@ -9,8 +9,8 @@ use nym_client_core::gateways::GatewayListeners;
 use nym_net::Route;
 use nym_network::NymNetworkDetails;
 use nym_topology::{
-    Confirmation, EntryGateway, ExitPorts, Follower, HopKind, NymTopology, Pool, RoutingNode, Service, Settings,
-    Sources, StakedTopology, Status, TopologyProvider,
+    Confirmation, EntryGateway, Follower, HopKind, NymTopology, Pool, RoutingNode, Service, Settings, Sources, Status,
+    TopologyProvider,
 };
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::NodeIdentity;
 use super::gateway::Access;
 use super::stakes::StakeReports;
-use super::topology::{Topology, chosen_routes, staked_routes};
+use super::topology::{Topology, chosen_routes, routes};
 use crate::{ClientCoreError, Result, ShutdownToken, config};
 
 /// Between two looks whether an epoch has begun, at least.
@@ -32,7 +32,6 @@ const PROVIDER_PATIENCE: Duration = Duration::from_secs(60);
 pub(super) enum Provider {
     Asked(Arc<tokio::sync::Mutex<Box<dyn TopologyProvider + Send + Sync>>>),
     Followed(watch::Receiver<Option<Arc<nym_topology::Topology>>>),
-    Staked(watch::Receiver<Option<StakedTopology>>),
 }
 
 /// Whoever tells of the network.
@@ -64,7 +63,6 @@ pub(super) struct Listing {
     pub(super) nodes: NymTopology,
     /// What it was made of, unless the program has chosen the nodes.
     pub(super) network: Option<Arc<nym_topology::Topology>>,
-    pub(super) ports: Arc<ExitPorts>,
     gateways: Vec<Gateway>,
     /// Those of them that a new client chooses from.
     entries: Pool<Gateway>,
@@ -131,15 +129,8 @@ impl Directory {
     /// Nobody knows the network, or it cannot carry packets.
     pub(super) async fn read(&mut self) -> Result<Listing> {
         match &mut self.source {
-            Source::Network(follower) => {
-                let network = follower.read().await?;
-                Listing::new(follower.staked(network), &self.settings)
-            }
+            Source::Network(follower) => Listing::new(follower.read().await?, &self.settings),
             Source::Program(Provider::Followed(network)) => {
-                let network = network.borrow_and_update().clone().ok_or(ClientCoreError::NoTopologyProvided)?;
-                Listing::new(StakedTopology::without_stakes(network), &self.settings)
-            }
-            Source::Program(Provider::Staked(network)) => {
                 let network = network.borrow_and_update().clone().ok_or(ClientCoreError::NoTopologyProvided)?;
                 Listing::new(network, &self.settings)
             }
@@ -154,8 +145,8 @@ impl Directory {
     pub(super) async fn follow(mut self, listings: Arc<Listings>) {
         let settings = self.settings;
         if let Source::Network(follower) = self.source {
-            let take = |network: StakedTopology, _| listings.take(Listing::new(network, &settings));
-            return follower.follow_with_kind(|| false, take).await;
+            let take = |network, _| listings.take(Listing::new(network, &settings));
+            return follower.follow(|| false, take).await;
         }
         loop {
             self.pause(settings.topology_refresh_rate.max(SHORTEST_LOOK)).await;
@@ -168,7 +159,6 @@ impl Directory {
         let changed = async {
             match &mut self.source {
                 Source::Program(Provider::Followed(network)) => network.changed().await.ok(),
-                Source::Program(Provider::Staked(network)) => network.changed().await.ok(),
                 _ => None,
             }
         };
@@ -225,21 +215,14 @@ impl Listings {
 }
 
 impl Listing {
-    fn new(network: StakedTopology, settings: &config::Topology) -> Result<Self> {
-        let (topology, nodes) = (staked_routes(&network.topology, &network.stakes, settings)?, network.routing());
+    fn new(network: Arc<nym_topology::Topology>, settings: &config::Topology) -> Result<Self> {
+        let topology = routes(&network, settings)?;
+        let nodes = NymTopology::from(&*network);
         let gateways = nodes.nodes().filter_map(Gateway::new).collect();
         let entries = network.pool(Service::MixnetEntry, settings.minimum_gateway_performance);
         let entries = entries.narrowed(|node| settings.ignore_ingress_epoch_role || !node.supported_roles.mixnode);
         let entries = entries.filter_map(|node| Gateway::new(nodes.find_node(node.node_id)?));
-        Ok(Self {
-            topology,
-            nodes,
-            gateways,
-            entries,
-            status: network.topology.status,
-            network: Some(network.topology),
-            ports: network.ports,
-        })
+        Ok(Self { topology, nodes, gateways, entries, status: network.status, network: Some(network) })
     }
 
     fn chosen(nodes: NymTopology, settings: &config::Topology) -> Result<Self> {
@@ -249,7 +232,7 @@ impl Listing {
         let entries = nodes.stakes().pool(HopKind::Entry, candidates, ());
         let read_at = metadata.refreshed_at.unix_timestamp().try_into().unwrap_or(0);
         let status = Status { epoch: metadata.absolute_epoch_id, confirmation: Confirmation::Program, read_at };
-        Ok(Self { topology, nodes, gateways, entries, status, network: None, ports: Arc::default() })
+        Ok(Self { topology, nodes, gateways, entries, status, network: None })
     }
 
     /// The gateways that a new client chooses from.

@@ -59,7 +59,7 @@ impl ExitDirectory {
     }
 
     pub(super) fn ports(&self) -> Arc<ExitPorts> {
-        self.listings.current().ports.clone()
+        self.listings.current().network.as_ref().map(|network| network.ports.clone()).unwrap_or_default()
     }
 
     /// The exits with their stakes.

@@ -6,9 +6,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::NodeRole;
 use nym_net::Route;
 use nym_topology::provider_trait::async_trait;
-use nym_topology::{
-    Follower, NymTopology, ReportedStakes, Settings, Sources, StakedTopology, TopologyError, TopologyProvider,
-};
+use nym_topology::{Follower, NymTopology, ReportedStakes, Settings, Sources, TopologyError, TopologyProvider};
 use url::Url;
 
 use super::topology::percent;
@@ -64,7 +62,8 @@ impl NymApiTopologyProvider {
             NodeRole::EntryGateway | NodeRole::ExitGateway => true,
             _ => config.use_extended_topology || config.ignore_egress_epoch_role && node.entry.is_some(),
         });
-        Ok(StakedTopology::new(Arc::new(network), Arc::new(self.stakes.stakes())).routing())
+        network.stakes = Arc::new(self.stakes.stakes());
+        Ok(NymTopology::from(&network))
     }
 }
 

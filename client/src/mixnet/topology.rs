@@ -7,30 +7,28 @@ use nym_client_core::topology::Node;
 pub use nym_client_core::topology::{HopKind, HopStake, Topology, TopologyError};
 use nym_contracts_common::Percent;
 use nym_packets::NodeAddress;
-use nym_topology::{NymTopology, Stakes};
+use nym_topology::NymTopology;
 
 use crate::config;
 
 /// A program's topology does not say how long its epoch is.
 const USUAL_EPOCH: Duration = Duration::from_secs(3600);
 
-/// The routes through a network. Nodes without an address or a key for this rotation are left out. It has no stakes, so the nodes
-/// of a layer are equally likely; a client's own routes follow the stakes.
+/// The routes through a network. Nodes without an address or a key for this rotation are left out. The others are chosen by
+/// stake, or evenly if the stakes are unknown.
 ///
 /// # Errors
 /// Layers without nodes.
 pub fn routes(network: &nym_topology::Topology, settings: &config::Topology) -> Result<Topology, TopologyError> {
-    staked_routes(network, &Stakes::even(), settings)
-}
-
-pub(super) fn staked_routes(
-    network: &nym_topology::Topology,
-    stakes: &Stakes,
-    settings: &config::Topology,
-) -> Result<Topology, TopologyError> {
     let nodes: Vec<_> = network.nodes.iter().filter_map(usable).map(|node| in_its_role(node, settings)).collect();
     let (rotation, minimum) = (&network.rotation, percent(settings.minimum_mixnode_performance));
-    Topology::by_stake(&nodes, stakes, rotation.progress.current_key_rotation_id, rotation.epoch_duration, minimum)
+    Topology::by_stake(
+        &nodes,
+        &network.stakes,
+        rotation.progress.current_key_rotation_id,
+        rotation.epoch_duration,
+        minimum,
+    )
 }
 
 /// The routes through the nodes that a program has chosen.

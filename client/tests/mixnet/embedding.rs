@@ -8,7 +8,9 @@ use async_trait::async_trait;
 use futures::StreamExt;
 use futures::channel::{mpsc, oneshot};
 use mixnet_rig::{TestMixnet, details, quiet, quiet_config};
+use nym_client_core::{Floors, NodeStake, Stakes};
 use nym_mixnet_client::forwarder::mix_forwarding_channels;
+use nym_net::Route;
 use nym_sdk::config::PacketSize;
 use nym_sdk::mixnet::{
     AnonymousSenderTag, ClientKeys, ClientRequest, DerivationMaterial, Ephemeral, EventSender, GatewaysDetailsStore,
@@ -21,7 +23,7 @@ use nym_sdk::{
     TopologyProvider,
 };
 use nym_sphinx::forwarding::packet::MixPacket;
-use nym_topology::{Confirmation, HardcodedTopologyProvider, NymTopology};
+use nym_topology::{Confirmation, Follower, HardcodedTopologyProvider, NymTopology, Settings, Sources};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
@@ -68,6 +70,23 @@ async fn a_client_needs_nothing_but_a_file_of_nodes_and_takes_a_transport() {
     answers_itself(&mut client, 10).await;
     assert_eq!(in_time(seen_acks.next()).await.unwrap()[0].len(), 21);
     assert!(in_time(seen_parts.next()).await.unwrap()[0].len() > 1000);
+}
+
+#[tokio::test]
+async fn a_client_that_follows_a_topology_chooses_by_its_stakes() {
+    let network = TestMixnet::start(1).await;
+    let sources = Sources { nym_apis: vec![network.directory.url.parse().unwrap()], chain: None };
+    let mut follower = Follower::new(sources, Settings::default(), &Route::direct()).unwrap();
+    let mut topology = Arc::unwrap_or_clone(follower.read().await.unwrap());
+    let stake = NodeStake { amount: 7, counts_in_layer: true, counts_as_entry: true, counts_as_exit: true };
+    let stakes = topology.nodes.iter().map(|node| (node.identity, stake));
+    topology.stakes = Arc::new(Stakes::committed(Floors { layer: 7, entry: 7, exit: 7 }, stakes));
+    let (_sender, followed) = tokio::sync::watch::channel(Some(Arc::new(topology)));
+    let client = quiet().follow_topology(followed).require_stake_floors(true).build().unwrap();
+    let client = in_time(client.connect_to_mixnet()).await.unwrap();
+    let hops = client.hop_stakes().borrow().clone();
+    assert!(hops.len() >= 3, "{hops:?}");
+    assert!(hops.iter().all(|hop| hop.stake >= Some(7)), "{hops:?}");
 }
 
 #[tokio::test]

@@ -79,7 +79,7 @@ impl World {
         let roles = [1, 2, 3].map(|layer| NodeRole::Mixnode { layer }).into_iter().chain([gateway; 2]);
         let nodes = (1..).zip(roles).map(|(node_id, role)| self.node(node_id, role, rotation_id)).collect();
         let status = Status { epoch: 5, confirmation: Confirmation::NymApi, read_at: 0 };
-        routes(&Nodes { rotation, nodes, status }, &DebugConfig::default().topology).unwrap()
+        routes(&Nodes::new(rotation, nodes, status), &DebugConfig::default().topology).unwrap()
     }
 
     fn node(&mut self, node_id: u32, role: NodeRole, rotation_id: u32) -> Node {

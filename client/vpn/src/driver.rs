@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use nym_files::FileLock;
 use nym_netstack::{Mask, Stack};
-use nym_topology::{HopStake, StakedTopology};
+use nym_topology::{HopStake, Topology};
 use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
 use outage::Connections;
@@ -71,7 +71,7 @@ pub(crate) struct Client {
     pub(crate) exports: bool,
     /// A gateway was topped up.
     pub(crate) spent: Notify,
-    pub(crate) topology: watch::Receiver<Option<StakedTopology>>,
+    pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
     /// Behind the hops of the last choice.
     pub(crate) stakes: RefCell<Vec<HopStake>>,
     /// Tickets of this run, for entries and for exits,

@@ -6,12 +6,13 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use listing::Listed;
 use nym_net::Route;
 use nym_network::NymNetworkDetails;
-use nym_topology::{Follower, HopKind, Node, Pool, Sources, StakedTopology, Stakes};
+use nym_topology::{Follower, HopKind, Node, Pool, Sources, Stakes, Topology};
 use rand::Rng;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -91,7 +92,7 @@ pub struct Directory {
     /// Keeps the last list of features.
     features: PathBuf,
     /// As last read. A way into the mixnet takes it, instead of asking nodes for one of its own.
-    pub(crate) topology: watch::Sender<Option<StakedTopology>>,
+    pub(crate) topology: watch::Sender<Option<Arc<Topology>>>,
 }
 
 impl Directory {

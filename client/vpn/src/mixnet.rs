@@ -118,7 +118,7 @@ pub(crate) async fn enter(
         let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
         let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.identity());
         // A hostname would be resolved through the tunnel.
-        let builder = builder.no_hostname(true).debug_config(config).follow_staked_topology(client.topology.clone());
+        let builder = builder.no_hostname(true).debug_config(config).follow_topology(client.topology.clone());
         let builder = if pays { builder.with_shared_ticket_store(account.store.clone()) } else { builder };
         let builder = builder.with_route(account.route.clone()).require_stake_floors(requires_floors);
         builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await

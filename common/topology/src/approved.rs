@@ -17,7 +17,6 @@ use crate::body::{Body, Committed, Contents};
 use crate::chain::{Epoch, Registry};
 use crate::descriptions::Descriptions;
 use crate::mirror::Mirror;
-use crate::staked::StakedTopology;
 use crate::stakes::StakeTable;
 use crate::topology::now;
 use crate::{Asker, Confirmation, Node, Status, Topology, UnsignedDetails, conflicts};
@@ -156,7 +155,7 @@ impl DescriptionList {
         (bonds, roles, scores): (BTreeMap<NodeId, NymNode>, Vec<RoleAssignment>, Vec<u8>),
         table: &StakeTable,
         asker: &Asker,
-    ) -> StakedTopology {
+    ) -> Topology {
         let registry = Registry::new(Epoch { interval, key_rotation }, Committed { bonds, roles, scores });
         let (descriptions, rotation) =
             (Descriptions::of(&self.contents.list, &registry, asker), KeyRotationInfo::new(&interval, key_rotation));
@@ -164,7 +163,7 @@ impl DescriptionList {
         let stakes = Arc::new(table.stakes(&nodes, &descriptions));
         let epoch = rotation.current_absolute_epoch_id;
         let status = Status { epoch, confirmation: Confirmation::OneEndpoint, read_at: now() };
-        StakedTopology::new(Arc::new(Topology { rotation, nodes, status }), stakes)
+        Topology { stakes, ..Topology::new(rotation, nodes, status) }
     }
 
     /// Other spellings of the same JSON could mean something else to another parser, such as a browser's.

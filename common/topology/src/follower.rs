@@ -31,7 +31,6 @@ use crate::descriptions::Descriptions;
 use crate::families::Families;
 use crate::known::{Known, Stored};
 use crate::mirrors::Mirrors;
-use crate::staked::StakedTopology;
 use crate::topology::now;
 use crate::{Cache, Node, Sources, Topology, TopologyError, lists};
 
@@ -268,23 +267,15 @@ impl Follower {
         if is_due || has_news { self.describe().await.map(Some) } else { Ok(None) }
     }
 
-    /// Goes on reading for ever, in each epoch and whenever somebody `wants` it, and hands out what is new.
-    pub async fn follow(self, wants: impl Fn() -> bool + Send, mut tell: impl FnMut(Arc<Topology>) + Send) {
-        self.follow_with_kind(wants, move |network, _| tell(network.topology)).await;
-    }
-
     /// Makes it ask the chain only when `changes` has a read due, or descriptions are.
     #[must_use]
     pub fn woken_by(self, changes: Changes) -> Self {
         Self { changes, ..self }
     }
 
-    /// [`Self::follow`], which also tells the stakes, and whether the mixnet contract is upstream's. That has the evidence of the topology.
-    pub async fn follow_with_kind(
-        mut self,
-        wants: impl Fn() -> bool + Send,
-        mut tell: impl FnMut(StakedTopology, bool) + Send,
-    ) {
+    /// Goes on reading for ever, in each epoch and whenever somebody `wants` it. It hands out what is new, and whether the mixnet
+    /// contract is upstream's. That has the evidence of the topology.
+    pub async fn follow(mut self, wants: impl Fn() -> bool + Send, mut tell: impl FnMut(Arc<Topology>, bool) + Send) {
         let mut trusted = None;
         // Whoever has just read the network has nothing to ask yet.
         if self.read.is_some() {
@@ -299,7 +290,7 @@ impl Follower {
                         tracing::info!(nodes = topology.nodes.len(), status = %topology.status, verification, "loaded the topology");
                     }
                     let is_upstream = self.known.as_ref().is_some_and(|known| known.registry.is_upstream);
-                    tell(self.staked(topology.clone()), is_upstream);
+                    tell(topology.clone(), is_upstream);
                     news = Some(topology);
                 }
                 Ok(None) => {}
@@ -353,7 +344,7 @@ impl Follower {
         self.read = Some(Instant::now());
         // Local networks have short epochs.
         self.pause = self.settings.look.min(topology.rotation.epoch_duration / 4).max(MIN_LOOK);
-        Arc::new(topology)
+        self.complete(topology)
     }
 
     async fn describe_known(&mut self, known: &Known) -> Result<Topology, TopologyError> {
@@ -402,7 +393,7 @@ impl Follower {
                 &self.descriptions.unsigned,
             );
         }
-        Ok(Topology { rotation, nodes, status: known.status() })
+        Ok(Topology::new(rotation, nodes, known.status()))
     }
 
     pub(crate) fn last_verified(&self) -> Option<Topology> {
@@ -412,7 +403,7 @@ impl Follower {
     fn topology_of(&self, known: &Known) -> Topology {
         let rotation = self.assumed_rotation(known);
         let nodes = self.descriptions.nodes(&known.registry, rotation.progress.current_key_rotation_id);
-        Topology { rotation, nodes, status: known.status() }
+        Topology::new(rotation, nodes, known.status())
     }
 
     async fn store(&self) {

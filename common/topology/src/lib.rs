@@ -40,8 +40,8 @@ mod ports;
 mod price;
 pub mod provider_trait;
 mod routing;
+mod service;
 mod sources;
-mod staked;
 mod stakes;
 mod topology;
 mod unsigned;
@@ -65,8 +65,8 @@ pub use routing::{
     EntryDetails, EpochRewardedSet, EpochRewardedSet as CachedEpochRewardedSet, NymRouteProvider, NymTopology,
     NymTopologyError, NymTopologyMetadata, RoutingNode, SkimmedNodeV1, SupportedRoles,
 };
+pub use service::Service;
 pub use sources::{ChainSource, Sources, is_development};
-pub use staked::{Service, StakedTopology};
 pub use stakes::{ReportedStakes, StakeTable, reported_stakes};
 pub use topology::{Confirmation, Node, Status, Topology, packet_key};
 pub use unsigned::UnsignedDetails;

@@ -46,7 +46,7 @@ pub(crate) async fn topology(apis: &[NymApiClient], with_vpn: bool) -> Result<To
                     if with_vpn {
                         add_vpn(&mut nodes, api).await;
                     }
-                    return Ok(Topology { rotation, nodes, status });
+                    return Ok(Topology::new(rotation, nodes, status));
                 }
                 Err(error) => failure = error.into(),
             }

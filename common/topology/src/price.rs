@@ -7,8 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use nyxd_client::mixnet::contract::types::NodeId;
 use serde::Serialize;
 
-use crate::Node;
-use crate::staked::{Service, StakedTopology};
+use crate::{Node, Service, Topology};
 
 /// The share of the routes or tunnels that the prices buy.
 const WATCHED: f64 = 0.01;
@@ -97,11 +96,11 @@ pub struct Price {
 }
 
 /// Reports on the pools that clients choose from.
-pub fn report_hops(network: &StakedTopology) -> HopsReport {
+pub fn report_hops(network: &Topology) -> HopsReport {
     let hops = Service::ALL.map(|service| HopReport::new(network, service));
     let [_, first, second, third, _, _, entry, exit] = &hops;
     let price = Price::new([first, second, third].map(HopReport::priced), [entry, exit].map(HopReport::priced));
-    HopsReport { epoch: network.topology.status.epoch, hops: hops.into(), price }
+    HopsReport { epoch: network.status.epoch, hops: hops.into(), price }
 }
 
 impl HopReport {
@@ -115,7 +114,7 @@ impl HopReport {
         self.is_in_use() && self.stake.is_some_and(|stake| stake < self.floor)
     }
 
-    fn new(network: &StakedTopology, service: Service) -> Self {
+    fn new(network: &Topology, service: Service) -> Self {
         let pool = network.default_pool(service);
         let mut members: Vec<(&Node, u64)> = pool.weights().map(|(node, weight)| (*node, weight)).collect();
         members.sort_by_key(|(node, _)| node.node_id);
@@ -219,7 +218,7 @@ mod tests {
 
     use super::*;
     use crate::body::percent;
-    use crate::{Confirmation, Status, Topology};
+    use crate::{Confirmation, Status};
 
     fn node(id: u8, role: NodeRole, address: &str, vpn: Option<Vpn>) -> Node {
         Node {
@@ -254,7 +253,7 @@ mod tests {
         let interval = Interval::beginning(3, Duration::from_secs(60), 0).unwrap();
         let rotation = KeyRotationInfo::new(&interval, KeyRotationState { validity_epochs: 2, initial_epoch_id: 0 });
         let status = Status { epoch: 12, confirmation: Confirmation::Program, read_at: 0 };
-        report_hops(&StakedTopology::new(Arc::new(Topology { rotation, nodes, status }), stakes))
+        report_hops(&Topology { stakes, ..Topology::new(rotation, nodes, status) })
     }
 
     fn mixnodes() -> Vec<Node> {

@@ -229,10 +229,6 @@ impl NymTopology {
             .ok_or(NymTopologyError::InsufficientMixingNodes)
     }
 
-    pub(crate) fn with_stakes(self, stakes: Arc<Stakes>) -> Self {
-        Self { stakes: Some(stakes), ..self }
-    }
-
     /// The stakes, if an application has handed these nodes back unchanged. Any others are equally likely.
     #[doc(hidden)]
     pub fn stakes(&self) -> Arc<Stakes> {
@@ -240,8 +236,9 @@ impl NymTopology {
     }
 }
 
+/// Its random routes follow the stakes, until the application adds a node.
 impl From<&Topology> for NymTopology {
-    fn from(Topology { rotation, nodes, status }: &Topology) -> Self {
+    fn from(Topology { rotation, nodes, status, stakes, .. }: &Topology) -> Self {
         let with = |role| nodes.iter().filter(|node| node.role == role).map(|node| node.node_id).collect();
         let roles = EpochRewardedSet {
             epoch_id: status.epoch,
@@ -254,7 +251,8 @@ impl From<&Topology> for NymTopology {
         };
         let read_at = nym_io::clock::now_utc() - status.age();
         let metadata = NymTopologyMetadata::new(rotation.progress.current_key_rotation_id, status.epoch, read_at);
-        Self::new(metadata, roles, nodes.iter().filter_map(RoutingNode::of).collect())
+        let nodes = nodes.iter().filter_map(RoutingNode::of).collect();
+        Self { stakes: Some(stakes.clone()), ..Self::new(metadata, roles, nodes) }
     }
 }
 

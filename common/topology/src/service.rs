@@ -1,25 +1,11 @@
-//! A topology with its stakes, and the nodes that can serve as each hop (`docs/protocol/hops.md` §2).
-
-use std::sync::Arc;
+//! The nodes that can serve as each hop (`docs/protocol/hops.md` §2).
 
 use nym_api_requests::directory::NodeRole;
 use nym_client_core::topology::HopKind;
-use nym_client_core::{DebugConfig, Pool, Recipient, Stakes};
+use nym_client_core::{DebugConfig, Pool, Recipient};
 
 use crate::body::percent;
-use crate::ports::ExitPorts;
-use crate::{Node, NymTopology, Topology};
-
-/// What a client chooses its hops from. [`Topology`] has no room for stakes, because programs name all its fields.
-#[derive(Clone, Debug, PartialEq)]
-pub struct StakedTopology {
-    /// The nodes.
-    pub topology: Arc<Topology>,
-    /// Their stakes in its epoch.
-    pub stakes: Arc<Stakes>,
-    /// The ports that its exits have stated.
-    pub ports: Arc<ExitPorts>,
-}
+use crate::{Node, Topology};
 
 /// What a client needs a node for. Each has its own candidates, and is held against the floor of its hop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,20 +24,10 @@ pub enum Service {
     VpnExit,
 }
 
-impl StakedTopology {
-    /// Without known stakes. Clients then choose evenly, and warn.
-    pub fn without_stakes(topology: Arc<Topology>) -> Self {
-        Self::new(topology, Arc::default())
-    }
-
-    /// Without statements about ports, so all exits count as open.
-    pub fn new(topology: Arc<Topology>, stakes: Arc<Stakes>) -> Self {
-        Self { topology, stakes, ports: Arc::default() }
-    }
-
+impl Topology {
     /// The choice of a client that wants scores of at least `minimum` percent.
     pub fn pool(&self, service: Service, minimum: u8) -> Pool<&Node> {
-        let nodes = self.topology.nodes.iter().filter(|node| service.is_offered_by(node));
+        let nodes = self.nodes.iter().filter(|node| service.is_offered_by(node));
         self.stakes.pool(service.hop(), nodes.map(|node| (node, node.identity, node.performance)), percent(minimum))
     }
 
@@ -62,11 +38,6 @@ impl StakedTopology {
             Service::Layer(_) => self.pool(service, settings.minimum_mixnode_performance),
             _ => self.pool(service, settings.minimum_gateway_performance),
         }
-    }
-
-    /// In the form of the published SDK. Its random routes follow the stakes, until the application adds a node.
-    pub fn routing(&self) -> NymTopology {
-        NymTopology::from(&*self.topology).with_stakes(self.stakes.clone())
     }
 }
 

@@ -2,12 +2,15 @@
 
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use nym_api_requests::directory::{EntryDetails, KeyRotationInfo, NodeRole, NoiseKey, SemiSkimmedNode, SupportedRoles};
 use nym_contracts_common::Percent;
 use nym_node_requests::{Exits, HostKeys, Vpn};
 use serde::{Deserialize, Serialize};
+
+use crate::{ExitPorts, Stakes};
 
 /// The rotation of a packet key that serves them all.
 const EVERY_ROTATION: u32 = u32::MAX;
@@ -21,6 +24,17 @@ pub struct Topology {
     pub nodes: Vec<Node>,
     /// How far all this can be believed.
     pub status: Status,
+    /// The nodes' stakes in this epoch. If they are unknown, clients choose evenly, and warn.
+    pub stakes: Arc<Stakes>,
+    /// The ports that exits have stated. An exit without a statement counts as open.
+    pub ports: Arc<ExitPorts>,
+}
+
+impl Topology {
+    /// With unknown stakes, and without statements about ports.
+    pub fn new(rotation: KeyRotationInfo, nodes: Vec<Node>, status: Status) -> Self {
+        Self { rotation, nodes, status, stakes: Arc::default(), ports: Arc::default() }
+    }
 }
 
 /// A node of the network.

@@ -86,7 +86,8 @@ async fn the_check_shows_the_price_and_its_commands_end_its_warnings() {
         localnet::mixing(Setup { signers: 1, nodes: Some(5), warp: true, ..Setup::default() }).await.unwrap();
     let hops = next_hops(&network).await;
     let sources = Sources::of(&network.details().unwrap()).unwrap();
-    let clients = Follower::new(sources, Settings::default(), &Route::direct()).unwrap().read_staked().await.unwrap();
+    let clients =
+        Follower::new(sources, Settings::default(), &Route::direct()).unwrap().with_stakes().read().await.unwrap();
     assert_eq!(hops, json!(report_hops(&clients)));
 
     let report = check(&network, &[]).await;
@@ -166,7 +167,7 @@ async fn the_localnet_holds_its_floors_in_every_draw() {
     sources.nym_apis.clear();
     for _ in 0..5 {
         let follower = Follower::new(sources.clone(), Settings::for_client(&sources), &Route::direct()).unwrap();
-        for hop in report_hops(&follower.read_staked().await.unwrap()).hops {
+        for hop in report_hops(&follower.with_stakes().read().await.unwrap()).hops {
             assert!(hop.floor > 60_000 && hop.stake >= Some(hop.floor), "{hop:?}");
         }
         localnet::next_epoch(&network).await.unwrap();

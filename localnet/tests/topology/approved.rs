@@ -279,7 +279,7 @@ pub async fn a_gateway_proves_the_list_and_cannot_forge_it(network: &Localnet, s
     for server in liars.into_iter().chain([address]) {
         let mut client = start().with_stakes();
         client.set_gateway(EntryGateway::plain(node.identity, &[server]));
-        let told = client.read_from_gateway().await.map(|told| client.staked(told).stakes.of(&node.identity));
+        let told = client.read_from_gateway().await.map(|told| told.stakes.of(&node.identity));
         assert_eq!(told.map(|stake| stake.is_some()), (server == address).then_some(true), "the table of stakes");
     }
 

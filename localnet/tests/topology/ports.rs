@@ -29,8 +29,11 @@ async fn a_changed_policy_reaches_clients_through_the_nym_api_and_through_gatewa
     for server in [&api, &gateway] {
         let sources: Sources = sources(&network, &[server], &[&chain]);
         let has_all = async || {
-            let Ok(told) =
-                Follower::new(sources.clone(), Settings::default(), &Route::direct()).unwrap().read_staked().await
+            let Ok(told) = Follower::new(sources.clone(), Settings::default(), &Route::direct())
+                .unwrap()
+                .with_stakes()
+                .read()
+                .await
             else {
                 return false;
             };

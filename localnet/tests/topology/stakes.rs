@@ -10,7 +10,7 @@ use base64::prelude::BASE64_STANDARD;
 use futures::TryStreamExt as _;
 use localnet::{Localnet, Setup};
 use nym_mixnet_contract::directory::STAKES_KEY;
-use nym_topology::{Cache, Service, StakeTable, StakedTopology};
+use nym_topology::{Cache, Service, StakeTable, Topology};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use tokio::net::TcpListener;
@@ -55,7 +55,7 @@ fn replace(endpoint: &Between, from: Vec<u8>, to: Vec<u8>) {
     });
 }
 
-fn entries(network: &StakedTopology) -> Vec<(u32, u64)> {
+fn entries(network: &Topology) -> Vec<(u32, u64)> {
     network.default_pool(Service::MixnetEntry).weights().map(|(node, weight)| (node.node_id, weight)).collect()
 }
 
@@ -82,7 +82,7 @@ async fn a_forged_or_withheld_table_never_leads_silently_to_an_even_choice() {
     }
     for liar in &liars {
         assert_eq!(
-            entries(&follower(through(liar), Some(&file)).read_staked().await.unwrap()),
+            entries(&follower(through(liar), Some(&file)).with_stakes().read().await.unwrap()),
             truth,
             "from the chain"
         );
@@ -91,28 +91,31 @@ async fn a_forged_or_withheld_table_never_leads_silently_to_an_even_choice() {
     // The only endpoint forges it too. An honest server is enough, and without one a first start fails.
     let stored = table(&network).await;
     replace(&endpoint, stored.clone(), [&stored[..stored.len() - 1], &[1]].concat());
-    assert_eq!(entries(&follower(through(&api), None).read_staked().await.unwrap()), truth);
+    assert_eq!(entries(&follower(through(&api), None).with_stakes().read().await.unwrap()), truth);
     let gateway = format!("http://{}/", network.nodes[0].http_address());
     let served = reqwest::get(format!("{gateway}api/v1/topology/{}", hex::encode(Sha256::digest(&stored))));
     assert_eq!(served.await.unwrap().status(), StatusCode::OK, "gateways serve it too");
     for liar in &liars {
-        let error = follower(through(liar), None).read_staked().await.unwrap_err().to_string();
+        let error = follower(through(liar), None).with_stakes().read().await.unwrap_err().to_string();
         assert!(error.contains("table of stakes"), "{error}");
-        assert_eq!(entries(&follower(through(liar), Some(&file)).read_staked().await.unwrap()), truth, "from the disk");
+        assert_eq!(
+            entries(&follower(through(liar), Some(&file)).with_stakes().read().await.unwrap()),
+            truth,
+            "from the disk"
+        );
     }
 
     // It denies that there is a table, as the contract before 1.8.0 does.
     replace(&endpoint, br#""stakes":"#.into(), br#""skates":"#.into());
     let mut client = follower(through(&api), Some(&file)).with_stakes();
-    let topology = client.read().await.unwrap();
-    let told = client.staked(topology);
+    let told = client.read().await.unwrap();
     for service in [Service::MixnetEntry, Service::Layer(2), Service::VpnExit] {
         assert!(told.default_pool(service).report().warning().unwrap().contains("stakes are unknown"));
     }
 
     // Without the chain, the nym-api's word weighs gateways, and layers are even.
     let unverified = nym_topology::Sources { nym_apis: vec![api], chain: None };
-    let told = follower(unverified, None).read_staked().await.unwrap();
+    let told = follower(unverified, None).with_stakes().read().await.unwrap();
     let layer = told.default_pool(Service::Layer(1)).report();
     assert_eq!((entries(&told), layer.stake, layer.warning()), (truth, None, None));
     network.discard().await.unwrap();

@@ -92,7 +92,7 @@ fn render(told: &Told) -> prometheus::Result<String> {
         clock::elapsed(told.started).as_secs(),
     )?;
     scrape.traffic(told, &packets, &vpn)?;
-    let status = told.topology.borrow().as_ref().map(|network| network.topology.status);
+    let status = told.topology.borrow().as_ref().map(|network| network.status);
     let age = status.map_or(clock::elapsed(told.started), |status| status.age()).as_secs();
     scrape.gauge(
         Opts::new("topology_age_seconds", "Time since the chain confirmed this node's view of the network"),

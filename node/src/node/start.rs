@@ -11,7 +11,7 @@ use nym_io::clock;
 use nym_io::net::TcpListener;
 use nym_net::Route;
 use nym_server::open_files;
-use nym_topology::{Cache, StakedTopology};
+use nym_topology::{Cache, Topology};
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use tokio::sync::{mpsc, watch};
@@ -188,7 +188,7 @@ impl Records {
 }
 
 impl Parts {
-    pub(super) fn topology(&self) -> watch::Receiver<Option<StakedTopology>> {
+    pub(super) fn topology(&self) -> watch::Receiver<Option<Arc<Topology>>> {
         self.network.topology.subscribe()
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_exits::tunnels::Tunnels;
-use nym_topology::{StakedTopology, Topology, is_allowed};
+use nym_topology::{Topology, is_allowed};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -38,9 +38,9 @@ impl Listed {
     }
 
     /// Follows the network for ever.
-    pub(super) async fn follow(&self, mut topology: watch::Receiver<Option<StakedTopology>>, tunnels: &Tunnels) {
+    pub(super) async fn follow(&self, mut topology: watch::Receiver<Option<Arc<Topology>>>, tunnels: &Tunnels) {
         loop {
-            let latest = topology.borrow_and_update().as_ref().map(|network| network.topology.clone());
+            let latest = topology.borrow_and_update().clone();
             if let Some(latest) = latest {
                 self.replace(&latest, tunnels);
             }

@@ -55,6 +55,6 @@ pub(crate) fn topology(mixnodes: &[usize], gateways: &[NodeIdentity], rotation_i
         progress,
     };
     let status = Status { epoch: 0, confirmation: Confirmation::NymApi, read_at: 0 };
-    let network = nym_topology::Topology { rotation, nodes: mixes.chain(entries).collect(), status };
+    let network = nym_topology::Topology::new(rotation, mixes.chain(entries).collect(), status);
     routes(&network, &config::Topology::default()).expect("every layer has nodes")
 }

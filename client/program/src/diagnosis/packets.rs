@@ -9,7 +9,7 @@ use nym_packets::KeyRotation;
 use nym_program::sentence;
 use nym_sdk::mixnet::NodeIdentity;
 use nym_sdk::mixnet::probe::{Probe, Session, Tickets, Waypoint};
-use nym_topology::{Node, StakedTopology, Topology};
+use nym_topology::{Node, Topology};
 use rand::seq::IteratorRandom;
 
 use super::Diagnosis;
@@ -32,10 +32,10 @@ struct Loops<'p> {
 
 impl Diagnosis {
     /// The gateway's identity, if packets get from it through all layers.
-    pub(super) async fn packets(&mut self, network: &StakedTopology) -> Option<[u8; 32]> {
-        let (client, topology) = (&self.setup.config.client, &*network.topology);
+    pub(super) async fn packets(&mut self, topology: &Topology) -> Option<[u8; 32]> {
+        let client = &self.setup.config.client;
         let is_wanted = |node: &Node| client.gateway.as_ref().is_none_or(|wanted| *wanted == base58(&node.identity));
-        let gateways = self.setup.gateways(network, &[]).map_err(|error| error.to_string());
+        let gateways = self.setup.gateways(topology, &[]).map_err(|error| error.to_string());
         let gateways = self.report.unless_failed(Stage::Gateway, gateways)?;
         let found = gateways.order(&mut rand::thread_rng()).into_iter().copied().find(|(node, _)| is_wanted(node));
         let found =

@@ -12,7 +12,7 @@ use nym_api_requests::client::http_client;
 use nym_files::{read, write_private};
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
-use nym_topology::{EntryGateway, HopStake, Node, Pool, Ports, Service, StakeShare, StakedTopology, Stakes, Topology};
+use nym_topology::{EntryGateway, HopStake, Node, Pool, Ports, Service, StakeShare, Stakes, Topology};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
 
@@ -42,7 +42,7 @@ pub(crate) struct Listed {
     pub(crate) declared: Declaration,
     pub(crate) bridge: Option<Bridge>,
     /// The list that it is from.
-    network: StakedTopology,
+    network: Arc<Topology>,
 }
 
 impl Directory {
@@ -84,8 +84,7 @@ impl Directory {
         self.follower.set_gateway(http);
     }
 
-    fn listed(&self, topology: Arc<Topology>, features: Features) -> Vec<Listed> {
-        let network = self.follower.staked(topology);
+    fn listed(&self, network: Arc<Topology>, features: Features) -> Vec<Listed> {
         let listed = Listed::all(&network, features);
         self.topology.send_replace(Some(network));
         listed
@@ -99,10 +98,10 @@ impl Directory {
     /// Keeps [`Self::topology`] up to date.
     pub(crate) async fn follow(&mut self) -> Infallible {
         loop {
-            let epoch = self.topology.borrow().as_ref().map(|network| network.topology.rotation.epoch_duration);
+            let epoch = self.topology.borrow().as_ref().map(|network| network.rotation.epoch_duration);
             tokio::time::sleep((epoch.unwrap_or_default() / 4).clamp(LOOKS[0], LOOKS[1])).await;
             match self.follower.look().await {
-                Ok(Some(topology)) => drop(self.topology.send_replace(Some(self.follower.staked(topology)))),
+                Ok(Some(topology)) => drop(self.topology.send_replace(Some(topology))),
                 Ok(None) => {}
                 Err(error) => tracing::warn!(%error, "cannot update the topology"),
             }
@@ -130,12 +129,12 @@ impl Directory {
 }
 
 impl Listed {
-    fn all(network: &StakedTopology, mut features: Features) -> Vec<Self> {
-        let nodes = network.topology.nodes.iter();
+    fn all(network: &Arc<Topology>, mut features: Features) -> Vec<Self> {
+        let nodes = network.nodes.iter();
         nodes.filter_map(|node| Self::of(node, features.remove(&node.identity), network)).collect()
     }
 
-    fn of(node: &Node, features: Option<GatewayFeatures>, network: &StakedTopology) -> Option<Self> {
+    fn of(node: &Node, features: Option<GatewayFeatures>, network: &Arc<Topology>) -> Option<Self> {
         let (gateway, features) = (Gateway::of(node)?, features.unwrap_or_default());
         let router = node.exits.ip_packet_router.as_ref().and_then(|text| Recipient::try_from_base58_string(text).ok());
         // Neither may lead to another machine than the one that was chosen.

@@ -51,7 +51,7 @@ enum GatewayError {
 impl Follower {
     /// The last verified topology, however old, if a gateway could prove a newer one. Nothing is sent.
     pub fn stored(&self) -> Option<Arc<Topology>> {
-        self.last_verified().filter(|_| self.takes_proofs()).map(Arc::new)
+        self.last_verified().filter(|_| self.takes_proofs()).map(|topology| self.complete(topology))
     }
 
     /// The current topology, if the gateway proves it. No other server is contacted, except the chain at a first start.

@@ -6,7 +6,6 @@ use nym_client_core::Stakes;
 
 use super::Follower;
 use crate::chain::{Agreed, Chain, Head};
-use crate::staked::StakedTopology;
 use crate::stakes::{ReportedStakes, StakeTable};
 use crate::{Topology, TopologyError};
 
@@ -24,8 +23,8 @@ impl HeldStakes {
 }
 
 impl Follower {
-    /// Adds the stakes to the topology that it has just returned.
-    pub fn staked(&self, topology: Arc<Topology>) -> StakedTopology {
+    /// Adds the stakes and the exits' ports.
+    pub(super) fn complete(&self, topology: Topology) -> Arc<Topology> {
         let stakes = match (self.known.as_ref().and_then(|known| known.stakes.as_ref()), &self.stakes) {
             (Some(table), _) => table.stakes(&topology.nodes, &self.descriptions),
             // The clients in a gateway choose only mixnodes.
@@ -33,17 +32,7 @@ impl Follower {
             (None, Some(held)) if self.has_only_reported_stakes() => held.reported.stakes(),
             (None, _) => Stakes::default(),
         };
-        StakedTopology { topology, stakes: Arc::new(stakes), ports: self.ports.ports.clone() }
-    }
-
-    /// Reads the network once, with its stakes.
-    ///
-    /// # Errors
-    /// As [`Self::read`].
-    pub async fn read_staked(self) -> Result<StakedTopology, crate::TopologyError> {
-        let mut follower = self.with_stakes();
-        let topology = follower.read().await?;
-        Ok(follower.staked(topology))
+        Arc::new(Topology { stakes: Arc::new(stakes), ports: self.ports.ports.clone(), ..topology })
     }
 
     /// Makes it read the stakes with every topology, and the exits' ports in every epoch. It then uses no reading whose table it cannot get.

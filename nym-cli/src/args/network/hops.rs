@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use cosmwasm_std::coin;
@@ -14,7 +15,7 @@ use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_network::{ListedGateway, Network, variable};
 use nym_topology::{
     Floors, Follower, GroupStake, HopKind, HopReport, HopsReport, Node, NodeId, Service, Settings, Sources, StakeTable,
-    StakedTopology, report_hops,
+    Topology, report_hops,
 };
 use nyxd_client::Ledger;
 use serde::Serialize;
@@ -78,15 +79,16 @@ impl From<Finding> for Row {
 }
 
 /// Reads the network as a client does, or says why there are no figures.
-async fn read(session: &Session, network: &Network) -> Result<(Floors, StakedTopology), String> {
-    let reading = async || -> Result<Option<StakedTopology>, Box<dyn std::error::Error>> {
+async fn read(session: &Session, network: &Network) -> Result<(Floors, Arc<Topology>), String> {
+    let reading = async || -> Result<Option<Arc<Topology>>, Box<dyn std::error::Error>> {
         let address = addresses_of(network)?.remove("mixnet").ok_or("the network has no mixnet contract")?;
         if StakeTable::new(session.connect(network)?.stored(&address, STAKES_KEY).await?).is_none() {
             return Ok(None);
         }
         let sources = Sources::of(&network.details)?;
         let settings = Settings { with_vpn: true, ..Settings::for_client(&sources) };
-        let reading = Box::pin(Follower::new(sources, settings, &session.route)?.read_staked());
+        let mut follower = Follower::new(sources, settings, &session.route)?.with_stakes();
+        let reading = Box::pin(follower.read());
         Ok(Some(tokio::time::timeout(READ_TIMEOUT, reading).await.map_err(|_| "the servers are too slow")??))
     };
     let unread = |error: Box<dyn std::error::Error>| {
@@ -101,9 +103,9 @@ async fn read(session: &Session, network: &Network) -> Result<(Floors, StakedTop
     Ok((Floors { layer, entry, exit }, staked))
 }
 
-fn stakes(staked: &StakedTopology, report: &HopsReport) -> Row {
+fn stakes(staked: &Topology, report: &HopsReport) -> Row {
     let unstaked = report.hops.iter().filter(|hop| hop.is_in_use() && hop.stake.unwrap_or(0) == 0);
-    let (unstaked, status) = (Vec::from_iter(unstaked.map(|hop| hop.hop)), staked.topology.status);
+    let (unstaked, status) = (Vec::from_iter(unstaked.map(|hop| hop.hop)), staked.status);
     if unstaked.is_empty() {
         Row::ok("stakes", format!("clients choose every hop by stake ({status})"))
     } else {
@@ -111,7 +113,7 @@ fn stakes(staked: &StakedTopology, report: &HopsReport) -> Row {
     }
 }
 
-async fn check_floors(network: &Network, staked: &StakedTopology, report: &HopsReport, floors: Floors) -> Row {
+async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport, floors: Floors) -> Row {
     let in_use = || report.hops.iter().filter(|hop| hop.is_in_use());
     let unset = Vec::from_iter(in_use().filter(|hop| hop.floor == 0).map(|hop| hop.hop));
     let mut problems = Vec::from_iter((!unset.is_empty()).then(|| {
@@ -143,7 +145,7 @@ async fn check_floors(network: &Network, staked: &StakedTopology, report: &HopsR
 }
 
 /// The advised floors, and in words what they follow.
-async fn advise(network: &Network, staked: &StakedTopology, report: &HopsReport) -> (Floors, String) {
+async fn advise(network: &Network, staked: &Topology, report: &HopsReport) -> (Floors, String) {
     let (apis, route) = (Vec::<Url>::from_iter(network.details.nym_apis().cloned()), "v1/history/nodes/lowest-stakes");
     let history =
         from_best_history::<LowestStakes>(&apis, LOWEST_STAKE_DAYS, route, "list of stakes", HISTORY_TIMEOUT).await;
@@ -164,7 +166,7 @@ async fn advise(network: &Network, staked: &StakedTopology, report: &HopsReport)
 }
 
 /// Of the least stake among the hops that share a floor. A node counts with at most its `limit`.
-fn two_thirds(staked: &StakedTopology, report: &HopsReport, limit: impl Fn(NodeId) -> u64) -> Floors {
+fn two_thirds(staked: &Topology, report: &HopsReport, limit: impl Fn(NodeId) -> u64) -> Floors {
     let usual = |hop: &HopReport| -> u64 {
         // A node's weight need not count towards the floor. A pool of that node alone tells.
         let counted = |node: &Node| staked.stakes.pool(hop.service.hop(), [((), node.identity, 0)], 0).report().stake;
@@ -182,7 +184,7 @@ fn two_thirds(staked: &StakedTopology, report: &HopsReport, limit: impl Fn(NodeI
     }
 }
 
-fn relay(network: &Network, file: Option<&Path>, staked: Option<&StakedTopology>) -> Row {
+fn relay(network: &Network, file: Option<&Path>, staked: Option<&Topology>) -> Row {
     let count = network.details.gateways().len();
     if count > 0 {
         return Row::ok("relay", format!("the network file lists gateways: {count}, which were not contacted"));

@@ -121,7 +121,7 @@ async fn day(count: u32, status: &Value) -> Result<Cost> {
                 seen.nodes.iter().any(|node| node.node_id == *node_id && node.ip_addresses.contains(ip))
             };
             ensure!(usable == network.nodes.len() && moved.iter().all(has_moved), "the client lacks descriptions");
-            let entries = client.staked(seen.clone()).default_pool(Service::MixnetEntry).report();
+            let entries = seen.default_pool(Service::MixnetEntry).report();
             ensure!(entries.stake.is_some(), "the client lacks the stakes");
             let is_current = seen.status.epoch == epoch && seen.status.confirmation == Confirmation::TwoEndpoints;
             ensure!(is_current, "in epoch {epoch} the client has {}", seen.status);

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use network::{Approval, HONEST_NODES, Listed, MIN_PLEDGE, Network, SATURATION};
 use nym_contract_scenarios::MultiTest;
 use nym_mixnet_contract::types::NodeId;
-use nym_topology::{Pool, Service, StakedTopology, Stakes};
+use nym_topology::{Pool, Service, Stakes, Topology};
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom as _;
 use rand::{Rng as _, SeedableRng as _};
@@ -31,7 +31,7 @@ const RANDOM_GAMES: usize = 6;
 
 /// One epoch as a client sees it, and as it really is.
 struct Epoch<'a> {
-    seen: StakedTopology,
+    seen: Topology,
     network: &'a Network<'a>,
     approval: &'a Approval,
     down: &'a BTreeSet<NodeId>,
@@ -206,7 +206,7 @@ fn signers_with_a_twentieth_of_the_stake_get_few_routes_or_clients_warn() {
 fn honest_networks_share_out_by_stake_and_lose_no_more_than_an_even_choice() {
     let (mut engine, rng) = (MultiTest::default(), &mut seeded());
     let mut network = with_floors(&mut engine, rng);
-    let evenly = |seen: &StakedTopology| StakedTopology { stakes: Arc::new(Stakes::even()), ..seen.clone() };
+    let evenly = |seen: &Topology| Topology { stakes: Arc::new(Stakes::even()), ..seen.clone() };
 
     // 30% of the nodes are down, and the signers know it.
     let down = &some_down(30, rng);

@@ -18,7 +18,7 @@ use nym_mixnet_contract::types::{
 use nym_node_requests::{
     Announcement, Exits, HostInformation, HostKeys, Roles, Signed, SignedDescription, SphinxPublicKey, Vpn, Websockets,
 };
-use nym_topology::{Asker, DescriptionList, Service, StakeTable, StakedTopology};
+use nym_topology::{Asker, DescriptionList, Service, StakeTable, Topology};
 use rand::Rng;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
@@ -203,7 +203,7 @@ impl<'e> Network<'e> {
 
     /// Two of the three signers begin the next epoch, and a client reads it. If they `keep` the roles, they approve only the list,
     /// and `approval` is that of the last epoch.
-    pub fn next_epoch(&mut self, approval: &Approval, keep: bool) -> StakedTopology {
+    pub fn next_epoch(&mut self, approval: &Approval, keep: bool) -> Topology {
         let (transition, signers) = (self.transition(), self.signers[..2].to_vec());
         let (epoch, proposer) = (transition.epoch, signers[0].clone());
         let rotation = self.commitment().key_rotation.rotation_id(epoch + 1);
