@@ -3,7 +3,6 @@
 use std::fmt::Display;
 
 use axum::http::StatusCode;
-use nym_io::database::{ReleasedError, released_error};
 use nym_program::Exit;
 use nym_ticketbooks::TicketbookError;
 
@@ -19,19 +18,12 @@ pub enum Error {
     /// A request is answered with this status.
     #[error("{1}")]
     Refused(StatusCode, String),
-    /// The proxy's own file, with the `sqlx::Error` of sqlx 0.8.
+    /// The proxy's own file.
     #[error("the database failed: {0}")]
-    Database(#[from] ReleasedError),
+    Database(#[from] sqlx::Error),
     /// The chain, the signers or the store of deposits under way.
     #[error(transparent)]
     Quorum(Box<TicketbookError>),
-}
-
-#[doc(hidden)]
-impl From<sqlx::Error> for Error {
-    fn from(error: sqlx::Error) -> Self {
-        Self::Database(released_error(error))
-    }
 }
 
 impl Error {

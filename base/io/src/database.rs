@@ -8,8 +8,6 @@ mod location;
 #[cfg(feature = "sqlite")]
 mod pool;
 #[cfg(feature = "sqlx")]
-mod released_error;
-#[cfg(feature = "sqlx")]
 mod version;
 
 use std::io;
@@ -20,8 +18,6 @@ use futures::future::BoxFuture;
 pub use location::{server_options, temporary_files_pragma, warn_of_network_file_system};
 #[cfg(feature = "sqlite")]
 pub use pool::Pool;
-#[cfg(feature = "sqlx")]
-pub use released_error::{ReleasedError, released_error};
 #[cfg(feature = "sqlx")]
 pub use version::{linked_version, max_writers};
 

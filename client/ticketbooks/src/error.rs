@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use nym_api_requests::KeyGenerationError;
 use nym_ecash::{EcashDay, EcashError, TicketType};
-use nym_io::database::{ReleasedError, released_error};
 use nyxd_client::ClientError;
 
 /// Why a ticketbook was not bought, kept or spent. Messages say what to do; none holds a secret.
@@ -30,8 +29,8 @@ pub enum TicketbookError {
     Database {
         /// What was to be done.
         action: &'static str,
-        /// The `sqlx::Error` of sqlx 0.8.
-        reason: ReleasedError,
+        /// The database's answer.
+        reason: sqlx::Error,
     },
     /// A database of a later version.
     #[error(
@@ -209,7 +208,7 @@ impl TicketbookError {
     }
 
     pub(crate) fn database(action: &'static str) -> impl FnOnce(sqlx::Error) -> Self {
-        move |reason| Self::Database { action, reason: released_error(reason) }
+        move |reason| Self::Database { action, reason }
     }
 
     pub(crate) fn corrupt(what: &'static str) -> impl FnOnce(EcashError) -> Self {

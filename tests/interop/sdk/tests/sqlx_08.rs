@@ -4,7 +4,7 @@ use std::fs;
 
 use nym_credential_storage::error::StorageError;
 use nym_credential_storage::models::{BasicTicketbookInformation, EmergencyCredential, StoredIssuedTicketbook};
-use nym_ticketbooks::{Store, TicketbookError};
+use nym_ticketbooks::Store;
 use sqlx::{Connection, SqliteConnection};
 
 #[tokio::test]
@@ -28,18 +28,6 @@ async fn its_own_store_reads_our_models_and_returns_our_error() -> Result<(), St
     let migration = StorageError::from(sqlx::migrate::MigrateError::Dirty(1));
     assert!(matches!(migration, StorageError::MigrationError(_)));
     Ok(())
-}
-
-#[tokio::test]
-async fn our_stores_error_is_its_own_type_with_the_code_of_sqlite() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("store.db");
-    fs::write(&file, [7; 4096]).unwrap();
-    let opened = Store::open(&file).await;
-    let Err(TicketbookError::Database { reason: sqlx::Error::Database(cause), .. }) = opened else {
-        panic!("{opened:?}");
-    };
-    assert_eq!((cause.code().as_deref(), cause.message()), (Some("26"), "file is not a database"));
 }
 
 #[tokio::test]
