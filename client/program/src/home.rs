@@ -4,15 +4,13 @@ use std::path::{Path, PathBuf};
 
 use nym_files::{FolderFormat, failed, settings, write_private};
 use nym_sdk::mixnet::{OnDiskPersistent, StoragePaths};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::config::{Config, File, Paths};
 use crate::error::{Error, Result};
 
 /// The format of `config/`. The SDK versions `data/`.
 const FORMAT: FolderFormat = FolderFormat::new("client-config", 1);
-/// Settings that are off by default, and that some releases with this format do not know.
-const LATER_SWITCHES: [&str; 2] = ["optimistic", "require_stake_floors"];
 
 /// The clients that have a configuration.
 #[derive(Clone, Copy)]
@@ -73,13 +71,6 @@ impl Home {
         let unwritable = |error| Error::value(self.file.display().to_string(), error);
         // First, since `json!` panics at a path that is not UTF-8.
         toml::to_string(&self.config).map_err(unwritable)?;
-        // Earlier releases warn of a key that they do not know, so it is written only when it is set.
-        let [client, socks5] = [json!(client), json!(socks5)].map(|mut section| {
-            let is_written =
-                |key: &String, value: &mut Value| !LATER_SWITCHES.contains(&key.as_str()) || *value == true;
-            section.as_object_mut().into_iter().for_each(|table| table.retain(is_written));
-            section
-        });
         let mut file = match self.kind {
             Kind::Socks5 => json!({"core": {"client": client, "socks5": socks5, "debug": debug}}),
             Kind::Websocket => json!({"client": client, "socket": socket, "debug": debug}),

@@ -145,11 +145,6 @@ CREATE TABLE IF NOT EXISTS stamp (
     total INTEGER NOT NULL,
     stamp TEXT
 ) STRICT;
-CREATE TABLE IF NOT EXISTS refusal (
-    ticket_type INTEGER PRIMARY KEY,
-    day INTEGER NOT NULL,
-    count INTEGER NOT NULL
-) STRICT;
 CREATE TABLE IF NOT EXISTS gateway_refusal (
     gateway BLOB NOT NULL,
     ticket_type INTEGER NOT NULL,

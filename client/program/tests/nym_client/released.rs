@@ -35,7 +35,12 @@ async fn a_socks5_client_keeps_its_address_and_configuration() {
     ] {
         expected.insert(folder.join(name), content.into());
     }
-    assert_eq!(files(&folder), expected);
+    let mut written = files(&folder);
+    let config = written.get_mut(&folder.join("config/config.toml")).unwrap();
+    for default in ["optimistic = false\n", "require_stake_floors = false\n"] {
+        *config = String::from_utf8_lossy(config).replace(default, "").into_bytes();
+    }
+    assert_eq!(written, expected);
 
     // A new gateway gets other keys, and the folder stays one that earlier releases open.
     let both = user.succeeds("nym-client -c network.env socks5 add-gateway --id kept").await;

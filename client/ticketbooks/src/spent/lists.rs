@@ -134,7 +134,6 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             tickets.extend(book.tickets.iter().map(|(fingerprint, index)| (*fingerprint, (place, *index))));
         }
         let mut reader = ShardReader::new(ShardKind::Signer, day, lists.identity);
-        let start = reader.head();
         while reader.position() < length {
             let segment =
                 timeout(SEGMENT_TIMEOUT, self.apis.spent_tickets_segment(lists.api, day, reader.position())).await?;
@@ -147,6 +146,6 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             }
         }
         let found = Vec::from_iter(valid().map(|(place, book)| (book.key, book.next_after(&listed[place]))));
-        Ok(self.store.keep_report(lists.identity.as_bytes(), day, start, &found).await?)
+        Ok(self.store.keep_report(lists.identity.as_bytes(), day, &found).await?)
     }
 }

@@ -32,29 +32,22 @@ impl Store {
     }
 
     pub(crate) async fn complete_check(&self, books: Vec<BookKey>, today: EcashDay) -> Result<()> {
-        self.keep_report(&COMPLETED, today, [0; 32], &books.into_iter().map(|book| (book, 0)).collect::<Vec<_>>()).await
+        self.keep_report(&COMPLETED, today, &books.into_iter().map(|book| (book, 0)).collect::<Vec<_>>()).await
     }
 
-    /// `found` has the index after the last listed ticket of each ticketbook, or 0. `head` is the chain value at the start of
-    /// the list, which release `5f2fba63` needs after a rollback.
-    pub(crate) async fn keep_report(
-        &self,
-        signer: &[u8; 32],
-        day: EcashDay,
-        head: [u8; 32],
-        found: &[(BookKey, u64)],
-    ) -> Result<()> {
+    /// `found` has the index after the last listed ticket of each ticketbook, or 0. The columns `position`, `head` and
+    /// `entries` are not used.
+    pub(crate) async fn keep_report(&self, signer: &[u8; 32], day: EcashDay, found: &[(BookKey, u64)]) -> Result<()> {
         let failed = || TicketbookError::database("save its check for spent tickets");
         let mut change = self.pool.begin().await.map_err(failed())?;
         for (book, next) in found {
             sqlx::query(
-                "INSERT INTO bookmark (book, signer, day, position, head, entries, next_ticket) VALUES (?, ?, ?, 0, ?, 0, ?)
+                "INSERT INTO bookmark (book, signer, day, position, head, entries, next_ticket) VALUES (?, ?, ?, 0, x'', 0, ?)
                  ON CONFLICT DO UPDATE SET next_ticket = max(next_ticket, excluded.next_ticket)",
             )
             .bind(book.as_slice())
             .bind(signer.as_slice())
             .bind(i64::from(day.timestamp()))
-            .bind(head.as_slice())
             .bind(integer(*next))
             .execute(&mut *change)
             .await

@@ -54,9 +54,8 @@ impl Store {
         Ok(result)
     }
 
-    /// Also the count of release 0.3.0, which may use the same store.
     pub(crate) async fn clear_refusals(&self) -> Result<()> {
-        let query = sqlx::query("DELETE FROM gateway_refusal; DELETE FROM refusal");
+        let query = sqlx::query("DELETE FROM gateway_refusal");
         query.execute(&self.pool).await.map(drop).map_err(TicketbookError::database("forget its refusals"))
     }
 }

@@ -204,16 +204,6 @@ impl ShardReader {
         Self { kind, day, identity, position: 0, head: genesis(kind, day, &identity) }
     }
 
-    /// Continues at the [`Self::position`] and [`Self::head`] of an earlier reader.
-    pub fn resume(kind: ShardKind, day: EcashDay, identity: VerifyingKey, position: u64, head: [u8; 32]) -> Self {
-        Self { kind, day, identity, position, head }
-    }
-
-    /// The chain value at [`Self::position`].
-    pub fn head(&self) -> [u8; 32] {
-        self.head
-    }
-
     /// The next position to ask for.
     pub fn position(&self) -> u64 {
         self.position
