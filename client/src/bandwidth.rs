@@ -19,7 +19,6 @@
 
 use std::marker::PhantomData;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::future::BoxFuture;
 use nym_credential_storage::error::StorageError;
@@ -30,15 +29,12 @@ pub use nym_credentials::{
 use nym_ecash::SecretKeyUser;
 pub use nym_ecash::TicketType;
 use nym_net::Route;
-use nym_network::{Network, NymNetworkDetails};
-use nym_ticketbooks::{Buyer, HttpApis};
+use nym_network::NymNetworkDetails;
+use nym_ticketbooks::{Buyer, HttpApis, TicketbookError, Wallet};
 pub use nym_ticketbooks::{CredentialProxy, ProxyError};
-use nyxd_client::{AccountKey, QueryClient, QuorumContracts, SigningClient};
+use nyxd_client::{AccountKey, SigningClient};
 
 use crate::{Error, Result};
-
-/// For a signer's answer.
-const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Works on a thread of its own, until the result is there or is dropped. The store's futures cannot move between threads, and
 /// packets must go on while a ticket is computed. `None` if the runtime ends.
@@ -71,8 +67,8 @@ pub(crate) struct Acquirer {
     buyer: Arc<Buyer<SigningClient, HttpApis>>,
     user: Arc<SecretKeyUser>,
     ticket_type: TicketType,
-    wallet: Arc<AccountKey>,
-    route: Route,
+    key: Arc<AccountKey>,
+    wallet: Wallet,
 }
 
 impl<St> BandwidthAcquireClient<St> {
@@ -89,7 +85,7 @@ impl<St> BandwidthAcquireClient<St> {
     /// # Errors
     /// The URL cannot be used.
     pub fn proxy(&self, url: &str) -> Result<CredentialProxy, ProxyError> {
-        CredentialProxy::via(url, self.0.wallet.clone(), &self.0.route)
+        self.0.wallet.proxy(url, self.0.key.clone())
     }
 
     /// Gets one ticketbook for the account's credit, or finishes an interrupted order. Nothing is sent to the chain. The
@@ -98,7 +94,7 @@ impl<St> BandwidthAcquireClient<St> {
     /// # Errors
     /// Call it again after any of them: no credit is taken twice. A custom store is refused, because it cannot keep an order.
     pub async fn acquire_from(&self, proxy: &CredentialProxy) -> Result<(), ProxyError> {
-        self.0.order(proxy.with_route(&self.0.route)?).await
+        self.0.order(proxy.with_route(self.0.wallet.route())?).await
     }
 }
 
@@ -111,16 +107,16 @@ impl Acquirer {
         purse: Purse,
         route: Route,
     ) -> Result<Self> {
-        let network = Network::from(network);
+        let wallet = Wallet::new(purse.store().await.map_err(stored)?.clone(), network.into(), &route);
         let unusable = |error| Error::BadValidatorDetails(Box::new(error));
-        let queries = QueryClient::from_network_via(&network, &route).map_err(unusable)?;
+        let queries = wallet.chain().map_err(unusable)?;
         let invalid = |_| nym_files::mnemonic(mnemonic).err().map_or(bip39::Error::InvalidChecksum, Into::into);
-        let wallet = Arc::new(AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?);
-        let chain = SigningClient::new(queries, wallet.clone());
-        let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&network, chain).map_err(unusable)?;
-        let apis = HttpApis::new(PATIENCE, &route).map_err(|error| Error::new_unsupported(error.to_string()))?;
-        let buyer = Buyer::new(purse.store().await.map_err(stored)?.clone(), ecash, dkg, apis);
-        Ok(Self { purse, buyer: Arc::new(buyer), user: Arc::new(user), ticket_type, wallet, route })
+        let key = Arc::new(AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?);
+        let buyer = wallet.buyer_on(SigningClient::new(queries, key.clone())).map_err(|error| match error {
+            TicketbookError::Chain(error) => unusable(error),
+            error => Error::new_unsupported(error.to_string()),
+        })?;
+        Ok(Self { purse, buyer: Arc::new(buyer), user: Arc::new(user), ticket_type, key, wallet })
     }
 
     fn order(&self, proxy: CredentialProxy) -> BoxFuture<'_, Result<(), ProxyError>> {

@@ -7,7 +7,6 @@ mod files;
 mod holdings;
 mod payee;
 
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
@@ -29,9 +28,6 @@ use crate::{CliError, Receipt};
 
 /// Buys from the quorum of a network into a store.
 pub type QuorumBuyer = Buyer<AnyLedger, HttpApis>;
-
-/// Revision of files that carry none.
-const BUNDLE_REVISION: u8 = 1;
 
 /// A ticketbook that was issued or imported.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -293,36 +289,6 @@ pub async fn top_up_deposit(
     let missing = missing.ok_or_else(|| CliError::value("deposit", deposit_id, "it is already paid in full"))?;
     progress(&missing);
     Ok(Receipt::from(&ecash.top_up_deposit(deposit_id, missing).await?))
-}
-
-/// The form of a ticketbook's file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Form {
-    /// A bare ticketbook.
-    Standalone,
-    /// A bundle with what spending needs.
-    Full,
-}
-
-/// Imports a ticketbook, or a part of its tickets.
-///
-/// # Errors
-/// [`CliError::Ticketbook`] for what is expired, incomplete, already held, or would not be accepted by a provider.
-pub async fn import_ticketbook(
-    store: &Store,
-    data: &[u8],
-    form: Form,
-    revision: Option<u8>,
-    tickets: Range<u64>,
-    today: EcashDay,
-) -> Result<Ticketbook, CliError> {
-    let revision = revision.unwrap_or(BUNDLE_REVISION);
-    let end = tickets.end;
-    let book = match form {
-        Form::Standalone => store.import_ticketbook(data, revision, tickets, today).await?,
-        Form::Full => store.import_bundle(data, revision, tickets, today).await?,
-    };
-    Ok(Ticketbook::of(&book, end))
 }
 
 /// Spends tickets at a provider. They are gone, whether their payments are used or not. Call

@@ -300,6 +300,7 @@ fn ticketbook_exit_code_of(error: &TicketbookError) -> Exit {
         | TicketbookError::NotEnoughShares { .. } => Exit::Unknown,
         TicketbookError::NoTickets { .. } => Exit::NotFound,
         TicketbookError::Ecash(_)
+        | TicketbookError::NoHttpClient(_)
         | TicketbookError::File { .. }
         | TicketbookError::Database { .. }
         | TicketbookError::StoreVersion { .. }

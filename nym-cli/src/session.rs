@@ -10,17 +10,13 @@ use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::vesting::Vesting;
-use nyxd_client::{AccountId, Ledger, Preview, QueryClient, SigningClient, chain_time, machine_time};
+use nyxd_client::{AccountId, Ledger, Preview, QueryClient, SigningClient};
 use parking_lot::Mutex;
 
 use crate::journal::Journal;
 use crate::plausibility::checked_coin;
 use crate::unused::{GlobalOption, Unused};
 use crate::{Amount, CliError, SecretSource, output};
-
-/// Age of the last block in seconds from which on the machine's clock is doubted. Providers take payments within half a
-/// minute of their date.
-const OLD_BLOCK: i64 = 60;
 
 /// The chain, in the name of an account or of nobody.
 pub type AnyLedger = Arc<dyn Ledger>;
@@ -264,26 +260,6 @@ impl Session {
         )?;
         let ledger: AnyLedger = if pays { Arc::new(self.signing()?) } else { Arc::new(self.queries()?) };
         Ok((Ecash::new(ledger.clone(), ecash), Dkg::new(ledger, dkg)))
-    }
-
-    /// The time in Unix seconds: the network's where one is named, the machine's otherwise.
-    pub async fn now(&self) -> Result<i64, CliError> {
-        match self.chain() {
-            Ok(_) => {
-                let queries = self.queries()?;
-                let (now, last_block) = (chain_time(&queries).await?, queries.latest_block().await?);
-                let age = now - last_block.time.cast_signed();
-                if age > OLD_BLOCK {
-                    tracing::warn!(
-                        "by this machine's clock the chain's last block is {age} s old: if the chain makes blocks, set the \
-                         clock before spending tickets, or providers refuse them and they are lost"
-                    );
-                }
-                Ok(now)
-            }
-            Err(CliError::Network(NetworkError::NotChosen)) => Ok(machine_time()),
-            Err(error) => Err(error),
-        }
     }
 
     fn mixnet_contract(&self) -> Result<AccountId, CliError> {

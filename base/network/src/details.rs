@@ -1,9 +1,10 @@
 //! The JSON description of a network (`docs/protocol/clients-and-exit.md §0.1`), as nym-api serves it and SDKs take it.
 
+use nym_files::Reach;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
-use crate::{ChainDetails, NetworkError};
+use crate::{ChainDetails, NetworkError, TrustAnchor};
 
 /// Name, chain, endpoints and contracts of a network. The JSON members are public interface: none may be added.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,6 +83,14 @@ impl NymNetworkDetails {
     pub fn nym_apis(&self) -> impl Iterator<Item = &Url> {
         let listed = self.nym_api_urls.iter().flatten().map(|api| &api.url);
         listed.chain(self.endpoints.iter().filter_map(|endpoint| endpoint.api_url.as_ref()))
+    }
+
+    /// Whether the network is local and has no trust anchor. It hides nobody, and its clock may have been moved.
+    #[doc(hidden)]
+    pub fn is_development(&self) -> bool {
+        let mut endpoints = self.endpoints.iter().map(|endpoint| &endpoint.nyxd_url);
+        endpoints.clone().chain(self.nym_apis()).all(|url| Reach::of_url(url) == Reach::Local)
+            && endpoints.all(|url| TrustAnchor::of(url) == Ok(None))
     }
 
     /// Replaces the endpoints by this one.

@@ -1,17 +1,11 @@
 //! Ticketbooks that were bought elsewhere, or come from a credential proxy, into a client's store.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use nym_ecash::{
-    AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EcashDay, EpochVerificationKey,
-    ImportableTicketBook, IssuedTicketBook, Stored,
-};
-use nym_net::Route;
-use nym_network::Network;
-use nym_ticketbooks::{ALL_TICKETS, Buyer, CredentialProxy, Encoded, HttpApis, Store, TicketbookError, check_tickets};
-use nyxd_client::{AccountKey, QueryClient, QuorumContracts, chain_time, machine_time};
+use nym_ecash::{AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, Stored};
+use nym_ticketbooks::{ALL_TICKETS, Encoded, Store, Wallet};
+use nyxd_client::AccountKey;
 use serde_json::{Value, json};
 
 use crate::Global;
@@ -20,8 +14,6 @@ use crate::home::{Home, Kind};
 use crate::management::Id;
 use crate::setup::Connection;
 
-const PATIENCE: Duration = Duration::from_secs(2);
-const SIGNER_TIMEOUT: Duration = Duration::from_secs(10);
 const NO_QUORUM: Error = Error::Usage("this network has no quorum");
 
 #[derive(Subcommand)]
@@ -98,22 +90,19 @@ impl Command {
                 );
             }
         };
-        let network = async || {
+        let wallet = async || {
             let setup = Connection::default().setup(global, config.clone(), None).await?;
-            Result::<_>::Ok((setup.route_in(Some(&paths.gateway_registrations)), Network::from(setup.network)))
+            let route = setup.route_in(Some(&paths.gateway_registrations));
+            Result::<_>::Ok(Wallet::new(store.clone(), setup.network.into(), &route))
         };
         let epoch = match self {
             Self::OrderTicketBook { proxy, voucher, mnemonic, .. } => {
                 warn_unless_it_pays();
-                let (route, network) = network().await?;
-                let key = AccountKey::from_mnemonic(
-                    mnemonic.expose(),
-                    0,
-                    &network.details.chain_details.bech32_account_prefix,
-                );
-                let key = key.map_err(|error| Error::value("the mnemonic", error))?;
-                let proxy = CredentialProxy::via(&proxy, key, &route)?;
-                let buyer = buyer(&store, &network, &route).ok_or(NO_QUORUM)?;
+                let wallet = wallet().await?;
+                let prefix = &wallet.network().details.chain_details.bech32_account_prefix;
+                let key = AccountKey::from_mnemonic(mnemonic.expose(), 0, prefix);
+                let proxy = wallet.proxy(&proxy, key.map_err(|error| Error::value("the mnemonic", error))?)?;
+                let buyer = wallet.buyer().ok_or(NO_QUORUM)?;
                 if let Some(code) = voucher {
                     proxy.redeem_voucher(&code).await?;
                 }
@@ -122,33 +111,14 @@ impl Command {
             }
             Self::ShowTicketBooks(_) => return show(&store).await,
             Self::CheckTickets(_) => {
-                let (route, network) = network().await?;
-                let buyer = buyer(&store, &network, &route).ok_or(NO_QUORUM)?;
-                let today = EcashDay::containing(now(&network, &route).await).map_err(TicketbookError::from)?;
-                let (check, text) = Box::pin(check_tickets(&buyer, today)).await?;
-                return Ok((text, json!({"skipped": check.skipped, "is_complete": check.is_complete})));
+                let wallet = wallet().await?;
+                let check = Box::pin(wallet.buyer().ok_or(NO_QUORUM)?.check_tickets(wallet.today().await?)).await?;
+                return Ok((check.to_string(), json!(check)));
             }
             Self::ImportTicketBook { import, standalone, .. } => {
                 let data = import.encoded()?.read()?;
                 warn_unless_it_pays();
-                let (route, network) = network().await?;
-                let today = EcashDay::containing(now(&network, &route).await).map_err(TicketbookError::from)?;
-                let insert = async || {
-                    if standalone {
-                        store.import_ticketbook(&data, import.revision::<IssuedTicketBook>(), ALL_TICKETS, today).await
-                    } else {
-                        store.import_bundle(&data, import.revision::<ImportableTicketBook>(), ALL_TICKETS, today).await
-                    }
-                };
-                let (mut imported, buyer) = (insert().await, buyer(&store, &network, &route));
-                if let (Err(TicketbookError::Missing { .. }), Some(buyer)) = (&imported, &buyer) {
-                    buyer.fetch_public_data_for_import(&data).await?;
-                    imported = insert().await;
-                }
-                imported?;
-                if let Some(buyer) = buyer {
-                    buyer.skip_spent_tickets(today).await?;
-                }
+                Box::pin(wallet().await?.import(&data, standalone, import.revision, ALL_TICKETS)).await?;
                 return show(&store).await;
             }
             Self::ImportCoinIndexSignatures(import) => {
@@ -177,19 +147,6 @@ impl Import {
         let given = self.path.clone().map(Encoded::File).or(self.data.clone().map(Encoded::Argument));
         given.ok_or(Error::Usage("specify the data to import with --path or --data"))
     }
-}
-
-/// `None` if the network names no quorum.
-fn buyer(store: &Store, network: &Network, route: &Route) -> Option<Buyer<QueryClient, HttpApis>> {
-    let chain = QueryClient::from_network_via(network, route).ok()?;
-    let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(network, chain).ok()?;
-    Some(Buyer::new(store.clone(), ecash, dkg, HttpApis::new(SIGNER_TIMEOUT, route).ok()?))
-}
-
-/// Tickets are dated by the chain's clock, which on a local network may be far ahead of the machine's.
-async fn now(network: &Network, route: &Route) -> i64 {
-    let Ok(chain) = QueryClient::from_network_via(network, route) else { return machine_time() };
-    tokio::time::timeout(PATIENCE, chain_time(&chain)).await.ok().and_then(Result::ok).unwrap_or_else(machine_time)
 }
 
 async fn show(store: &Store) -> Result<(String, Value)> {

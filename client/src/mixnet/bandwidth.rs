@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::gateway::{Account, Connection};
-use super::wallet::Wallet;
+use super::wallet::GatewayWallet;
 use crate::error::{GatewayClientError, GatewayResult};
 
 /// Below so many bytes it asks for more.
@@ -23,7 +23,7 @@ const RETRY: Duration = Duration::from_secs(60);
 pub(super) struct Bandwidth {
     key: SessionKey,
     /// Without one, bandwidth is claimed for nothing.
-    wallet: Option<Arc<Wallet>>,
+    wallet: Option<Arc<GatewayWallet>>,
     stage: Stage,
     /// No request before.
     rest: Instant,
@@ -44,7 +44,7 @@ enum Stage {
 pub(super) async fn top_up(
     account: &Account,
     mut connection: Connection,
-    wallet: Option<&Arc<Wallet>>,
+    wallet: Option<&Arc<GatewayWallet>>,
     is_first: bool,
 ) -> GatewayResult<Connection> {
     match ask(account, &mut connection, wallet, is_first).await {
@@ -60,7 +60,7 @@ pub(super) async fn top_up(
 async fn ask(
     account: &Account,
     connection: &mut Connection,
-    wallet: Option<&Arc<Wallet>>,
+    wallet: Option<&Arc<GatewayWallet>>,
     is_first: bool,
 ) -> GatewayResult<()> {
     while connection.bandwidth < LOW {
@@ -97,7 +97,7 @@ async fn ask(
 
 impl Bandwidth {
     /// After [`top_up`], which has left it with so many bytes.
-    pub(super) fn new(key: SessionKey, wallet: Option<Arc<Wallet>>, available: i64) -> Self {
+    pub(super) fn new(key: SessionKey, wallet: Option<Arc<GatewayWallet>>, available: i64) -> Self {
         let rest = if available < LOW { RETRY } else { Duration::ZERO };
         Self { key, wallet, stage: Stage::Idle, rest: Instant::now() + rest }
     }
@@ -186,11 +186,16 @@ mod tests {
     use crate::mixnet::directory::Gateway;
     use crate::mixnet::gateway::Access;
 
-    fn wallet(purse: Purse) -> Arc<Wallet> {
+    fn wallet(purse: Purse) -> Arc<GatewayWallet> {
         let keys = ClientKeys::generate_new(&mut OsRng).identity_keypair();
         let gateway = Gateway { identity: *keys.public_key(), addresses: Vec::new(), tls: None };
         let account = Account::new(keys, gateway, None, Access::default());
-        Arc::new(Wallet::new(purse, &account, nym_network::NymNetworkDetails::new("test"), &nym_net::Route::direct()))
+        Arc::new(GatewayWallet::new(
+            purse,
+            &account,
+            nym_network::NymNetworkDetails::new("test"),
+            &nym_net::Route::direct(),
+        ))
     }
 
     fn sent(remaining_bandwidth: i64) -> GatewayMessage {

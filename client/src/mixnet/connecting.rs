@@ -32,7 +32,7 @@ use super::registrations::Registrations;
 use super::stakes::StakeReports;
 use super::storage::{Keeper, Store, derived_keys};
 use super::transport::Transport;
-use super::wallet::Wallet;
+use super::wallet::GatewayWallet;
 use super::work::Work;
 use super::{
     ClientKeys, ClientRequest, Ephemeral, EventSender, MixTrafficEvent, MixnetClient, MixnetClientEvent,
@@ -68,7 +68,7 @@ pub(super) struct Plan {
 
 /// What carries a client's packets.
 enum Carrier {
-    Websocket(Box<Account>, Connection, Option<Arc<Wallet>>),
+    Websocket(Box<Account>, Connection, Option<Arc<GatewayWallet>>),
     Program(Transport),
 }
 
@@ -237,7 +237,7 @@ impl Plan {
         self.route.set_entry(&relay::addresses(&account.gateway, &self.access));
         directory.set_gateway(account.gateway.http(&self.access));
         // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
-        let wallet = || Arc::new(Wallet::new(self.purse.clone(), &account, self.network.clone(), &self.route));
+        let wallet = || Arc::new(GatewayWallet::new(self.purse.clone(), &account, self.network.clone(), &self.route));
         let wallet = self.settings.pays.then(wallet);
         if let Some(wallet) = &wallet {
             let mut paid = top_up(&account, connection, Some(wallet), true).await;
@@ -327,7 +327,7 @@ impl Plan {
         let mut failure = None;
         let mut candidates = known.candidates(listing, self.gateway, self.settings.choice, &self.stakes)?;
         if self.settings.pays && self.gateway.or(known.active).is_none() {
-            let barred = Wallet::barred(&self.purse).await;
+            let barred = GatewayWallet::barred(&self.purse, &self.network, &self.route).await;
             candidates.sort_by_key(|gateway| barred.contains(&gateway.identity.to_bytes().to_vec()));
         }
         for gateway in candidates {

@@ -19,7 +19,7 @@ use super::ClientRequest;
 use super::bandwidth::{Bandwidth, top_up};
 use super::directory::Listing;
 use super::gateway::{Account, Connection, Socket};
-use super::wallet::Wallet;
+use super::wallet::GatewayWallet;
 use super::work::Work;
 use crate::error::GatewayClientError::{Deadline, Unreachable};
 use crate::error::GatewayResult;
@@ -42,7 +42,7 @@ pub(super) struct Driver<'w> {
     pub(super) work: &'w mut Work,
     pub(super) account: Account,
     /// What the gateway is paid with.
-    pub(super) wallet: Option<Arc<Wallet>>,
+    pub(super) wallet: Option<Arc<GatewayWallet>>,
     pub(super) to_say: mpsc::Receiver<ClientRequest>,
     /// Said when the client disconnects.
     pub(super) last_word: Option<ClientRequest>,
@@ -191,7 +191,7 @@ async fn confirm_deliveries(frames: &mpsc::Sender<Frame>, incoming: &mut SplitSt
 
 async fn search(
     account: &mut Account,
-    wallet: Option<&Arc<Wallet>>,
+    wallet: Option<&Arc<GatewayWallet>>,
     listings: &watch::Receiver<Arc<Listing>>,
 ) -> GatewayResult<Connection> {
     let (mut backoff, mut refused) = (Backoff::new(Duration::from_millis(100), LONGEST_PAUSE), None);

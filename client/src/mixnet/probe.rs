@@ -30,7 +30,7 @@ use super::bandwidth::top_up;
 use super::directory::Gateway;
 use super::engine::{Arrived, Content, PacketFormat, Sphinx, exponential};
 use super::gateway::{Access, Account, Connection};
-use super::wallet::Wallet;
+use super::wallet::GatewayWallet;
 use super::{ClientKeys, NodeIdentity, Recipient};
 use crate::{DebugConfig, GatewayClientError, Result};
 
@@ -53,7 +53,7 @@ pub type Waypoint = (SocketAddr, [u8; 32]);
 pub struct Probe {
     account: Account,
     format: Sphinx,
-    wallet: Option<Arc<Wallet>>,
+    wallet: Option<Arc<GatewayWallet>>,
     payments: Allowance,
 }
 
@@ -106,7 +106,7 @@ impl Probe {
         let access = Access { read_buffer: Some(READ_BUFFER), ..Access::new(PATIENCE) };
         let account = Account::new(identity, gateway, None, access);
         let wallet = tickets.map(|Tickets(store, network)| {
-            Arc::new(Wallet::new(store, &account, network, &Route::direct()).for_probe())
+            Arc::new(GatewayWallet::new(store, &account, network, &Route::direct()).for_probe())
         });
         Self { account, format, wallet, payments: Allowance::default() }
     }

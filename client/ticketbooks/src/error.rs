@@ -16,6 +16,9 @@ pub enum TicketbookError {
     /// The chain or its node; nothing was paid by this run.
     #[error(transparent)]
     Chain(#[from] ClientError),
+    /// This machine cannot build an HTTP client.
+    #[error("cannot contact the signers: {0}")]
+    NoHttpClient(String),
     /// The database file cannot be made or protected.
     #[error("cannot use {} as a ticketbook store: {reason}", path.display())]
     File {

@@ -1,32 +1,33 @@
 //! Ticketbooks of a client: buying them from the quorum, keeping them, spending their tickets.
 //!
-//! What it is: a store in one SQLite file ([`Store`]), purchases that survive any interruption ([`Buyer`]), payments that
-//! no ticket enters twice ([`Store::pay`]), and the file formats in which ticketbooks travel. What it is not: the scheme
-//! itself (`nym-ecash`), a provider's verification (`nym_ecash::verifier`), or anything that runs in the background.
-//!
-//! Time comes from the caller or the chain; the machine's clock only counts while the chain is behind it. Source: `docs/protocol/crypto.md` §2–§4, §6; `docs/protocol/nym-api.md` §3.2.
+//! A [`Wallet`] is a client's entry. It has a store in one SQLite file ([`Store`]), a [`Clock`], and a [`Buyer`], whose purchases
+//! survive any interruption. A [`Payer`] pays one gateway from it. The scheme itself is in `nym-ecash`. Nothing here runs in the
+//! background. Source: `docs/protocol/crypto.md` §2–§4, §6; `docs/protocol/nym-api.md` §3.2.
 //!
 //! ```no_run
 //! use nym_ecash::{SecretKeyUser, TicketType};
-//! use nym_ticketbooks::{Buyer, HttpApis, Store};
-//! use nyxd_client::{SigningClient, dkg::Dkg, ecash::Ecash};
+//! use nym_ticketbooks::{Answer, Payer, PaymentError, Store, Wallet};
+//! use nyxd_client::{AccountKey, SigningClient};
 //!
-//! # async fn example(ecash: Ecash<SigningClient>, dkg: Dkg<SigningClient>, apis: HttpApis, identity_seed: [u8; 32])
-//! # -> Result<(), nym_ticketbooks::TicketbookError> {
-//! # let (provider, now) = ([0; 32], 0);
-//! let store = Store::open("credentials_database.db".as_ref()).await?;
-//! let buyer = Buyer::new(store.clone(), ecash, dkg, apis);
-//! let user = SecretKeyUser::from_seed(&identity_seed);
-//! buyer.issue(&user, TicketType::V1MixnetEntry, &mut |step| println!("{step}")).await?;
-//! buyer.skip_spent_tickets(nym_ecash::EcashDay::containing(now)?).await?;
-//! let payments = store.pay(TicketType::V1MixnetEntry, 1, &provider, now).await?;
-//! println!("{}", payments[0].data.to_base58());
+//! # async fn example(network: nym_network::Network, route: nym_net::Route, key: AccountKey, user: SecretKeyUser)
+//! # -> Result<(), PaymentError> {
+//! # let [gateway, client] = [[0; 32]; 2];
+//! let wallet = Wallet::new(Store::open("credentials_database.db".as_ref()).await?, network, &route);
+//! let chain = wallet.chain().map_err(nym_ticketbooks::TicketbookError::from)?;
+//! let buyer = wallet.buyer_on(SigningClient::new(chain, key))?;
+//! buyer.issue_with_new_key(&user, TicketType::V1MixnetEntry, &mut |step| println!("{step}")).await?;
+//!
+//! let mut payer = Payer::new(TicketType::V1MixnetEntry, gateway, client);
+//! payer.prepare(&wallet, true).await?;
+//! println!("{}", payer.payment(&wallet).await?.to_base58());
+//! payer.settle(&wallet, Answer::Accepted).await?;
 //! # Ok(())
 //! # }
 //! ```
 
 mod acquisition;
 mod apis;
+mod clock;
 pub mod collection;
 mod deposit;
 mod encoded;
@@ -45,19 +46,22 @@ mod readiness;
 mod spending;
 mod spent;
 pub mod store;
+mod wallet;
 
 pub use acquisition::{Buyer, Deadlines, Recovered};
 pub use apis::{Apis, HttpApis};
+pub use clock::Clock;
 pub use encoded::Encoded;
 pub use error::{Result, TicketbookError};
 pub use exchange::{ALL_TICKETS, Include, Tickets};
 pub use payer::{Answer, FEW_TICKETS, Fate, Occasion, Stock, Stop, is_renewal_due, ticket_limit};
-pub use paying::{Payer, PaymentError, barred_gateways, check_tickets, is_check_due, is_listed};
+pub use paying::{Payer, PaymentError};
 pub use progress::Progress;
 #[doc(hidden)]
 pub use proxy::request_digest;
 pub use proxy::{CredentialProxy, ProxyError};
 pub use purchase_key::is_bought_by;
-pub use spending::{TicketPayment, is_redated};
+pub use spending::TicketPayment;
 pub use spent::SpentCheck;
 pub use store::Store;
+pub use wallet::Wallet;

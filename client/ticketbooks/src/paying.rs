@@ -1,14 +1,15 @@
 //! The driver of `crate::payer`: it collects the facts from the store, does the check, and keeps the reservation.
 
-use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TICKETBOOK_SIZE, TicketType};
+use nym_ecash::{CredentialSpendingData, EcashDay, TICKETBOOK_SIZE, TicketType};
 use nyxd_client::Ledger;
 
 use crate::owner::Owner;
 use crate::payer::{
     Answer, Counts, End, Facts, Fate, MAX_REFUSALS, Offer, Reserved, Step, Stop, after_answer, before_payment,
 };
+use crate::spending::is_redated;
 use crate::store::{HeldTicketbook, book_key};
-use crate::{Apis, Buyer, Result, SpentCheck, Store, TicketbookError, is_redated};
+use crate::{Apis, Result, Store, TicketbookError, Wallet};
 
 /// Why no payment is made.
 #[derive(Debug, thiserror::Error)]
@@ -23,7 +24,7 @@ pub enum PaymentError {
 
 /// One client's payments to one gateway. No other client gets its reserved payment until it is dropped or its process ends.
 ///
-/// Each payment takes [`Self::prepare`], [`Self::payment`] and, if the gateway answers, [`Self::settle`], all with the same store.
+/// Each payment takes [`Self::prepare`], [`Self::payment`] and, if the gateway answers, [`Self::settle`], all with the same wallet.
 #[derive(Debug)]
 pub struct Payer {
     /// What it pays with.
@@ -74,15 +75,16 @@ impl Payer {
         }
     }
 
-    /// Decides on the next payment, after a check with the signers if one is due. A network without a quorum has no `buyer`.
-    /// `has_budget` says that the client is below its [`ticket_limit`]. Returns false if the store is a copy that may hold spent tickets.
+    /// Decides on the next payment, after a check with the signers if one is due. `has_budget` says that the client is below its
+    /// [`crate::ticket_limit`]. Returns false if the store is a copy that may hold spent tickets.
     pub async fn prepare(
         &mut self,
-        store: &Store,
-        buyer: Option<&Buyer<impl Ledger, impl Apis>>,
+        wallet: &Wallet<impl Ledger, impl Apis>,
         has_budget: bool,
-        today: EcashDay,
     ) -> Result<bool, PaymentError> {
+        let store = &wallet.store;
+        let buyer = wallet.buyer();
+        let today = wallet.today().await?;
         let _turn = store.checks.preparing.lock().await;
         loop {
             self.renew(store, today).await?;
@@ -127,21 +129,26 @@ impl Payer {
         }
     }
 
-    /// The payment that was prepared. It is on disk. `buyer` fetches public data that the store lacks.
-    pub async fn payment(
-        &mut self,
-        store: &Store,
-        mut buyer: Option<&Buyer<impl Ledger, impl Apis>>,
-        now: impl Fn() -> i64,
-    ) -> Result<CredentialSpendingData> {
-        loop {
-            if let Some(own) = &self.reservation {
-                return Ok(own.payment.clone());
+    /// The payment that was prepared, with today's date. It is on disk. Public data that the store lacks is fetched.
+    pub async fn payment(&mut self, wallet: &Wallet<impl Ledger, impl Apis>) -> Result<CredentialSpendingData> {
+        let store = &wallet.store;
+        if let Some(own) = &mut self.reservation {
+            if let Some(current) = store.dated(&own.payment, wallet.today().await?).await? {
+                own.payment = current;
             }
-            let held = store.next_book(self.ticket_type, self.end, EcashDay::containing(now())?).await?;
+            return Ok(own.payment.clone());
+        }
+        let mut buyer = wallet.buyer();
+        loop {
+            // Upstream's gateways refuse a payment whose time is from before a long check or download.
+            let now = wallet.clock.now().await;
+            let held = store.next_book(self.ticket_type, self.end, EcashDay::containing(now)?).await?;
             let owner = Owner::new(store, &self.client)?;
-            match store.try_reserve(&held, self.end, &self.gateway, &owner.name, now()).await {
-                Ok(Some(payment)) => self.reserve(payment, Some(owner)),
+            match store.try_reserve(&held, self.end, &self.gateway, &owner.name, now).await {
+                Ok(Some(payment)) => {
+                    self.reserve(payment.clone(), Some(owner));
+                    return Ok(payment);
+                }
                 Ok(None) => {}
                 Err(error @ (TicketbookError::Missing { .. } | TicketbookError::Ecash(_))) => {
                     buyer.take().ok_or(error)?.fetch_public_data_of(held.epoch_id, held.expiration).await?;
@@ -152,8 +159,10 @@ impl Payer {
     }
 
     /// Takes the gateway's answer to the reserved payment. Without one, nothing happens.
-    pub async fn settle(&mut self, store: &Store, answer: Answer, today: EcashDay) -> Result<Fate> {
+    pub async fn settle(&mut self, wallet: &Wallet<impl Ledger, impl Apis>, answer: Answer) -> Result<Fate> {
         let Some(own) = &mut self.reservation else { return Ok(Fate::Released) };
+        let store = &wallet.store;
+        let today = wallet.today().await?;
         let is_old = is_redated(&own.payment) || own.payment.spend_date != today;
         let is_suspect = answer != Answer::Accepted && is_suspect(store, &own.payment, today).await?;
         let offer = Offer { is_old, is_inherited: own.is_inherited, is_suspect };
@@ -198,45 +207,18 @@ impl Payer {
     }
 }
 
-/// Whether [`Payer::prepare`] would check the store. A caller that may be offline must not use up that attempt.
-///
-/// # Errors
-/// When the store fails.
-pub async fn is_check_due(store: &Store, today: EcashDay) -> Result<bool> {
-    Ok(counts(store, today).await? == Counts::CheckDue)
-}
-
-/// The identities of the gateways that get no more tickets of this type today.
-///
-/// # Errors
-/// When the store fails.
-pub async fn barred_gateways(store: &Store, ticket_type: TicketType, today: EcashDay) -> Result<Vec<Vec<u8>>> {
-    let all = store.refusals(ticket_type, today).await?.into_iter();
-    Ok(all.filter(|(_, count)| *count >= MAX_REFUSALS).map(|(gateway, _)| gateway).collect())
-}
-
-/// Whether the next ticket of a ticketbook in an application's own storage is to be skipped. Such storage has no stamps, so each of
-/// its ticketbooks is checked once in a run.
-///
-/// # Errors
-/// When the store fails.
-pub async fn is_listed(buyer: &Buyer<impl Ledger, impl Apis>, book: &IssuedTicketBook, end: u64) -> Result<bool> {
-    match buyer.store.checks.result(&book_key(book, end)) {
-        Some(checked) => Ok(checked.next > book.spent_tickets),
-        None => buyer.is_next_ticket_spent(book, end).await,
+#[allow(clippy::missing_errors_doc, reason = "they fail when the store does")]
+impl<L: Ledger, A: Apis> Wallet<L, A> {
+    /// Whether [`Payer::prepare`] would check the store. A caller that may be offline must not use up that attempt.
+    pub async fn is_check_due(&self) -> Result<bool> {
+        Ok(counts(&self.store, self.today().await?).await? == Counts::CheckDue)
     }
-}
 
-/// The user's own check. It lets payments go on, whatever it finds, and returns a sentence about that.
-///
-/// # Errors
-/// When the store fails.
-pub async fn check_tickets(buyer: &Buyer<impl Ledger, impl Apis>, today: EcashDay) -> Result<(SpentCheck, String)> {
-    buyer.store.reset_spent_check().await;
-    let check = buyer.skip_spent_tickets(today).await?;
-    buyer.store.clear_refusals().await?;
-    let doubt = if check.is_complete { "" } else { "; too few signers have answered, so others may be spent too" };
-    Ok((check, format!("tickets skipped as spent: {}{doubt}", check.skipped)))
+    /// The identities of the gateways that get no more tickets of this type today.
+    pub async fn barred_gateways(&self, ticket_type: TicketType) -> Result<Vec<Vec<u8>>> {
+        let all = self.store.refusals(ticket_type, self.today().await?).await?.into_iter();
+        Ok(all.filter(|(_, count)| *count >= MAX_REFUSALS).map(|(gateway, _)| gateway).collect())
+    }
 }
 
 async fn counts(store: &Store, today: EcashDay) -> Result<Counts> {

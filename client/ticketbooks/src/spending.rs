@@ -21,7 +21,7 @@ pub struct TicketPayment {
 }
 
 /// Whether a payment was first made on another day and comes from [`Store::redate`].
-pub fn is_redated(payment: &CredentialSpendingData) -> bool {
+pub(crate) fn is_redated(payment: &CredentialSpendingData) -> bool {
     EcashDay::containing(payment.pay_info.timestamp()) != Ok(payment.spend_date)
 }
 
@@ -120,6 +120,18 @@ impl Store {
             }
         }
         Ok(None)
+    }
+
+    /// A payment as it is if it has today's date, and otherwise as [`Self::redate`] returns it.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn dated(
+        &self,
+        payment: &CredentialSpendingData,
+        today: EcashDay,
+    ) -> Result<Option<CredentialSpendingData>> {
+        if payment.spend_date == today { Ok(Some(payment.clone())) } else { self.redate(payment, today).await }
     }
 
     async fn build(

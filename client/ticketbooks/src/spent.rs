@@ -6,6 +6,7 @@ mod lists;
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
+use std::fmt;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -37,13 +38,19 @@ const GRACE: Duration = Duration::from_millis(500);
 const RETRY_AFTER: Duration = Duration::from_secs(300);
 
 /// The outcome of [`Buyer::skip_spent_tickets`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct SpentCheck {
     /// Tickets that this call has marked as spent.
     pub skipped: u64,
     /// Whether enough signers' lists were read. If not, a restored store may still hold spent tickets.
     pub is_complete: bool,
+}
+
+impl fmt::Display for SpentCheck {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let doubt = if self.is_complete { "" } else { "; too few signers have answered, so others may be spent too" };
+        write!(f, "tickets skipped as spent: {}{doubt}", self.skipped)
+    }
 }
 
 /// The checks that were made since the store was opened, and what else its clones share.
@@ -101,13 +108,30 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         Ok(SpentCheck { skipped, is_complete })
     }
 
-    /// The same check for a ticketbook that is kept elsewhere: whether its next ticket has to be skipped. The caller's tickets end
-    /// before the index `end`.
+    /// The user's own check. It lets payments go on, whatever it finds.
+    ///
+    /// # Errors
+    /// As [`Self::skip_spent_tickets`].
+    pub async fn check_tickets(&self, today: EcashDay) -> Result<SpentCheck> {
+        let turn = self.store.checks.turn.lock().await;
+        self.store.checks.results.lock().clear();
+        drop(turn);
+        let check = self.skip_spent_tickets(today).await?;
+        self.store.clear_refusals().await?;
+        Ok(check)
+    }
+
+    /// Whether the next ticket of a ticketbook in an application's own storage has to be skipped. The caller's tickets end before
+    /// the index `end`. Such storage has no stamps, so each of its ticketbooks is checked once in a run.
     ///
     /// # Errors
     /// As [`Self::skip_spent_tickets`].
     pub async fn is_next_ticket_spent(&self, book: &IssuedTicketBook, end: u64) -> Result<bool> {
-        Ok(self.check(&[(book, end)], None).await?.iter().any(|checked| checked.next > book.spent_tickets))
+        let checked = match self.store.checks.result(&book_key(book, end)) {
+            Some(checked) => vec![checked],
+            None => self.check(&[(book, end)], None).await?,
+        };
+        Ok(checked.iter().any(|checked| checked.next > book.spent_tickets))
     }
 
     /// Without `today` all days are read.
@@ -200,12 +224,6 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
 }
 
 impl Store {
-    /// Makes the next [`Buyer::skip_spent_tickets`] read the lists again, for instance after a provider has called a ticket spent.
-    pub async fn reset_spent_check(&self) {
-        let _turn = self.checks.turn.lock().await;
-        self.checks.results.lock().clear();
-    }
-
     /// Returns the number of tickets that it has marked as spent.
     async fn skip_listed(&self, results: Vec<(&HeldTicketbook, Checked)>) -> Result<u64> {
         let mut skipped = 0;

@@ -1,25 +1,19 @@
 //! The wallet on the chain, and the tickets that were bought with it.
 
-use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::sync::Arc;
 
 use ed25519_dalek::SigningKey;
 use futures::future::{FutureExt, LocalBoxFuture, join_all};
 use nym_api_requests::KeyGeneration;
-use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
+use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
 use nym_files::{ED25519, read_text, wipe, write_private};
 use nym_net::Route;
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{
-    Buyer, CredentialProxy, HttpApis, Occasion, Payer, Progress, Recovered, SpentCheck, Stock, Store, TicketbookError,
-    check_tickets, is_renewal_due,
+    CredentialProxy, Occasion, Payer, Progress, Recovered, SpentCheck, Store, TicketbookError, Wallet, is_renewal_due,
 };
-use nym_topology::is_development;
-use nyxd_client::{
-    AccountId, AccountKey, QueryClient, QuorumContracts, SigningClient, chain_time, machine_time, redacted,
-};
+use nyxd_client::{AccountId, AccountKey, QuorumContracts, SigningClient, redacted};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
@@ -34,20 +28,12 @@ pub const WORDS: &str = "mnemonic";
 const HAS_CREDIT: &str = "credential-proxy.used";
 const DEVICE: &str = "device.pem";
 const USER: &str = "private_identity.pem";
-/// For a signer's answer.
-const PATIENCE: Duration = Duration::from_secs(20);
 
 /// A client's means. Tickets can be spent without words.
 pub struct Account {
     pub(crate) home: Home,
-    pub(crate) network: Network,
-    pub(crate) store: Store,
-    pub(crate) route: Route,
-    /// Tells the date of a local network, which may have moved it. Another chain is not asked: it would learn who is about to
-    /// show a ticket.
-    calendar: Option<QueryClient>,
-    /// Reads the lists of spent tickets, if the network names a quorum.
-    checker: OnceLock<Option<Buyer<QueryClient, HttpApis>>>,
+    /// Its tickets.
+    pub wallet: Wallet,
     paying: Arc<Mutex<()>>,
     buying: Mutex<()>,
 }
@@ -62,18 +48,8 @@ impl Account {
         async move {
             let store = Store::open(&home.path(TICKETS)).await?;
             let route = access::route(&home, &network.details)?;
-            let chain = || QueryClient::from_network_via(&network, &route).ok();
-            let calendar = is_development(&network.details).then(chain).flatten();
-            Ok(Self {
-                home,
-                network,
-                store,
-                route,
-                calendar,
-                checker: OnceLock::new(),
-                paying: Arc::default(),
-                buying: Mutex::default(),
-            })
+            let wallet = Wallet::new(store, network, &route);
+            Ok(Self { home, wallet, paying: Arc::default(), buying: Mutex::default() })
         }
         .boxed_local()
     }
@@ -107,8 +83,8 @@ impl Account {
     /// # Errors
     /// [`Error::NoAccount`], or the chain does not answer.
     pub async fn balance(&self) -> Result<u128> {
-        let denom = &self.network.details.chain_details.mix_denom.base;
-        Ok(self.queries()?.balance(&self.address()?, denom).await?.amount.u128())
+        let denom = &self.wallet.network().details.chain_details.mix_denom.base;
+        Ok(self.wallet.chain()?.balance(&self.address()?, denom).await?.amount.u128())
     }
 
     /// What a ticketbook costs this account, in base units. Without an account it is the default price.
@@ -116,7 +92,7 @@ impl Account {
     /// # Errors
     /// The stored mnemonic cannot be used, or the chain does not answer.
     pub async fn price(&self) -> Result<u128> {
-        let ecash = QuorumContracts::of(&self.network, self.queries()?)?.ecash;
+        let ecash = QuorumContracts::of(self.wallet.network(), self.wallet.chain()?)?.ecash;
         let price = match self.address() {
             Ok(address) => ecash.price_for(&address).await?,
             Err(Error::NoAccount) => ecash.default_deposit().await?,
@@ -155,8 +131,7 @@ impl Account {
     }
 
     fn proxy_at(&self, url: &str, words: &str) -> Result<CredentialProxy> {
-        let key = self.signer(words)?;
-        Ok(CredentialProxy::via(url, key, &self.route)?)
+        Ok(self.wallet.proxy(url, self.signer(words)?)?)
     }
 
     /// Buys a ticketbook, or finishes a purchase of this type that was interrupted.
@@ -170,9 +145,7 @@ impl Account {
     ) -> LocalBoxFuture<'a, Result<()>> {
         async move {
             let words = self.words()?;
-            let chain = SigningClient::new(self.queries()?, self.signer(&words)?);
-            let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&self.network, chain)?;
-            let buyer = Buyer::new(self.store.clone(), ecash, dkg, self.apis()?);
+            let buyer = self.wallet.buyer_on(SigningClient::new(self.wallet.chain()?, self.signer(&words)?))?;
             if let Some(proxy) = self.proxy()? {
                 // Deposits that the wallet has paid before are used first. This makes no new one.
                 let recovered = Box::pin(buyer.recover(progress)).await?;
@@ -182,26 +155,16 @@ impl Account {
                 return Ok(());
             }
             // Behind a censor, signers without a front would stay out of reach until the deposit has lapsed.
-            if !self.route.is_relayed()
-                && !access::fronts(&self.network)?.is_empty()
+            if !self.wallet.route().is_relayed()
+                && !access::fronts(self.wallet.network())?.is_empty()
                 && !self.unfinished().await?.contains(&kind)
             {
-                check_signers(&buyer.generation().await?, &self.route).await?;
+                check_signers(&buyer.generation().await?, self.wallet.route()).await?;
             }
             buyer.issue_with_new_key(&self.user()?, kind, progress).await?;
             Ok(())
         }
         .boxed_local()
-    }
-
-    /// The ticketbooks that are neither used up nor expired.
-    ///
-    /// # Errors
-    /// Their file cannot be read.
-    pub async fn ticketbooks(&self) -> Result<Vec<HeldTicketbook>> {
-        let (today, mut books) = (self.today().await?, self.store.ticketbooks().await?);
-        books.retain(|book| book.left() > 0 && book.expiration >= today);
-        Ok(books)
     }
 
     /// The types of purchases that were interrupted; with a credential proxy, of the orders there.
@@ -210,9 +173,9 @@ impl Account {
     /// Their file cannot be read.
     pub async fn unfinished(&self) -> Result<Vec<TicketType>> {
         if let Some(proxy) = self.proxy()? {
-            return Ok(self.store.ordered(&proxy).await?);
+            return Ok(self.wallet.store.ordered(&proxy).await?);
         }
-        let purchases = self.store.purchases().await?.into_iter().filter(|purchase| !purchase.stage.is_missed());
+        let purchases = self.wallet.store.purchases().await?.into_iter().filter(|purchase| !purchase.stage.is_missed());
         Ok(purchases.map(|purchase| purchase.ticket_type).collect())
     }
 
@@ -249,18 +212,14 @@ impl Account {
         Ok(SigningKey::from_bytes(&*seed(home, DEVICE, "the device's key")?))
     }
 
-    /// Also those that a clock which lags behind takes for not yet valid, or it would have more bought without end.
     pub(crate) async fn left(&self, kind: TicketType) -> Result<u64> {
-        Ok(self.ticketbooks().await?.iter().filter(|book| book.ticket_type == kind).map(HeldTicketbook::left).sum())
+        Ok(self.wallet.stock(kind).await?.left)
     }
 
     /// Buys a ticketbook if one is due on this `occasion`, or without one if no ticket is left.
     pub(crate) async fn restock(&self, kind: TicketType, occasion: Option<Occasion>) -> Result<()> {
         let _one_at_a_time = self.buying.lock().await;
-        let (today, mut books) = (self.today().await?, self.ticketbooks().await?);
-        books.retain(|book| book.ticket_type == kind);
-        let expiring = books.iter().filter(|book| book.expiration == today).map(HeldTicketbook::left).sum();
-        let stock = Stock { left: books.iter().map(HeldTicketbook::left).sum(), expiring };
+        let stock = self.wallet.stock(kind).await?;
         if !occasion.map_or(stock.left == 0, |occasion| is_renewal_due(stock, occasion)) {
             return Ok(());
         }
@@ -271,37 +230,20 @@ impl Account {
         self.buying.try_lock().is_err()
     }
 
-    /// The user's check for spent tickets, with a sentence about it.
-    pub(crate) async fn check_tickets(&self) -> Result<(SpentCheck, String)> {
-        let checker = self.checker().ok_or_else(|| Error::because(Exit::NotFound, "this network has no quorum"))?;
-        Ok(Box::pin(check_tickets(checker, self.today().await?)).await?)
-    }
-
-    /// `None` if the network names no quorum.
-    pub(crate) fn checker(&self) -> Option<&Buyer<QueryClient, HttpApis>> {
-        let checker = self.checker.get_or_init(|| {
-            let QuorumContracts { ecash, dkg, .. } = QuorumContracts::of(&self.network, self.queries().ok()?).ok()?;
-            Some(Buyer::new(self.store.clone(), ecash, dkg, self.apis().ok()?))
-        });
-        checker.as_ref()
-    }
-
-    /// The same payment with today's date, if its ticketbook is still valid.
-    pub(crate) async fn redate(&self, payment: CredentialSpendingData) -> Result<CredentialSpendingData> {
-        let today = self.today().await?;
-        if payment.spend_date == today {
-            return Ok(payment);
-        }
-        Ok(self.store.redate(&payment, today).await?.unwrap_or(payment))
+    /// The user's check for spent tickets.
+    pub(crate) async fn check_tickets(&self) -> Result<SpentCheck> {
+        let buyer = self.wallet.buyer().ok_or_else(|| Error::because(Exit::NotFound, "this network has no quorum"))?;
+        Ok(Box::pin(buyer.check_tickets(self.wallet.today().await?)).await?)
     }
 
     /// The payment that `payer` has prepared, and `payer` again, which owns it.
     pub(crate) async fn payment(&self, kind: Kind, mut payer: Payer) -> Result<(CredentialSpendingData, Payer)> {
-        let (store, now, turn) = (self.store.clone(), self.now().await, self.paying.clone().lock_owned().await);
+        let wallet = self.wallet.clone();
+        let turn = self.paying.clone().lock_owned().await;
         // On another thread, so that the other gateway is not kept waiting.
         let paying = nym_io::runtime::block_on_thread(move || async move {
             let _turn = turn;
-            match payer.payment(&store, None::<&Buyer<QueryClient, HttpApis>>, || now).await {
+            match payer.payment(&wallet).await {
                 Err(TicketbookError::NoTickets { .. }) => Err(Error::NoTickets(kind)),
                 payment => Ok((payment?, payer)),
             }
@@ -314,23 +256,6 @@ impl Account {
         drop(self.paying.lock().await);
     }
 
-    pub(crate) async fn today(&self) -> Result<EcashDay> {
-        Ok(EcashDay::containing(self.now().await).map_err(TicketbookError::from)?)
-    }
-
-    async fn now(&self) -> i64 {
-        let Some(chain) = &self.calendar else { return machine_time() };
-        chain_time(chain).await.unwrap_or_else(|_| machine_time())
-    }
-
-    fn queries(&self) -> Result<QueryClient> {
-        Ok(QueryClient::from_network_via(&self.network, &self.route)?)
-    }
-
-    fn apis(&self) -> Result<HttpApis> {
-        Ok(HttpApis::new(PATIENCE, &self.route).map_err(std::io::Error::other)?)
-    }
-
     /// The folder's key, by which it recognises its purchases.
     fn user(&self) -> Result<SecretKeyUser> {
         Ok(SecretKeyUser::from_seed(&*seed(&self.home, USER, "the key for ticketbooks")?))
@@ -341,7 +266,7 @@ impl Account {
     }
 
     fn signer(&self, words: &str) -> Result<AccountKey> {
-        let prefix = &self.network.details.chain_details.bech32_account_prefix;
+        let prefix = &self.wallet.network().details.chain_details.bech32_account_prefix;
         AccountKey::from_mnemonic(words, 0, prefix).map_err(|error| Error::Words(Box::new(error)))
     }
 }

@@ -108,7 +108,8 @@ impl Vpn {
     }
 
     pub(crate) async fn start_with(account: Account, settings: Settings, has_device: bool) -> Result<Self> {
-        let directory = Directory::through(account.route.clone(), &account.home, &account.network.details)?;
+        let directory =
+            Directory::through(account.wallet.route().clone(), &account.home, &account.wallet.network().details)?;
         let (home, options) = (account.home.clone(), account.home.options()?);
         let wanted = Wanted { choice: settings.gateways.clone(), route: options.route(), reconnections: 0 };
         let (wanted, rules) = (watch::Sender::new(wanted), watch::Sender::new(Rules::new(&home, &options)?));

@@ -32,7 +32,8 @@ pub async fn export(
     folder: &Path,
     tickets: u8,
 ) -> Result<[(PathBuf, HopStatus); 2]> {
-    let mut directory = Directory::through(account.route.clone(), &account.home, &account.network.details)?;
+    let mut directory =
+        Directory::through(account.wallet.route().clone(), &account.home, &account.wallet.network().details)?;
     let options = account.home.options()?;
     // Other WireGuards have neither a bridge nor a mixnet.
     let route = Route { mixnet: None, uses_bridge: false, ..options.route() };

@@ -61,7 +61,7 @@ pub(crate) fn forget(home: &Home) -> Result<()> {
 
 /// Has a folder for each entry that was visited today, named after its identity.
 pub(crate) async fn visits(account: &Account) -> Result<PathBuf> {
-    Ok(account.home.path(FOLDER).join(account.today().await?.to_string()))
+    Ok(account.home.path(FOLDER).join(account.wallet.today().await?.to_string()))
 }
 
 /// Why this entry gets no ticket now.
@@ -98,7 +98,7 @@ pub(crate) async fn enter(
     keeps_paying: bool,
     config: DebugConfig,
 ) -> Result<nym_sdk::Result<Entered>> {
-    let account @ Account { home, network, .. } = &client.account;
+    let account @ Account { home, wallet, .. } = &client.account;
     let today = visits(account).await?;
     if !today.exists() {
         forget(home)?;
@@ -116,11 +116,12 @@ pub(crate) async fn enter(
     let requires_floors = home.options()?.require_stake_floors;
     let connecting = async {
         let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
-        let builder = builder.network_details(network.details.clone().into()).request_gateway(entry.identity());
+        let builder =
+            builder.network_details(wallet.network().details.clone().into()).request_gateway(entry.identity());
         // A hostname would be resolved through the tunnel.
         let builder = builder.no_hostname(true).debug_config(config).follow_topology(client.topology.clone());
-        let builder = if pays { builder.with_shared_ticket_store(account.store.clone()) } else { builder };
-        let builder = builder.with_route(account.route.clone()).require_stake_floors(requires_floors);
+        let builder = if pays { builder.with_shared_ticket_store(wallet.store.clone()) } else { builder };
+        let builder = builder.with_route(wallet.route().clone()).require_stake_floors(requires_floors);
         builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
     };
     let late = ClientCoreError::Deadline { stage: "connecting to the gateway", limit: PATIENCE };

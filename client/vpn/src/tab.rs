@@ -82,7 +82,6 @@ impl<'a> Tab<'a> {
             self.buy().await?;
         }
         let (payment, mut payer) = account.payment(kind, payer).await?;
-        let payment = account.redate(payment).await?;
         if self.session.unanswered.replace(payment.to_bytes()).is_none() {
             self.session.is_unchecked = !is_current;
             self.session.tickets += 1;
@@ -91,7 +90,7 @@ impl<'a> Tab<'a> {
         }
         // From here on the session owns the payment, because it expires with the session's key.
         self.store()?;
-        payer.release(&account.store).await?;
+        payer.release(&account.wallet.store).await?;
         Ok(payment)
     }
 
@@ -120,8 +119,7 @@ impl<'a> Tab<'a> {
             Err(Unanswered::Refused(_)) => nym_ticketbooks::Answer::Refused,
             Err(error) => return Err(self.fault(format_args!("does not confirm a payment: {error}"))),
         };
-        let account = &self.client.account;
-        let fate = self.payer()?.settle(&account.store, said, account.today().await?).await?;
+        let fate = self.payer()?.settle(&self.client.account.wallet, said).await?;
         if fate != Fate::Reserved {
             if answer.is_err() {
                 self.session.meter.carry(self.worth());

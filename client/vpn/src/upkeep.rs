@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use nym_netstack::Stack;
-use nym_ticketbooks::FEW_TICKETS;
+use nym_ticketbooks::{FEW_TICKETS, Stock};
 use nym_vpn_requests::metadata;
 use nym_wireguard::{Entry, Exit, Health, Hop, Path, TcpStream, Traffic, Transport};
 use tokio::time::{Instant, sleep};
@@ -251,16 +251,11 @@ impl<'a> Keeper<'a> {
         if !gateway.vpn.demands_tickets || client.settings.borrow().auto_buy {
             return Ok(None);
         }
-        let (mut books, today) = (client.account.ticketbooks().await?, client.account.today().await?);
-        books.retain(|book| book.ticket_type == ticket_type(kind));
-        let left: u64 = books.iter().map(|book| book.left()).sum();
+        let Stock { left, expiring } = client.account.wallet.stock(ticket_type(kind)).await?;
         let warning = if left <= FEW_TICKETS {
             Some(format!("tickets left for the {kind}: {left}"))
         } else {
-            books
-                .iter()
-                .all(|book| book.expiration == today)
-                .then(|| format!("the tickets for the {kind} expire today"))
+            (expiring == left).then(|| format!("the tickets for the {kind} expire today"))
         };
         Ok(warning)
     }

@@ -66,7 +66,7 @@ pub use routing::{
     NymTopologyError, NymTopologyMetadata, RoutingNode, SkimmedNodeV1, SupportedRoles,
 };
 pub use service::Service;
-pub use sources::{ChainSource, Sources, is_development};
+pub use sources::{ChainSource, Sources};
 pub use stakes::{ReportedStakes, StakeTable, reported_stakes};
 pub use topology::{Confirmation, Node, Status, Topology, packet_key};
 pub use unsigned::UnsignedDetails;

@@ -82,8 +82,3 @@ fn distinct<'a>(urls: impl Iterator<Item = &'a Url>) -> Vec<Url> {
     }
     distinct
 }
-
-/// Whether the network is local and has no trust anchor. It hides nobody, and its clock may have been moved.
-pub fn is_development(network: &nym_network::NymNetworkDetails) -> bool {
-    Sources::of(network).is_ok_and(|sources| sources.is_development())
-}

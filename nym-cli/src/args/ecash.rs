@@ -10,7 +10,7 @@ use nym_ecash::{
     TICKETBOOK_SIZE, TicketType,
 };
 use nym_net::{RelayOptions, Route};
-use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Store};
+use nym_ticketbooks::{Include, Progress, Store, Wallet};
 use stores::{Generate, Import, List};
 use zeroize::Zeroizing;
 
@@ -313,13 +313,8 @@ async fn existing_store(store: Option<PathBuf>, client_config: Option<PathBuf>) 
 }
 
 fn buyer(session: &Session, store: Store, pays: bool) -> Result<QuorumBuyer, CliError> {
-    let apis =
-        HttpApis::new(ANSWER, &session.route).map_err(|reason| CliError::value("the HTTP client", "", reason))?;
-    let (ecash, dkg) = session.quorum(pays)?;
-    let mut buyer = Buyer::new(store, ecash, dkg, apis);
-    buyer.deadlines.answer = ANSWER;
-    buyer.other_apis = session.network()?.details.nym_api_urls.into_iter().flatten().map(|api| api.url).collect();
-    Ok(buyer)
+    let (ecash, _) = session.quorum(pays)?;
+    Ok(Wallet::new(store, session.network()?, &session.route).buyer_on(ecash.ledger().clone())?)
 }
 
 /// A line on standard error for each step: buying takes a while, and results alone belong on standard output.

@@ -1,4 +1,4 @@
-//! Buying and paying, whoever keeps the tickets.
+//! A wallet's purchases and payments, also where an application's own storage keeps the tickets.
 
 mod any_storage;
 
@@ -11,11 +11,10 @@ use nym_credentials::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, IssuanceTicketBook,
     IssuedTicketBook,
 };
-use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
-use nym_ticketbooks::{Answer, Apis, Buyer, Fate, Payer, Progress, Store, TicketbookError, is_bought_by, is_listed};
+use nym_ecash::{CredentialSpendingData, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
+use nym_ticketbooks::{Answer, Apis, Buyer, Fate, Payer, Progress, Store, TicketbookError, Wallet, is_bought_by};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
-use tokio::time::Instant;
 
 use crate::ReadyStorage;
 use crate::error::{Result, StorageError};
@@ -65,24 +64,17 @@ struct Memory {
     /// Two purchases at once would finish the same deposit. Holds the deposits that the store has had, for a call in which it
     /// does not list them.
     buying: Mutex<HashSet<u32>>,
-    /// For each provider, a store with the one ticket that it has not accepted yet.
-    unanswered: Mutex<HashMap<(TicketType, [u8; 32]), Store>>,
+    /// By ticket type and provider.
+    unanswered: Mutex<HashMap<(TicketType, [u8; 32]), Unanswered>>,
     /// A store that counts wrongly would have its owner blacklisted. It grows by a ticket that was paid for.
     spent: Mutex<HashSet<SerialNumber>>,
 }
 
-/// The caller's time, which goes on during a check: upstream's gateways refuse a payment whose timestamp is 30 s old.
-#[derive(Clone, Copy)]
-struct Clock(i64, Instant);
-
-impl Clock {
-    fn at(now: i64) -> Self {
-        Self(now, Instant::now())
-    }
-
-    fn now(self) -> i64 {
-        self.0.saturating_add_unsigned(self.1.elapsed().as_secs())
-    }
+/// A payment that its provider has not accepted yet.
+struct Unanswered {
+    payment: CredentialSpendingData,
+    /// Has only this ticket, and can give the payment another date.
+    store: Store,
 }
 
 /// They fail when the store does, and as their namesakes in `nym-ticketbooks`.
@@ -97,7 +89,7 @@ impl Purse {
         }
     }
 
-    /// The store that the buyer of [`Self::issue`] must have.
+    /// The store of its wallet and its buyer.
     pub async fn store(&self) -> Result<&Store> {
         self.working.store().await
     }
@@ -152,152 +144,90 @@ impl Purse {
         self.keep(book, pending, place).await
     }
 
-    /// A payment with one ticket: the same ticket for this provider again until [`Self::answered`].
-    ///
-    /// If the ticketbook lacks public data, or a ready store has wrong ones, `fetch` is to put that of its epoch and date
-    /// into [`Self::store`].
+    /// As [`Payer::payment`].
     pub async fn payment(
         &self,
-        ticket_type: TicketType,
-        provider: &[u8; 32],
-        now: i64,
-        fetch: impl AsyncFnOnce(u64, EcashDay) -> nym_ticketbooks::Result<()>,
-    ) -> Result<Vec<u8>> {
-        self.pay(ticket_type, provider, Clock::at(now), fetch, self.storage.withdraw(ticket_type)).await
-    }
-
-    /// As [`Self::payment`], but tickets that the quorum lists as spent are skipped. `buyer` must have [`Self::store`], and needs no
-    /// account.
-    pub async fn checked_payment(
-        &self,
-        buyer: &Buyer<impl Ledger, impl Apis>,
-        ticket_type: TicketType,
-        provider: &[u8; 32],
-        now: i64,
-    ) -> Result<Vec<u8>> {
-        let (clock, today) = (Clock::at(now), EcashDay::containing(now)?);
-        buyer.skip_spent_tickets(today).await?;
-        self.pay_unlisted(Some(buyer), (ticket_type, provider), clock).await
-    }
-
-    /// The payment that `payer` has prepared with [`Self::store`]. A network without a quorum has no `buyer`.
-    pub async fn prepared_payment(
-        &self,
+        wallet: &Wallet<impl Ledger, impl Apis>,
         payer: &mut Payer,
-        buyer: Option<&Buyer<impl Ledger, impl Apis>>,
-        now: i64,
-    ) -> Result<Vec<u8>> {
-        let clock = Clock::at(now);
-        if !self.is_custom() {
-            return Ok(payer.payment(self.store().await?, buyer, || clock.now()).await?.to_bytes());
+    ) -> Result<CredentialSpendingData> {
+        let Some(memory) = &self.memory else { return Ok(payer.payment(wallet).await?) };
+        let mut unanswered = memory.unanswered.lock().await;
+        let key = (payer.ticket_type, payer.gateway);
+        if let Some(Unanswered { payment, store }) = unanswered.get_mut(&key)
+            && let Some(current) = store.dated(payment, wallet.today().await?).await?
+        {
+            *payment = current;
+        } else {
+            let withdrawn = self.withdraw(wallet.buyer(), payer.ticket_type).await?;
+            let built = match self.build(wallet, payer, &withdrawn.ticketbook).await {
+                Ok(built) => built,
+                Err(error) => return self.storage.give_back(&withdrawn).await.and(Err(error)),
+            };
+            for serial_number in built.payment.payment.serial_numbers() {
+                if !memory.spent.lock().await.insert(serial_number) {
+                    return Err(StorageError::database_inconsistency("it returned a ticket for the second time"));
+                }
+            }
+            unanswered.insert(key, built);
         }
-        let payment = self.pay_unlisted(buyer, (payer.ticket_type, &payer.gateway), clock).await?;
-        payer.hold(CredentialSpendingData::from_bytes(&payment)?);
+        let payment = unanswered[&key].payment.clone();
+        payer.hold(payment.clone());
         Ok(payment)
     }
 
-    /// Takes the gateway's answer to [`Self::prepared_payment`].
-    pub async fn settle(&self, payer: &mut Payer, answer: Answer, now: i64) -> Result<Fate> {
-        let fate = payer.settle(self.store().await?, answer, EcashDay::containing(now)?).await?;
-        if fate != Fate::Reserved && self.is_custom() {
-            self.answered(payer.ticket_type, &payer.gateway).await?;
+    /// As [`Payer::settle`].
+    pub async fn settle(
+        &self,
+        wallet: &Wallet<impl Ledger, impl Apis>,
+        payer: &mut Payer,
+        answer: Answer,
+    ) -> Result<Fate> {
+        let fate = payer.settle(wallet, answer).await?;
+        if let Some(memory) = self.memory.as_ref().filter(|_| fate != Fate::Reserved) {
+            memory.unanswered.lock().await.remove(&(payer.ticket_type, payer.gateway));
         }
         Ok(fate)
     }
 
-    async fn pay_unlisted(
+    /// Takes a ticket from a program's own store, and skips those that the quorum lists as spent.
+    async fn withdraw(
         &self,
         buyer: Option<&Buyer<impl Ledger, impl Apis>>,
-        (ticket_type, provider): (TicketType, &[u8; 32]),
-        clock: Clock,
-    ) -> Result<Vec<u8>> {
-        let withdraw = async {
-            for _ in 0..MOST_SKIPPED {
-                let next = self.storage.withdraw(ticket_type).await?;
-                let Some((buyer, ticket)) = buyer.zip(next.as_ref()) else { return Ok(next) };
-                if !is_listed(buyer, &ticket.ticketbook.0, ticket.total_tickets.into()).await? {
-                    return Ok(next);
-                }
-            }
-            Err(StorageError::database_inconsistency("it keeps returning spent tickets"))
-        };
-        let fetch = async |epoch_id, expiration| match buyer {
-            Some(buyer) => buyer.fetch_public_data_of(epoch_id, expiration).await,
-            // The payment then says what is missing.
-            None => Ok(()),
-        };
-        self.pay(ticket_type, provider, clock, fetch, withdraw).await
-    }
-
-    /// `withdraw` takes a ticket from a program's own store, and is awaited only if one is needed.
-    async fn pay(
-        &self,
         ticket_type: TicketType,
-        provider: &[u8; 32],
-        clock: Clock,
-        fetch: impl AsyncFnOnce(u64, EcashDay) -> nym_ticketbooks::Result<()>,
-        withdraw: impl Future<Output = Result<Option<RetrievedTicketbook>>>,
-    ) -> Result<Vec<u8>> {
-        let today = EcashDay::containing(clock.now())?;
-        let Some(memory) = &self.memory else {
-            let store = self.store().await?;
-            let payment = store.payment(ticket_type, provider, clock.now()).await;
-            if let Err(TicketbookError::Missing { .. } | TicketbookError::Ecash(_)) = payment
-                && let Some(next) = store.usable(ticket_type, today).await?.first()
-            {
-                fetch(next.epoch_id, next.expiration).await?;
-                return Ok(store.payment(ticket_type, provider, clock.now()).await?);
-            }
-            return Ok(payment?);
-        };
-        let mut unanswered = memory.unanswered.lock().await;
-        if let Some(reserved) = unanswered.get(&(ticket_type, *provider)) {
-            match reserved.payment(ticket_type, provider, clock.now()).await {
-                Err(TicketbookError::NoTickets { .. }) => {}
-                payment => return Ok(payment?),
+    ) -> Result<RetrievedTicketbook> {
+        for _ in 0..MOST_SKIPPED {
+            let next = self.storage.withdraw(ticket_type).await?;
+            let next = next.ok_or(TicketbookError::NoTickets { ticket_type, wanted: 1, left: 0 })?;
+            let Some(buyer) = buyer else { return Ok(next) };
+            if !buyer.is_next_ticket_spent(&next.ticketbook.0, next.total_tickets.into()).await? {
+                return Ok(next);
             }
         }
-        let withdrawn = withdraw.await?.ok_or(TicketbookError::NoTickets { ticket_type, wanted: 1, left: 0 })?;
-        let built = async {
-            let (book, once) = (&withdrawn.ticketbook, ReadyStorage::default());
-            if !copy_public_data(book, &*self.storage, &once).await? {
-                fetch(book.0.epoch_id, book.0.expiration_date).await?;
-                copy_public_data(book, &self.working, &once).await?;
-                if let Err(error) = copy_public_data(book, &self.working, &*self.storage).await {
-                    tracing::warn!(%error, "cannot save public data in the custom store: the next run fetches it again");
-                }
+        Err(StorageError::database_inconsistency("it keeps returning spent tickets"))
+    }
+
+    /// The payment with the next ticket of `book`.
+    async fn build(
+        &self,
+        wallet: &Wallet<impl Ledger, impl Apis>,
+        payer: &Payer,
+        book: &IssuedTicketBook,
+    ) -> Result<Unanswered> {
+        let once = ReadyStorage::default();
+        if !copy_public_data(book, &*self.storage, &once).await? {
+            // Without a quorum, the payment says what is missing.
+            if let Some(buyer) = wallet.buyer() {
+                buyer.fetch_public_data_of(book.0.epoch_id, book.0.expiration_date).await?;
             }
-            let reserved = once.store().await?.clone();
-            reserved.insert(&book.0, book.0.spent_tickets.saturating_add(1)).await?;
-            Ok((reserved.payment(ticket_type, provider, clock.now()).await?, reserved))
-        };
-        let (payment, reserved) = match built.await {
-            Ok(built) => built,
-            Err(error) => return self.storage.give_back(&withdrawn).await.and(Err(error)),
-        };
-        for serial_number in CredentialSpendingData::from_bytes(&payment)?.payment.serial_numbers() {
-            if !memory.spent.lock().await.insert(serial_number) {
-                return Err(StorageError::database_inconsistency("it returned a ticket for the second time"));
+            copy_public_data(book, &self.working, &once).await?;
+            if let Err(error) = copy_public_data(book, &self.working, &*self.storage).await {
+                tracing::warn!(%error, "cannot save public data in the custom store: the next run fetches it again");
             }
         }
-        unanswered.insert((ticket_type, *provider), reserved);
-        Ok(payment)
-    }
-
-    /// The provider has refused the last payment and has not asked to try later. Returns whether the next has another ticket.
-    pub async fn refused(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<bool> {
-        let Some(memory) = &self.memory else { return Ok(self.store().await?.refused(ticket_type, provider).await?) };
-        let Some(reserved) = memory.unanswered.lock().await.get(&(ticket_type, *provider)).cloned() else {
-            return Ok(false);
-        };
-        Ok(reserved.refused(ticket_type, provider).await?)
-    }
-
-    /// The provider has answered the last payment.
-    pub async fn answered(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<()> {
-        let Some(memory) = &self.memory else { return Ok(self.store().await?.answered(ticket_type, provider).await?) };
-        memory.unanswered.lock().await.remove(&(ticket_type, *provider));
-        Ok(())
+        let store = once.store().await?.clone();
+        store.insert(&book.0, book.0.spent_tickets.saturating_add(1)).await?;
+        let mut paid = store.pay(payer.ticket_type, 1, &payer.gateway, wallet.clock.now().await).await?;
+        Ok(Unanswered { payment: paid.remove(0).data, store })
     }
 
     /// In a task, which a caller that gives up does not stop half way.

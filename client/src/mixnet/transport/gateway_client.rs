@@ -25,7 +25,7 @@ use crate::error::{GatewayClientError, GatewayResult};
 use crate::mixnet::bandwidth::top_up;
 use crate::mixnet::directory::Gateway;
 use crate::mixnet::gateway::{Access, Account, Connection};
-use crate::mixnet::wallet::Wallet;
+use crate::mixnet::wallet::GatewayWallet;
 use crate::mixnet::{
     ClientRequest, ClientStatsSender, EphemeralCredentialStorage, MixPacket, NodeIdentity, RawFd, ed25519,
 };
@@ -56,7 +56,7 @@ pub struct AuthenticationResponse {
 struct Visit {
     account: Account,
     listeners: GatewayListeners,
-    wallet: Option<Arc<Wallet>>,
+    wallet: Option<Arc<GatewayWallet>>,
     token: ShutdownToken,
     shared: Arc<Shared>,
     /// Before packets flow.
@@ -95,7 +95,7 @@ impl InitGatewayClient {
     ) -> GatewayClient<C, St> {
         let mut visit = self.visit;
         visit.wallet = payer.map(|payer| {
-            Arc::new(Wallet::new(payer.purse, &visit.account, NymNetworkDetails::new(""), &Route::direct()))
+            Arc::new(GatewayWallet::new(payer.purse, &visit.account, NymNetworkDetails::new(""), &Route::direct()))
         });
         visit.token = token;
         visit.shared.routers.lock().push(router);
@@ -269,7 +269,7 @@ impl<C, St> GatewayClient<C, St> {
         }
     }
 
-    fn wallet(&self) -> GatewayResult<Option<Arc<Wallet>>> {
+    fn wallet(&self) -> GatewayResult<Option<Arc<GatewayWallet>>> {
         self.cfg
             .pays
             .then(|| self.visit.wallet.clone().ok_or(GatewayClientError::NoBandwidthControllerAvailable))

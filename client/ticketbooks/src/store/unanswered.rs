@@ -1,8 +1,8 @@
 //! Payments that their provider has not accepted yet. The ticket stays reserved for that provider: paying another one with it
 //! would reveal the payer, and a new ticket would be money lost (`docs/protocol/spent-tickets.md` §9).
 //!
-//! A row's `provider` is the provider's identity followed by the name of the row's owner. The public methods here and all earlier
-//! releases use the empty name, so they never send a payment that has an owner.
+//! A row's `provider` is the provider's identity followed by the name of the row's owner. Releases up to 0.3.0 have stored
+//! the empty name.
 
 use nym_ecash::{CredentialSpendingData, EcashDay, PayInfo, TicketType};
 use rand::rngs::OsRng;
@@ -10,45 +10,11 @@ use sqlx::SqliteExecutor;
 use sqlx::sqlite::SqliteRow;
 
 use super::{HeldTicketbook, Store, integer, value};
-use crate::payer::{Answer, End, Fate, Offer, after_answer};
+use crate::payer::End;
 use crate::spending::payment;
-use crate::{Result, TicketbookError, is_redated};
+use crate::{Result, TicketbookError};
 
 impl Store {
-    /// A payment with one ticket, in the form of the gateway protocol. A provider gets the same ticket again until
-    /// [`Store::answered`], for as long as its ticketbook is valid. All callers share it, so it suits one client per provider.
-    ///
-    /// # Errors
-    /// As [`Store::pay`].
-    pub async fn payment(&self, ticket_type: TicketType, provider: &[u8; 32], now: i64) -> Result<Vec<u8>> {
-        let today = EcashDay::containing(now)?;
-        loop {
-            if let Some(earlier) = self.unanswered(ticket_type, provider).await?
-                && let Some(renewed) = self.renew(ticket_type, &[], &earlier, today).await?
-            {
-                return Ok(renewed.to_bytes());
-            }
-            let held = self.next_book(ticket_type, End::First, today).await?;
-            if let Some(payment) = self.try_reserve(&held, End::First, provider, &[], now).await? {
-                return Ok(payment.to_bytes());
-            }
-        }
-    }
-
-    /// The provider has refused the last payment and has not asked to try later. Its ticket is given up if it is of an earlier
-    /// day, so refusing gains a provider at most one ticket a day. Returns whether the next payment has another ticket.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn refused(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<bool> {
-        let is_old = self.unanswered(ticket_type, provider).await?.as_ref().is_some_and(is_redated);
-        let releases = after_answer(Answer::Refused, Offer { is_old, ..Offer::default() }, 0).0 != Fate::Reserved;
-        if releases {
-            self.answered(ticket_type, provider).await?;
-        }
-        Ok(releases)
-    }
-
     /// The providers for which a ticket of this ticketbook is reserved. Such tickets are not among [`HeldTicketbook::left`].
     ///
     /// # Errors
@@ -64,20 +30,6 @@ impl Store {
                 .map_err(TicketbookError::database("list unanswered payments"))?;
         let payments = rows.iter().map(read).collect::<Result<Vec<_>>>()?;
         Ok(payments.iter().filter(|paid| held.index_in(paid).is_some()).map(|paid| *paid.pay_info.provider()).collect())
-    }
-
-    /// The provider has said what has become of the last payment: the next one has another ticket.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn answered(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<()> {
-        sqlx::query("DELETE FROM unanswered WHERE provider = ? AND ticket_type = ?")
-            .bind(provider.as_slice())
-            .bind(i64::from(ticket_type.number()))
-            .execute(&self.pool)
-            .await
-            .map_err(TicketbookError::database("forget a payment"))?;
-        Ok(())
     }
 
     /// The ticketbook that has the ticket at this end of the store.
@@ -137,18 +89,6 @@ impl Store {
         Ok(Some(redated))
     }
 
-    async fn unanswered(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<Option<CredentialSpendingData>> {
-        let row = sqlx::query("SELECT data FROM unanswered WHERE provider = ? AND ticket_type = ?")
-            .bind(provider.as_slice())
-            .bind(i64::from(ticket_type.number()))
-            .fetch_optional(&self.pool)
-            .await
-            .map_err(TicketbookError::database("look for an unanswered payment"))?;
-        row.as_ref().map(read).transpose()
-    }
-}
-
-impl Store {
     /// The names of those who have a payment for this provider, living or not.
     pub(crate) async fn owners(&self, ticket_type: TicketType, provider: &[u8; 32]) -> Result<Vec<Vec<u8>>> {
         let query = sqlx::query_scalar("SELECT provider FROM unanswered WHERE ticket_type = ? ORDER BY rowid")

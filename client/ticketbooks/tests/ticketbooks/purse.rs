@@ -6,18 +6,18 @@ use nym_credential_storage::error::StorageError;
 use nym_credential_storage::storage::Storage;
 use nym_credential_storage::{Item, Purse, ReadyStorage};
 use nym_credentials::IssuedTicketBook;
-use nym_ecash::{CoinIndexProof, CredentialSpendingData, EcashDay, PreparedKey, TicketType, verify};
-use nym_ticketbooks::Store;
+use nym_ecash::{CoinIndexProof, PreparedKey, TicketType, verify};
+use nym_ticketbooks::{Answer, Clock, Payer, Store};
 use rand::rngs::OsRng;
 
 use super::own_store::OwnStore;
-use super::quorum::{Issuers, Signing, user};
+use super::quorum::{Issuers, Signing, offline_wallet, user};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const PROVIDER: [u8; 32] = [9; 32];
 
-async fn nothing(_: u64, _: EcashDay) -> nym_ticketbooks::Result<()> {
-    Ok(())
+pub fn payer() -> Payer {
+    Payer::new(TYPE, PROVIDER, [0; 32])
 }
 
 /// Stores go by the machine's date.
@@ -64,25 +64,31 @@ async fn purchases_go_on_in_the_next_run(quorum: &Issuers, store: &OwnStore) {
 }
 
 async fn payments_take_each_ticket_once(quorum: &Issuers, store: &OwnStore) {
-    let (now, book) = (quorum.now().await, async || store.get_ticketbooks_info().await.unwrap().remove(0));
+    let book = async || store.get_ticketbooks_info().await.unwrap().remove(0);
+    let purse = Purse::new(store.clone());
+    let mut wallet = quorum.wallet(purse.store().await.unwrap()).await;
     let broken = Purse::new(OwnStore { failing: "get_coin_index_signatures", ..store.clone() });
-    broken.payment(TYPE, &PROVIDER, now, nothing).await.unwrap_err();
+    broken.payment(&wallet, &mut payer()).await.unwrap_err();
     assert_eq!(book().await.used_tickets, 0, "a ticket without a payment is given back");
 
-    let purse = Purse::new(store.clone());
     let master = PreparedKey::new(quorum.state.lock().generations[0].keys.master.verification_key()).unwrap();
     for used in [1, 2] {
-        let bytes = purse.payment(TYPE, &PROVIDER, now, nothing).await.unwrap();
-        assert_eq!(purse.payment(TYPE, &PROVIDER, now, nothing).await.unwrap(), bytes);
-        let payment = CredentialSpendingData::from_bytes(&bytes).unwrap();
-        verify(&payment.claim(&master), CoinIndexProof::Required, &mut OsRng).unwrap();
+        let payment = purse.payment(&wallet, &mut payer()).await.unwrap();
+        let mut payer = payer();
+        assert_eq!(purse.payment(&wallet, &mut payer).await.unwrap(), payment);
+        wallet.clock = Clock::Fixed(wallet.clock.now().await + 86_400);
+        let later = purse.payment(&wallet, &mut payer).await.unwrap();
+        assert_eq!((later.pay_info, later.spend_date), (payment.pay_info, wallet.today().await.unwrap()));
+        for payment in [payment, later] {
+            verify(&payment.claim(&master), CoinIndexProof::Required, &mut OsRng).unwrap();
+        }
         assert_eq!(book().await.used_tickets, used);
-        purse.answered(TYPE, &PROVIDER).await.unwrap();
+        purse.settle(&wallet, &mut payer, Answer::Accepted).await.unwrap();
     }
 
     assert!(!store.attempt_revert_ticketbook_withdrawal(book().await.id, 1, 1).await.unwrap());
     assert!(store.attempt_revert_ticketbook_withdrawal(book().await.id, 1, 2).await.unwrap());
-    let refused = purse.payment(TYPE, &PROVIDER, now, nothing).await.unwrap_err();
+    let refused = purse.payment(&wallet, &mut payer()).await.unwrap_err();
     assert!(refused.to_string().contains("for the second time"), "{refused}");
 }
 
@@ -106,12 +112,10 @@ async fn a_bare_ticketbook_gets_its_public_data_when_it_is_spent_also_after_new_
     let forgetful = OwnStore { failing: "insert_coin_index_signatures", ..OwnStore::default() };
     for purse in [Purse::new(ReadyStorage::default()), Purse::new(OwnStore::default()), Purse::new(forgetful)] {
         purse.insert(Item::Ticketbook(&book)).await.unwrap();
-        assert!(purse.payment(TYPE, &PROVIDER, now, nothing).await.unwrap_err().to_string().contains("lacks"));
-        let buyer = quorum.buyer(purse.store().await.unwrap().clone());
-        purse
-            .payment(TYPE, &PROVIDER, now, async |epoch, date| buyer.fetch_public_data_of(epoch, date).await)
-            .await
-            .unwrap();
+        let store = purse.store().await.unwrap();
+        let offline = purse.payment(&offline_wallet(store, now), &mut payer()).await.unwrap_err();
+        assert!(offline.to_string().contains("lacks"), "{offline}");
+        purse.payment(&quorum.wallet(store).await, &mut payer()).await.unwrap();
     }
 }
 
@@ -128,14 +132,13 @@ async fn a_programs_export_is_imported_and_its_wrong_signatures_are_fetched_anew
 
     let parts = export.try_unpack().unwrap().try_unpack_full().unwrap();
     assert!(parts.expiration_date_signatures.is_none() && parts.ticketbook.0.expiration_date == expiration);
-    let (purse, now) = (Purse::new(ReadyStorage::default()), quorum.now().await);
+    let purse = Purse::new(ReadyStorage::default());
     purse.insert(Item::Ticketbook(&parts.ticketbook)).await.unwrap();
     purse.insert(Item::Key(&parts.master_verification_key.unwrap())).await.unwrap();
     purse.insert(Item::CoinIndices(&parts.coin_index_signatures.unwrap())).await.unwrap();
-    let buyer = quorum.buyer(purse.store().await.unwrap().clone());
-    let fetch = async |epoch, date| buyer.fetch_public_data_of(epoch, date).await;
-    purse.payment(TYPE, &PROVIDER, now, fetch).await.unwrap();
-    assert_ne!(buyer.store.coin_indices(epoch_id).await.unwrap().unwrap().item.signatures, wrong.signatures);
+    let wallet = quorum.wallet(purse.store().await.unwrap()).await;
+    purse.payment(&wallet, &mut payer()).await.unwrap();
+    assert_ne!(wallet.store.coin_indices(epoch_id).await.unwrap().unwrap().item.signatures, wrong.signatures);
 }
 
 #[tokio::test]

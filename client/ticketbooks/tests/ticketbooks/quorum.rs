@@ -18,7 +18,9 @@ use nym_ecash::{
     SecretKeyAuth, SecretKeyUser, SetShare, aggregate_coin_indices, aggregate_expiration_dates, issue,
     sign_coin_indices, sign_expiration_dates,
 };
-use nym_ticketbooks::{Apis, Buyer, Deadlines, Store};
+use nym_net::Route;
+use nym_network::NymNetworkDetails;
+use nym_ticketbooks::{Apis, Buyer, Clock, Deadlines, Store, Wallet};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::dkg::contract::msg::{ExecuteMsg as DkgMsg, QueryMsg as DkgQuery};
 use nyxd_client::ecash::Ecash;
@@ -198,6 +200,12 @@ impl Issuers {
         buyer
     }
 
+    /// Its clock stands at the last block.
+    pub async fn wallet(&self, store: &Store) -> Wallet<Payer, Self> {
+        let buyer = self.buyer(store.clone());
+        offline_wallet(store, self.now().await).with_buyer(|| Some(buyer))
+    }
+
     /// The ecash contract as an account sees it: `payer` or `admin`.
     pub fn ecash_of(&self, account: &str) -> Ecash<LocalLedger> {
         let ledger = self.chain.seen_by(Some(&MultiTest::address(account)));
@@ -258,6 +266,12 @@ impl Issuers {
             std::future::pending::<()>().await;
         }
     }
+}
+
+pub fn offline_wallet(store: &Store, now: i64) -> Wallet {
+    let mut wallet = Wallet::new(store.clone(), NymNetworkDetails::new("offline").into(), &Route::direct());
+    wallet.clock = Clock::Fixed(now);
+    wallet
 }
 
 pub fn user(seed: u8) -> SecretKeyUser {

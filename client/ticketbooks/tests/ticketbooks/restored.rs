@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use ed25519_dalek::SigningKey;
 use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsDay, SpentTicketsStatus, VERSION, fingerprint};
 use nym_credential_storage::{Item, Purse, ReadyStorage};
-use nym_ecash::{CredentialSpendingData, EcashDay, IssuedTicketBook, TicketType};
-use nym_ticketbooks::{Answer, Fate, Payer, Store, check_tickets};
+use nym_ecash::{EcashDay, IssuedTicketBook, Stored, TicketType};
+use nym_ticketbooks::{ALL_TICKETS, Answer, Fate, Store};
 
 use super::own_store::OwnStore;
-use super::purse::issuers_of_today;
+use super::purse::{issuers_of_today, payer};
 use super::quorum::{Issuers, Signing, Stop, user};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
@@ -94,12 +94,12 @@ async fn only_a_restored_store_is_checked_and_it_spends_no_ticket_twice() {
     let mut next = 0..;
     let mut start_contacts_signers = async || {
         let store = Store::open(&file).await.unwrap();
-        let buyer = quorum.buyer(store.clone());
-        assert!(payer().prepare(&store, Some(&buyer), true, quorum.day().await).await.unwrap());
-        let paid = store.payment(TYPE, &PROVIDER, quorum.now().await).await.unwrap();
-        store.answered(TYPE, &PROVIDER).await.unwrap();
+        let wallet = quorum.wallet(&store).await;
+        let mut payer = payer();
+        assert!(payer.prepare(&wallet, true).await.unwrap());
+        let paid = fingerprint(&payer.payment(&wallet).await.unwrap().payment.serial_numbers()[0]);
+        payer.settle(&wallet, Answer::Accepted).await.unwrap();
         store.close().await;
-        let paid = fingerprint(&CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers()[0]);
         assert_eq!(paid, ticket(&book, next.next().unwrap()));
         list(&quorum, &ALL, [paid]).await;
         !std::mem::take(&mut quorum.state.lock().spent.positions).is_empty()
@@ -136,27 +136,26 @@ async fn a_purse_pays_after_one_failed_check_and_does_not_repeat_it() {
 #[tokio::test]
 async fn a_copy_pays_if_the_chain_is_unreachable() {
     let (quorum, book) = bought(Issuers::new(4).await).await;
-    let (buyer, today) = (quorum.buyer(copy(&quorum, &book, 50).await), quorum.day().await);
+    let wallet = quorum.wallet(&copy(&quorum, &book, 50).await).await;
     list(&quorum, &ALL, [ticket(&book, 3)]).await;
     for is_chain_unreachable in [true, false] {
         quorum.state.lock().is_chain_unreachable = is_chain_unreachable;
-        assert!(!payer().prepare(&buyer.store, Some(&buyer), true, today).await.unwrap());
+        assert!(!payer().prepare(&wallet, true).await.unwrap());
     }
 }
 
 #[tokio::test]
 async fn a_copy_reaches_a_good_ticket_while_the_signers_are_down_and_keeps_the_others() {
     let (quorum, book) = bought(Issuers::new(4).await).await;
-    let (buyer, today) = (quorum.buyer(copy(&quorum, &book, 50).await), quorum.day().await);
-    let (store, now) = (&buyer.store, quorum.now().await);
+    let wallet = quorum.wallet(&copy(&quorum, &book, 50).await).await;
     list(&quorum, &ALL, [ticket(&book, 29)]).await;
     ALL.iter().for_each(|signer| quorum.set(*signer, Signing::Offline));
     let mut payer = payer();
     let mut offer = async |index, answer| {
-        payer.prepare(store, Some(&buyer), true, today).await.unwrap();
-        let paid = payer.payment(store, Some(&buyer), || now).await.unwrap();
+        payer.prepare(&wallet, true).await.unwrap();
+        let paid = payer.payment(&wallet).await.unwrap();
         assert_eq!(fingerprint(&paid.payment.serial_numbers()[0]), ticket(&book, index));
-        payer.settle(store, answer, today).await.unwrap()
+        payer.settle(&wallet, answer).await.unwrap()
     };
     assert_eq!(offer(0, Answer::Postponed).await, Fate::Replaced);
     quorum.state.lock().queries.clear();
@@ -168,8 +167,8 @@ async fn a_copy_reaches_a_good_ticket_while_the_signers_are_down_and_keeps_the_o
 
     quorum.state.lock().signing.clear();
     list(&quorum, &ALL, [ticket(&book, 48), ticket(&book, 49)]).await;
-    assert_eq!(check_tickets(&buyer, today).await.unwrap().0.skipped, 28);
-    assert_eq!(store.tickets_left(TYPE, today).await.unwrap(), 18);
+    assert_eq!(wallet.buyer().unwrap().check_tickets(quorum.day().await).await.unwrap().skipped, 28);
+    assert_eq!(wallet.stock(TYPE).await.unwrap().left, 18);
     assert_eq!(offer(30, Answer::Postponed).await, Fate::Reserved);
 }
 
@@ -191,15 +190,15 @@ async fn only_the_user_has_a_stamped_store_checked() {
     let (book, today) = (start().await.issue(&user(1), TYPE, &mut |_| {}).await.unwrap(), quorum.day().await);
     // The stamp is intact, as after a rollback of the disk.
     list(&quorum, &ALL, [ticket(&book, 9)]).await;
-    let now = quorum.now().await;
     for _ in 0..3 {
-        let (buyer, mut payer) = (start().await, payer());
-        payer.prepare(&buyer.store, Some(&buyer), true, today).await.unwrap();
-        payer.payment(&buyer.store, Some(&buyer), || now).await.unwrap();
-        payer.settle(&buyer.store, Answer::Spent, today).await.unwrap();
+        let wallet = quorum.wallet(&start().await.store).await;
+        let mut payer = payer();
+        payer.prepare(&wallet, true).await.unwrap();
+        payer.payment(&wallet).await.unwrap();
+        payer.settle(&wallet, Answer::Spent).await.unwrap();
     }
     assert!(quorum.state.lock().spent.positions.is_empty());
-    assert_eq!(check_tickets(&start().await, today).await.unwrap().0.skipped, 7);
+    assert_eq!(start().await.check_tickets(today).await.unwrap().skipped, 7);
 }
 
 #[tokio::test]
@@ -210,13 +209,13 @@ async fn an_unreachable_quorum_is_not_asked_before_every_payment() {
     assert_eq!(check(&quorum, &original).await, (0, true), "a new ticketbook needs no check");
     let store = copy(&quorum, &book, 50).await;
     assert_eq!(check(&quorum, &store).await, (0, false));
-    store.payment(TYPE, &PROVIDER, quorum.now().await).await.unwrap();
+    store.pay(TYPE, 1, &PROVIDER, quorum.now().await).await.unwrap();
 
     quorum.state.lock().signing.clear();
     list(&quorum, &ALL, [ticket(&book, 3)]).await;
     assert_eq!(check(&quorum, &store).await, (0, false));
-    store.reset_spent_check().await;
-    assert_eq!(check(&quorum, &store).await, (3, true));
+    let by_user = quorum.buyer(store).check_tickets(quorum.day().await).await.unwrap();
+    assert_eq!((by_user.skipped, by_user.is_complete), (3, true));
 }
 
 #[tokio::test]
@@ -225,11 +224,17 @@ async fn a_purse_skips_spent_tickets_in_any_kind_of_store() {
     list(&quorum, &ALL, [ticket(&book, 2)]).await;
     for purse in [Purse::new(ReadyStorage::default()), Purse::new(OwnStore::default())] {
         purse.insert(Item::Ticketbook(&nym_credentials::IssuedTicketBook(book.clone()))).await.unwrap();
-        let buyer = quorum.buyer(purse.store().await.unwrap().clone());
-        let paid = purse.checked_payment(&buyer, TYPE, &PROVIDER, quorum.now().await).await.unwrap();
-        let serials = CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers();
-        assert_eq!(fingerprint(&serials[0]), ticket(&book, 3));
+        assert_eq!(pay(&quorum, &purse).await, ticket(&book, 3));
     }
+}
+
+#[tokio::test]
+async fn an_import_fetches_public_data_and_skips_spent_tickets() {
+    let (quorum, book) = bought(Issuers::new(4).await).await;
+    list(&quorum, &ALL, [ticket(&book, 2)]).await;
+    let wallet = quorum.wallet(&Store::in_memory().await.unwrap()).await;
+    assert_eq!(wallet.import(&book.pack().data, true, None, ALL_TICKETS).await.unwrap().1, 3);
+    assert_eq!(wallet.stock(TYPE).await.unwrap().left, 47);
 }
 
 /// The lists of all signers.
@@ -278,7 +283,7 @@ async fn bought(quorum: Issuers) -> (Issuers, IssuedTicketBook) {
 
 async fn copy(quorum: &Issuers, book: &IssuedTicketBook, end: u64) -> Store {
     let store = Store::in_memory().await.unwrap();
-    quorum.buyer(store.clone()).fetch_public_data_for_import(&nym_ecash::Stored::pack(book).data).await.unwrap();
+    quorum.buyer(store.clone()).fetch_public_data_for_import(&book.pack().data).await.unwrap();
     store.insert(book, end).await.unwrap();
     store
 }
@@ -292,18 +297,14 @@ async fn check(quorum: &Issuers, store: &Store) -> (u64, bool) {
     (check.skipped, check.is_complete)
 }
 
-fn payer() -> Payer {
-    Payer::new(TYPE, PROVIDER, [0; 32])
-}
-
 /// Returns the ticket's fingerprint.
 async fn pay(quorum: &Issuers, purse: &Purse) -> u64 {
-    let buyer = quorum.buyer(purse.store().await.unwrap().clone());
-    let (mut payer, now) = (payer(), quorum.now().await);
-    payer.prepare(&buyer.store, Some(&buyer), true, quorum.day().await).await.unwrap();
-    let paid = purse.prepared_payment(&mut payer, Some(&buyer), now).await.unwrap();
-    purse.settle(&mut payer, Answer::Accepted, now).await.unwrap();
-    fingerprint(&CredentialSpendingData::from_bytes(&paid).unwrap().payment.serial_numbers()[0])
+    let wallet = quorum.wallet(purse.store().await.unwrap()).await;
+    let mut payer = payer();
+    payer.prepare(&wallet, true).await.unwrap();
+    let paid = purse.payment(&wallet, &mut payer).await.unwrap();
+    purse.settle(&wallet, &mut payer, Answer::Accepted).await.unwrap();
+    fingerprint(&paid.payment.serial_numbers()[0])
 }
 
 async fn pass_seconds(seconds: u64) {

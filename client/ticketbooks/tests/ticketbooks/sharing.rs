@@ -6,17 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use futures::future::join_all;
-use nym_ecash::{CredentialSpendingData, EcashDay, TicketType};
-use nym_ticketbooks::{
-    Answer, Buyer, Fate, HttpApis, Payer, PaymentError, Stop, Store, barred_gateways, check_tickets,
-};
-use nyxd_client::QueryClient;
+use nym_ecash::{CredentialSpendingData, TicketType};
+use nym_ticketbooks::{Answer, Clock, Fate, Payer, PaymentError, Stop, Store, Wallet};
+use sqlx::{Connection, SqliteConnection};
 use tempfile::TempDir;
 
-use super::quorum::{Issuers, user};
+use super::quorum::{Issuers, offline_wallet, user};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
-const NO_QUORUM: Option<&Buyer<QueryClient, HttpApis>> = None;
 /// The store's path and the time, for the client that is killed.
 const VICTIM: &str = "NYM_TEST_VICTIM";
 
@@ -29,16 +26,15 @@ struct Site {
 
 /// A client with its own connections to the store.
 struct Client {
-    store: Store,
+    wallet: Wallet,
     payer: Payer,
-    now: i64,
 }
 
 #[tokio::test]
 async fn clients_that_pay_one_gateway_at_once_each_have_their_own_ticket() {
     let (site, memory) = (Site::new().await, Store::in_memory().await.unwrap());
     site.quorum.buyer(memory.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
-    let in_memory = (0..10).map(|client| Client::new(memory.clone(), 1, client, site.now)).collect();
+    let in_memory = (0..10).map(|client| Client::new(&memory, 1, client, site.now)).collect();
     for mut clients in [join_all((0..10).map(|client| site.client(1, client))).await, in_memory] {
         let mut rounds = Vec::new();
         for _ in 0..2 {
@@ -58,7 +54,7 @@ async fn clients_that_pay_one_gateway_at_once_each_have_their_own_ticket() {
 async fn the_payment_of_a_killed_process_goes_to_one_successor() {
     if let Ok(victim) = std::env::var(VICTIM) {
         let (now, file) = victim.split_once(' ').unwrap();
-        let mut client = Client::new(Store::open(Path::new(file)).await.unwrap(), 1, 0, now.parse().unwrap());
+        let mut client = Client::new(&Store::open(Path::new(file)).await.unwrap(), 1, 0, now.parse().unwrap());
         let payment = client.pay().await.unwrap().to_base58();
         writeln!(std::io::stderr(), "{payment}").unwrap();
         // Until it is killed, or the test has failed.
@@ -108,17 +104,17 @@ async fn a_restarted_client_finds_its_own_payment_and_those_of_others_bar_no_gat
     assert_eq!((stranger.payer.tickets(), stranger.left_and_reserved().await), (1, (44, 2)));
 }
 
-/// [`Store::payment`] reads and writes the rows that those releases do.
+/// Releases up to 0.3.0 have stored such payments.
 #[tokio::test]
-async fn earlier_releases_get_no_payment_that_has_an_owner_and_theirs_are_taken_over() {
+async fn a_payment_without_an_owner_is_taken_over() {
     let site = Site::new().await;
-    let mut client = site.client(1, 0).await;
-    let owned = client.pay().await.unwrap().to_bytes();
-    let released = client.store.payment(TYPE, &[1; 32], site.now).await.unwrap();
-    assert_ne!(released, owned);
-    assert_eq!(site.client(1, 1).await.pay().await.unwrap().to_bytes(), released);
-    client.store.answered(TYPE, &[1; 32]).await.unwrap();
-    assert_eq!(client.left_and_reserved().await, (48, 2));
+    let mut first = site.client(1, 0).await;
+    let stored = first.pay().await.unwrap();
+    let mut database = SqliteConnection::connect(site.file().to_str().unwrap()).await.unwrap();
+    sqlx::query("UPDATE unanswered SET provider = substr(provider, 1, 32)").execute(&mut database).await.unwrap();
+    let mut client = site.client(1, 1).await;
+    assert_eq!(client.pay().await.unwrap(), stored);
+    assert_eq!(client.left_and_reserved().await, (49, 1));
 }
 
 #[tokio::test]
@@ -131,16 +127,17 @@ async fn a_reserved_ticket_is_redated_and_ends_with_its_ticketbook() {
         assert_eq!(client.hear(answer).await, Fate::Reserved);
     }
     assert_eq!(client.pay().await, Err(Stop::Pause));
-    client.now += 86_400;
+    client.wallet.clock = Clock::Fixed(site.now + 86_400);
     let redated = client.pay().await.unwrap();
-    assert_eq!((redated.pay_info, redated.spend_date), (first.pay_info, client.today()));
+    assert_eq!((redated.pay_info, redated.spend_date), (first.pay_info, client.wallet.today().await.unwrap()));
     assert_eq!(client.hear(Answer::Refused).await, Fate::Released);
 
     let abandoned = client.pay().await.unwrap();
     drop(client);
     site.quorum.pass_days(7).await;
-    let mut client = Client { now: site.quorum.now().await, ..site.client(1, 0).await };
-    site.quorum.buyer(client.store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
+    let mut client = site.client(1, 0).await;
+    client.wallet.clock = Clock::Fixed(site.quorum.now().await);
+    site.quorum.buyer(client.wallet.store.clone()).issue(&user(1), TYPE, &mut |_| {}).await.unwrap();
     assert_ne!(client.pay().await.unwrap().pay_info, abandoned.pay_info);
 }
 
@@ -159,7 +156,7 @@ async fn three_refusals_bar_a_gateway_and_two_such_gateways_stop_the_store_until
     answer(2, &[Answer::Accepted]).await;
     assert_eq!([stop(1).await, stop(2).await], [Some(Stop::Barred), None]);
     let mut client = site.client(3, 0).await;
-    assert_eq!(barred_gateways(&client.store, TYPE, client.today()).await.unwrap(), [[1; 32]]);
+    assert_eq!(client.wallet.barred_gateways(TYPE).await.unwrap(), [[1; 32]]);
     assert_eq!(client.prepare(false).await, Err(Stop::Budget));
 
     answer(2, &[Answer::Spent; 3]).await;
@@ -167,11 +164,11 @@ async fn three_refusals_bar_a_gateway_and_two_such_gateways_stop_the_store_until
     let mut others = join_all([3; 3].map(|gateway| site.client(gateway, 0))).await;
     others[0].payer.is_monitor = true;
     others[1].payer.ticket_type = TicketType::V1WireguardExit;
-    others[2].now += 86_400;
+    others[2].wallet.clock = Clock::Fixed(site.now + 86_400);
     for other in &mut others {
         assert_eq!(other.prepare(true).await, Ok(()));
     }
-    check_tickets(&site.quorum.buyer(client.store.clone()), client.today()).await.unwrap();
+    site.quorum.buyer(client.wallet.store).check_tickets(site.quorum.day().await).await.unwrap();
     assert_eq!(stop(1).await, None);
 }
 
@@ -189,7 +186,7 @@ impl Site {
     }
 
     async fn client(&self, gateway: u8, client: u8) -> Client {
-        Client::new(Store::open(&self.file()).await.unwrap(), gateway, client, self.now)
+        Client::new(&Store::open(&self.file()).await.unwrap(), gateway, client, self.now)
     }
 
     fn locks(&self) -> usize {
@@ -199,17 +196,12 @@ impl Site {
 }
 
 impl Client {
-    fn new(store: Store, gateway: u8, client: u8, now: i64) -> Self {
-        Self { store, payer: Payer::new(TYPE, [gateway; 32], [client; 32]), now }
-    }
-
-    fn today(&self) -> EcashDay {
-        EcashDay::containing(self.now).unwrap()
+    fn new(store: &Store, gateway: u8, client: u8, now: i64) -> Self {
+        Self { wallet: offline_wallet(store, now), payer: Payer::new(TYPE, [gateway; 32], [client; 32]) }
     }
 
     async fn prepare(&mut self, has_budget: bool) -> Result<(), Stop> {
-        let today = self.today();
-        match self.payer.prepare(&self.store, NO_QUORUM, has_budget, today).await {
+        match self.payer.prepare(&self.wallet, has_budget).await {
             Ok(_) => Ok(()),
             Err(PaymentError::Stopped(stop)) => Err(stop),
             Err(error) => panic!("{error}"),
@@ -218,16 +210,15 @@ impl Client {
 
     async fn pay(&mut self) -> Result<CredentialSpendingData, Stop> {
         self.prepare(true).await?;
-        Ok(self.payer.payment(&self.store, NO_QUORUM, || self.now).await.unwrap())
+        Ok(self.payer.payment(&self.wallet).await.unwrap())
     }
 
     async fn hear(&mut self, answer: Answer) -> Fate {
-        let today = self.today();
-        self.payer.settle(&self.store, answer, today).await.unwrap()
+        self.payer.settle(&self.wallet, answer).await.unwrap()
     }
 
     async fn left_and_reserved(&self) -> (u64, usize) {
-        let held = self.store.ticketbooks().await.unwrap().remove(0);
-        (held.left(), self.store.reserved_for(&held).await.unwrap().len())
+        let held = self.wallet.store.ticketbooks().await.unwrap().remove(0);
+        (held.left(), self.wallet.store.reserved_for(&held).await.unwrap().len())
     }
 }

@@ -2,12 +2,12 @@
 
 use std::collections::HashSet;
 
-use nym_ecash::{CoinIndexProof, CredentialSpendingData, Identification, PreparedKey, TicketType, identify, verify};
-use nym_ticketbooks::{Store, TicketPayment, TicketbookError};
+use nym_ecash::{CoinIndexProof, Identification, PreparedKey, TicketType, identify, verify};
+use nym_ticketbooks::{Payer, Store, TicketPayment, TicketbookError};
 use nyxd_client::Block;
 use rand::rngs::OsRng;
 
-use super::quorum::{Issuers, user};
+use super::quorum::{Issuers, offline_wallet, user};
 
 const TYPE: TicketType = TicketType::V1MixnetEntry;
 const PROVIDER: [u8; 32] = [9; 32];
@@ -199,37 +199,20 @@ async fn a_new_ticketbook_is_in_the_main_file_before_the_store_is_closed() {
 }
 
 #[tokio::test]
-async fn a_payment_is_made_again_until_it_is_answered() {
+async fn a_payment_that_is_kept_elsewhere_is_offered_on_later_days_without_revealing_its_buyer() {
     let quorum = Issuers::new(3).await;
     let store = store_with_books(&quorum, 1).await;
-    let (now, today) = (quorum.now().await, quorum.day().await);
-    let first = store.payment(TYPE, &PROVIDER, now).await.unwrap();
-    assert_eq!(store.payment(TYPE, &PROVIDER, now + 60).await.unwrap(), first);
-    assert_ne!(store.payment(TYPE, &[8; 32], now).await.unwrap(), first, "another provider gets another ticket");
-    assert_eq!(store.tickets_left(TYPE, today).await.unwrap(), 48);
-    store.answered(TYPE, &PROVIDER).await.unwrap();
-    assert_ne!(store.payment(TYPE, &PROVIDER, now).await.unwrap(), first);
-    assert_eq!(store.tickets_left(TYPE, today).await.unwrap(), 47);
-}
-
-#[tokio::test]
-async fn a_refused_ticket_is_offered_on_later_days_without_revealing_its_buyer() {
-    let quorum = Issuers::new(3).await;
-    let (store, now) = (store_with_books(&quorum, 1).await, quorum.now().await);
-    let pay = async |days: i64| {
-        CredentialSpendingData::from_bytes(&store.payment(TYPE, &PROVIDER, now + days * 86_400).await.unwrap()).unwrap()
-    };
-    let first = pay(0).await;
-    assert!(!store.refused(TYPE, &PROVIDER).await.unwrap(), "one ticket a day at most");
+    let now = quorum.now().await;
+    let first = store.pay(TYPE, 1, &PROVIDER, now).await.unwrap().remove(0).data;
+    let mut payer = Payer::new(TYPE, PROVIDER, [0; 32]);
+    payer.hold(first.clone());
+    let mut pay = async |days: i64| payer.payment(&offline_wallet(&store, now + days * 86_400)).await.unwrap();
+    assert_eq!(pay(0).await, first);
     let later = pay(3).await;
     assert_eq!((later.spend_date, &later), (first.spend_date.plus_days(3).unwrap(), &pay(3).await));
     let master = PreparedKey::new(quorum.state.lock().generations[0].keys.master.verification_key()).unwrap();
     verify(&later.claim(&master), CoinIndexProof::Required, &mut OsRng).unwrap();
     let compared = identify(&first.payment, &first.pay_info, &later.payment, &later.pay_info);
     assert_eq!(compared, Ok(Identification::DuplicatePayInfo(first.pay_info)));
-    let held = store.ticketbooks().await.unwrap().remove(0);
-    assert_eq!((held.left(), store.reserved_for(&held).await.unwrap()), (49, vec![PROVIDER]));
-
-    assert!(store.refused(TYPE, &PROVIDER).await.unwrap());
-    assert_ne!(pay(3).await.payment.serial_numbers(), first.payment.serial_numbers());
+    assert_eq!(store.ticketbooks().await.unwrap()[0].left(), 49);
 }

@@ -68,7 +68,7 @@ impl Client {
 
     /// A gateway that has relayed a request has seen this machine's address, like an entry. So no exit may relay one.
     fn align_relay(&self, choice: &Choice, route: &Route, pair: Option<&[Listed; 2]>) {
-        let (relay, mut sessions) = (&self.account.route, self.sessions.borrow_mut());
+        let (relay, mut sessions) = (self.account.wallet.route(), self.sessions.borrow_mut());
         for (identity, at) in relay.contacts() {
             sessions.roles.renew(Kind::Entry, identity, at, &mut OsRng);
         }

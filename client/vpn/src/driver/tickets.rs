@@ -6,7 +6,7 @@ use std::time::Duration;
 use nym_ecash::TicketType;
 use nym_io::clock::{SECONDS_PER_DAY, unix_seconds};
 use nym_program::Exit;
-use nym_ticketbooks::{Occasion, Payer, PaymentError, Stop, is_check_due};
+use nym_ticketbooks::{Occasion, Payer, PaymentError, Stop};
 use tokio::time::{sleep, timeout};
 
 use super::Client;
@@ -37,8 +37,7 @@ impl Client {
         gateway: &Gateway,
         has_budget: bool,
     ) -> Result<bool> {
-        let (account, today) = (&self.account, self.account.today().await?);
-        let mut preparing = pin!(payer.prepare(&account.store, account.checker(), has_budget, today));
+        let mut preparing = pin!(payer.prepare(&self.account.wallet, has_budget));
         let prepared = match timeout(SLOW_PREPARATION, &mut preparing).await {
             Ok(prepared) => prepared,
             Err(_) => {
@@ -64,7 +63,7 @@ impl Client {
 
     /// Whether a payment may be prepared before this entry is contacted. While the machine is offline, that would use up the check.
     pub(crate) async fn may_prepare(&self, entry: &Gateway) -> Result<bool> {
-        Ok(!is_check_due(&self.account.store, self.account.today().await?).await? || responds_by_tcp(entry).await)
+        Ok(!self.account.wallet.is_check_due().await? || responds_by_tcp(entry).await)
     }
 
     /// Runs for as long as the client does.

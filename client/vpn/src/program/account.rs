@@ -148,9 +148,9 @@ impl Command {
             }
             Self::ObtainTicketbooks { books, amount, .. } => obtain(&context, books, amount).await?,
             Self::CheckTickets => {
-                let (check, text) = context.account().await?.check_tickets().await?;
+                let check = context.account().await?.check_tickets().await?;
                 context.ask(Request::Configure(Box::new(context.home.settings()?))).await?;
-                (text, json!({"skipped": check.skipped, "is_complete": check.is_complete}))
+                (check.to_string(), json!(check))
             }
             Self::AutoBuy { switch } => {
                 context.settings.auto_buy = switch == Switch::On;
@@ -223,7 +223,7 @@ async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(
 
 async fn summary(context: &Context, account: &Account) -> Result<(String, Value)> {
     let (mut lines, mut books, mut spent) = (Vec::new(), Vec::new(), Vec::new());
-    for book in account.ticketbooks().await? {
+    for book in account.wallet.ticketbooks().await? {
         let (kind, left, expiration) = (book.ticket_type, book.left(), book.expiration.to_string());
         lines.push(format!("{kind}: {left} tickets left, valid until {expiration}"));
         books.push(json!({"type": kind, "tickets_left": left, "expiration": expiration}));

@@ -169,7 +169,7 @@ fn tunnels_that_are_broken_as_soon_as_they_stand_empty_no_book() {
             broken.push(exit.identity);
         };
         soon(vpn.disconnect()).await;
-        let left: Vec<_> = account().await.ticketbooks().await.unwrap().iter().map(|book| book.left()).collect();
+        let left: Vec<_> = account().await.wallet.ticketbooks().await.unwrap().iter().map(|book| book.left()).collect();
         assert_eq!((broken.len(), left), (5, vec![45]), "{status}");
     });
 }

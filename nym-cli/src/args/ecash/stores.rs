@@ -3,16 +3,19 @@
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
-use nym_ecash::{EcashDay, TICKETBOOK_SIZE, TicketType};
-use nym_network::NetworkError;
-use nym_ticketbooks::{Store, TicketbookError, check_tickets};
-use nyxd_client::machine_time;
+use nym_ecash::verifier::PAY_INFO_WINDOW;
+use nym_ecash::{TICKETBOOK_SIZE, TicketType};
+use nym_network::{Network, NymNetworkDetails};
+use nym_ticketbooks::{Clock, Store, Wallet};
 
 use super::{buyer, encoded, existing_store, ticket_type};
 use crate::args::Ran;
-use crate::ecash::{self, Form, Holdings, QuorumBuyer, Ticketbook, Which};
+use crate::ecash::{self, Holdings, Ticketbook, Which};
 use crate::output::{Output, confirm, is_typed, say};
 use crate::{CliError, Session};
+
+/// Age of the last block, in seconds, from which this machine's clock is doubted.
+const OLD_BLOCK: i64 = 60;
 
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("from").required(true).args(["client_config", "credentials_store"])))]
@@ -89,37 +92,28 @@ pub(in crate::args) struct Generate {
 impl List {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let store = existing_store(self.credentials_store, self.client_config).await?;
-        let now = session.now().await.unwrap_or_else(|_| machine_time());
-        Output::of(&Holdings::of(&store, EcashDay::containing(now).map_err(TicketbookError::from)?).await?)
+        let wallet = wallet(session, store, session.network().ok());
+        Output::of(&Holdings::of(&wallet.store, wallet.today().await?).await?)
     }
 
     pub(super) async fn check(self, session: &Session) -> Ran {
         let buyer = buyer(session, existing_store(self.credentials_store, self.client_config).await?, false)?;
-        let today = EcashDay::containing(session.now().await?).map_err(TicketbookError::from)?;
-        let (check, text) = check_tickets(&buyer, today).await?;
-        Output::large(&serde_json::json!({"skipped": check.skipped, "is_complete": check.is_complete}), text)
+        let today = wallet(session, buyer.store.clone(), session.network_if_named()?).today().await?;
+        let check = buyer.check_tickets(today).await?;
+        Output::large(&check, check.to_string())
     }
 }
 
 impl Import {
     pub(super) async fn run(self, session: &Session) -> Ran {
         let data = encoded(self.credential_data, self.credential_path)?.read()?;
-        let form = if self.standalone { Form::Standalone } else { Form::Full };
-        let today = EcashDay::containing(session.now().await?).map_err(TicketbookError::from)?;
-        let store = Store::open(&self.credentials_store).await?;
+        let network = session.network_if_named()?;
+        let wallet = wallet(session, Store::open(&self.credentials_store).await?, network);
+        // First the ticketbooks that are there, so that the import's check counts only this one's tickets.
+        skip_spent_tickets(&wallet).await?;
         let tickets = self.first_ticket..self.end_ticket;
-        let import = async || ecash::import_ticketbook(&store, &data, form, self.version, tickets.clone(), today).await;
-        let Some(buyer) = quorum_if_named(session, &store)? else { return Output::of(&import().await?) };
-        // First the ticketbooks that are there, so that the second check counts only this one's tickets.
-        buyer.skip_spent_tickets(today).await?;
-        let book = match import().await {
-            Err(CliError::Ticketbook(TicketbookError::Missing { .. })) => {
-                buyer.fetch_public_data_for_import(&data).await?;
-                import().await?
-            }
-            imported => imported?,
-        };
-        let skipped = buyer.skip_spent_tickets(today).await?.skipped;
+        let (book, skipped) = wallet.import(&data, self.standalone, self.version, tickets).await?;
+        let book = Ticketbook::of(&book, self.end_ticket);
         Output::of(&Ticketbook { tickets: book.tickets.saturating_sub(skipped), ..book })
     }
 }
@@ -135,16 +129,17 @@ impl Generate {
             (None, true) => Which::Full,
             (None, false) => Which::Next,
         };
-        let now = session.now().await?;
-        let today = EcashDay::containing(now).map_err(TicketbookError::from)?;
+        let network = session.network_if_named()?;
         let store = existing_store(self.credential_storage, self.client_config).await?;
-        if let Some(buyer) = quorum_if_named(session, &store)? {
-            buyer.skip_spent_tickets(today).await?;
+        let wallet = wallet(session, store.clone(), network.clone());
+        if network.is_some() {
+            check_clock(&wallet.clock, session.queries()?.latest_block().await?.time.cast_signed()).await?;
         }
+        skip_spent_tickets(&wallet).await?;
         // Time passes during the check and the question, and a client may be spending from the same store.
         let mut agreed = None;
         let now = loop {
-            let now = session.now().await?;
+            let now = wallet.clock.now().await;
             let notice = ecash::spending_notice(&store, self.ticketbook_type, which, &provider, now).await?;
             let Some(notice) = notice.filter(|notice| agreed.as_ref() != Some(notice)) else { break now };
             say(&format!("note: {notice}"));
@@ -163,13 +158,44 @@ impl Generate {
     }
 }
 
-/// These commands also work offline.
-fn quorum_if_named(session: &Session, store: &Store) -> Result<Option<QuorumBuyer>, CliError> {
-    match buyer(session, store.clone(), false) {
-        Err(CliError::Network(NetworkError::NotChosen) | CliError::NoContract { .. }) => {
-            say("note: no network with a quorum is selected, so tickets spent from another copy are not detected");
-            Ok(None)
-        }
-        buyer => buyer.map(Some),
+/// These commands also work without a network.
+fn wallet(session: &Session, store: Store, network: Option<Network>) -> Wallet {
+    Wallet::new(store, network.unwrap_or_else(|| NymNetworkDetails::new("offline").into()), &session.route)
+}
+
+async fn skip_spent_tickets(wallet: &Wallet) -> Result<(), CliError> {
+    if wallet.buyer().is_none() {
+        say("note: no network with a quorum is selected, so tickets spent from another copy are not detected");
+    }
+    wallet.skip_spent_tickets().await?;
+    Ok(())
+}
+
+/// A printed payment cannot be dated again, so a wrong clock costs its ticket.
+async fn check_clock(clock: &Clock, last_block: i64) -> Result<(), CliError> {
+    let age = clock.now().await.saturating_sub(last_block);
+    if age < -PAY_INFO_WINDOW && !matches!(clock, Clock::Development(_)) {
+        let lag = age.unsigned_abs();
+        return Err(CliError::Refused(format!("this machine's clock is {lag} s behind the chain's: set it")));
+    }
+    if age > OLD_BLOCK {
+        tracing::warn!(
+            "by this machine's clock the chain's last block is {age} s old: if the chain makes blocks, set the clock before \
+             spending tickets, or providers refuse them and they are lost"
+        );
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_clock_behind_the_chain_spends_no_ticket() {
+        let clock = Clock::Fixed(1000);
+        assert!(check_clock(&clock, 0).await.is_ok());
+        assert!(check_clock(&clock, 1030).await.is_ok());
+        assert!(matches!(check_clock(&clock, 1031).await, Err(CliError::Refused(_))));
     }
 }

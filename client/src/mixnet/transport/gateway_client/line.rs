@@ -16,7 +16,7 @@ use crate::error::{GatewayClientError, GatewayResult};
 use crate::mixnet::bandwidth::Bandwidth;
 use crate::mixnet::gateway::Connection;
 use crate::mixnet::transport::{PATIENCE, PacketRouter, failed};
-use crate::mixnet::wallet::Wallet;
+use crate::mixnet::wallet::GatewayWallet;
 
 /// Frames that wait for the socket.
 const WAITING: usize = 16;
@@ -37,7 +37,7 @@ pub(super) struct Shared {
 impl Line {
     pub(super) fn start(
         connection: Connection,
-        wallet: Option<Arc<Wallet>>,
+        wallet: Option<Arc<GatewayWallet>>,
         shared: Arc<Shared>,
         token: ShutdownToken,
     ) -> Self {
@@ -64,7 +64,7 @@ impl Line {
 
 async fn carry(
     connection: Connection,
-    wallet: Option<Arc<Wallet>>,
+    wallet: Option<Arc<GatewayWallet>>,
     shared: &Shared,
     mut waiting: mpsc::Receiver<Frame>,
     requests: mpsc::WeakSender<Frame>,

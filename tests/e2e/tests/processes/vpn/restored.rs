@@ -12,11 +12,11 @@ use axum::http::{Method, Uri};
 use localnet::{Localnet, beside, command};
 use nym_ecash::EcashDay;
 use nym_net::Route;
-use nym_network::Network;
+use nym_network::{Network, NymNetworkDetails};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder};
-use nym_ticketbooks::{Answer, Buyer, HttpApis, Include, Payer, Store};
+use nym_ticketbooks::{Answer, Clock, Include, Payer, Store, Wallet};
 use nym_vpnc::{Kind, TICKETS, ticket_type};
-use nyxd_client::{QueryClient, QuorumContracts, chain_time};
+use nyxd_client::chain_time;
 use serde_json::Value;
 use test_support::process::{Signal, signal};
 
@@ -146,26 +146,24 @@ async fn a_stalled_endpoint_does_not_prevent_the_check(network: &Localnet) {
     let endpoints = &mut description.details.endpoints;
     endpoints.push(endpoints[0].clone());
     endpoints[0].nyxd_url = format!("http://{}", stalled.local_addr().unwrap()).parse().unwrap();
-    let quorum = QuorumContracts::of(&description, QueryClient::from_network(&description).unwrap()).unwrap();
     let store = Store::open(&network.path("failover.db")).await.unwrap();
-    let buyer =
-        Buyer::new(store, quorum.ecash, quorum.dkg, HttpApis::new(Duration::from_secs(20), &Route::direct()).unwrap());
     let today = EcashDay::containing(chain_time(network.queries()).await.unwrap()).unwrap();
-    assert_eq!(buyer.skip_spent_tickets(today).await.unwrap().skipped, 2);
+    let wallet = Wallet::new(store, description, &Route::direct());
+    assert_eq!(wallet.buyer().unwrap().skip_spent_tickets(today).await.unwrap().skipped, 2);
 }
 
 async fn a_stopped_client_names_the_command_that_checks(network: &Localnet, person: &Person) {
     let store = Store::open(&person.home.path(TICKETS)).await.unwrap();
-    let (now, no_quorum) = (chain_time(network.queries()).await.unwrap(), None::<&Buyer<QueryClient, HttpApis>>);
-    let today = EcashDay::containing(now).unwrap();
+    let mut wallet = Wallet::new(store, NymNetworkDetails::new("offline").into(), &Route::direct());
+    wallet.clock = Clock::Fixed(chain_time(network.queries()).await.unwrap());
     let exit = network.nodes[HOPS[1]].identity();
     let mut payer = Payer::new(ticket_type(Kind::Exit), exit, [0; 32]);
     for _ in 0..3 {
-        payer.prepare(&store, no_quorum, true, today).await.unwrap();
-        payer.payment(&store, no_quorum, || now).await.unwrap();
-        payer.settle(&store, Answer::Spent, today).await.unwrap();
+        payer.prepare(&wallet, true).await.unwrap();
+        payer.payment(&wallet).await.unwrap();
+        payer.settle(&wallet, Answer::Spent).await.unwrap();
     }
-    store.close().await;
+    wallet.store.close().await;
     fs::remove_file(person.home.path("sessions.json")).unwrap();
     person.fails("connect --wait", 6, "nym-vpnc account check-tickets").await;
     assert_eq!(person.types("account check-tickets").await["is_complete"], true);

@@ -7,7 +7,6 @@ use cosmwasm_std::Uint128;
 use localnet::{Localnet, Setup};
 use nym_sdk::mixnet::topology::HopKind;
 use nym_sdk::mixnet::{ExitKind, MixnetClientBuilder};
-use nym_topology::is_development;
 use nym_vpnc::{State, Status};
 use nyxd_client::mixnet::contract::directory::COMMITMENT_KEY;
 use nyxd_client::mixnet::contract::msg::ExecuteMsg;
@@ -149,7 +148,7 @@ async fn set_floors(network: &Localnet, floors: [u64; 3]) {
     let admin = network.mixnet_of(network.accounts.admin("mixnet"));
     admin.execute(&ExecuteMsg::UpdateStakeFloors { layer, entry, exit }, Vec::new(), "").await.unwrap();
     localnet::next_epoch(network).await.unwrap();
-    if !is_development(&network.details().unwrap()) {
+    if !network.details().unwrap().is_development() {
         await_proofs(network).await;
     }
 }
