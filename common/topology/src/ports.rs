@@ -64,14 +64,25 @@ impl ExitPorts {
 impl StakeShare {
     /// That of the nodes for which `is_included` holds.
     pub fn of<T>(pool: &Pool<T>, is_included: impl Fn(&T) -> bool) -> Self {
-        let is_even = pool.weights().all(|(_, weight)| weight == 0);
-        let mut share = Self { part: 0, whole: 0 };
-        for (node, weight) in pool.weights() {
-            let weight = if is_even { 1 } else { u128::from(weight) };
-            share.whole += weight;
-            share.part += if is_included(node) { weight } else { 0 };
+        Self::of_weights(pool.weights().map(|(node, weight)| (is_included(node), weight)))
+    }
+
+    /// From each node's weight, and whether it is included.
+    pub(crate) fn of_weights(nodes: impl Iterator<Item = (bool, u64)>) -> Self {
+        let mut by_stake = Self { part: 0, whole: 0 };
+        let mut even = by_stake;
+        for (is_included, weight) in nodes {
+            for (share, weight) in [(&mut by_stake, u128::from(weight)), (&mut even, 1)] {
+                share.whole += weight;
+                share.part += if is_included { weight } else { 0 };
+            }
         }
-        share
+        if by_stake.whole == 0 { even } else { by_stake }
+    }
+
+    /// The numerator and the denominator.
+    pub fn ratio(self) -> (u128, u128) {
+        (self.part, self.whole)
     }
 
     /// Whether ports may narrow the choice to these nodes. With a third of the stake, none gets over three times its share.

@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use nyxd_client::mixnet::contract::types::NodeId;
-use serde::Serialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::ports::StakeShare;
 use crate::{Node, Service, Topology};
 
 /// The share of the routes or tunnels that the prices buy.
@@ -15,7 +17,7 @@ const WATCHED: f64 = 0.01;
 const MAX_GROUPS: usize = 5;
 
 /// The hops as a client with the default settings chooses them. Amounts are whole NYM.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct HopsReport {
     /// Counted since the network began.
@@ -27,14 +29,12 @@ pub struct HopsReport {
 }
 
 /// One hop, with its largest groups of nodes in descending order.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct HopReport {
     /// Which hop.
-    #[serde(skip)]
+    #[serde(rename = "hop")]
     pub service: Service,
-    /// Its name in JSON and in metrics.
-    pub hop: &'static str,
     /// What counts towards the floor. `None` if the nodes are chosen evenly.
     pub stake: Option<u64>,
     /// 0 if the network demands none.
@@ -50,7 +50,7 @@ pub struct HopReport {
 }
 
 /// A node that clients choose from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct NodeWeight {
     /// Which node.
@@ -60,7 +60,7 @@ pub struct NodeWeight {
 }
 
 /// The nodes that declare one operator, or one node that declares none.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct OperatorStake {
     /// In lower case.
@@ -72,7 +72,7 @@ pub struct OperatorStake {
 }
 
 /// The nodes of one subnet or country.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct GroupStake {
     /// `None` for the nodes that declare no country.
@@ -82,7 +82,7 @@ pub struct GroupStake {
 }
 
 /// The NYM that an adversary must stake. A price is `None` if one of its hops has no nodes or no stakes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Price {
     /// To hold all three mixnodes of 1% of the routes.
@@ -114,6 +114,12 @@ impl HopReport {
         self.is_in_use() && self.stake.is_some_and(|stake| stake < self.floor)
     }
 
+    /// How often clients choose this node, if they choose it at all.
+    pub fn share_of(&self, node_id: NodeId) -> Option<StakeShare> {
+        let weights = || self.nodes.iter().map(|node| (node.node_id == node_id, node.stake));
+        weights().any(|(is_it, _)| is_it).then(|| StakeShare::of_weights(weights()))
+    }
+
     fn new(network: &Topology, service: Service) -> Self {
         let pool = network.default_pool(service);
         let mut members: Vec<(&Node, u64)> = pool.weights().map(|(node, weight)| (*node, weight)).collect();
@@ -121,7 +127,6 @@ impl HopReport {
         let group = |(name, stake): (Option<String>, u64)| GroupStake { name, stake };
         Self {
             service,
-            hop: name(service),
             stake: pool.report().stake,
             floor: pool.report().floor,
             nodes: members.iter().map(|&(node, stake)| NodeWeight { node_id: node.node_id, stake }).collect(),
@@ -162,16 +167,32 @@ fn whole(amount: f64) -> u64 {
     amount.round() as u64
 }
 
-fn name(service: Service) -> &'static str {
-    match service {
-        Service::MixnetEntry => "mixnet_entry",
-        Service::Layer(1) => "layer1",
-        Service::Layer(2) => "layer2",
-        Service::Layer(_) => "layer3",
-        Service::NetworkRequester => "network_requester",
-        Service::PacketRouter => "packet_router",
-        Service::VpnEntry => "vpn_entry",
-        Service::VpnExit => "vpn_exit",
+impl Service {
+    /// Its name in JSON and in metrics.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::MixnetEntry => "mixnet_entry",
+            Self::Layer(1) => "layer1",
+            Self::Layer(2) => "layer2",
+            Self::Layer(_) => "layer3",
+            Self::NetworkRequester => "network_requester",
+            Self::PacketRouter => "packet_router",
+            Self::VpnEntry => "vpn_entry",
+            Self::VpnExit => "vpn_exit",
+        }
+    }
+}
+
+impl Serialize for Service {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
+}
+
+impl<'de> Deserialize<'de> for Service {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        Self::ALL.into_iter().find(|service| service.name() == name).ok_or_else(|| D::Error::custom("unknown hop"))
     }
 }
 
@@ -261,6 +282,19 @@ mod tests {
     }
 
     #[test]
+    fn a_report_that_is_read_back_gives_each_nodes_share() {
+        let entries = vec![gateway(4, "192.0.2.4", None, None, false), gateway(5, "192.0.2.5", None, None, false)];
+        let written = report(Floors { layer: 0, entry: 0, exit: 0 }, entries);
+        let read: HopsReport = serde_json::from_value(json!(written)).unwrap();
+        assert_eq!(read, written);
+        let mut hop = read.hops.into_iter().find(|hop| hop.service == Service::VpnEntry).unwrap();
+        assert_eq!(hop.share_of(4).unwrap().ratio(), (4_000_000, 9_000_000));
+        assert_eq!(hop.share_of(6), None);
+        hop.nodes.iter_mut().for_each(|node| node.stake = 0);
+        assert_eq!(hop.share_of(4).unwrap().ratio(), (1, 2));
+    }
+
+    #[test]
     fn the_prices_buy_one_percent() {
         let gateways = vec![gateway(4, "192.0.2.4", None, None, false), gateway(5, "192.0.2.5", None, None, true)];
         let floors = Floors { layer: 600_000, entry: 4_000_000, exit: 1_000_000 };
@@ -276,7 +310,7 @@ mod tests {
     #[test]
     fn a_hop_that_nobody_offers_has_no_price_and_is_below_its_floor_only_if_all_clients_need_it() {
         let floored = report(Floors { layer: 2_000_000, entry: 1, exit: 1 }, mixnodes());
-        let below = floored.hops.iter().filter(|hop| hop.is_below_floor()).map(|hop| hop.hop);
+        let below = floored.hops.iter().filter(|hop| hop.is_below_floor()).map(|hop| hop.service.name());
         assert_eq!(below.collect::<Vec<_>>(), ["mixnet_entry", "layer1"]);
         assert_eq!(
             json!(report(Floors::default(), mixnodes()).price),

@@ -81,9 +81,9 @@ impl Gauges {
         for hop in &report.hops {
             for (gauges, amount) in [(&self.stake, hop.stake.unwrap_or(0)), (&self.floor, hop.floor)] {
                 if hop.is_in_use() {
-                    gauges.with_label_values(&[hop.hop]).set(amount.try_into().unwrap_or(i64::MAX));
+                    gauges.with_label_values(&[hop.service.name()]).set(amount.try_into().unwrap_or(i64::MAX));
                 } else {
-                    let _may_be_absent = gauges.remove_label_values(&[hop.hop]);
+                    let _may_be_absent = gauges.remove_label_values(&[hop.service.name()]);
                 }
             }
         }

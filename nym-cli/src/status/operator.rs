@@ -8,7 +8,8 @@ use nym_epochs::scores::GOOD_SCORE;
 use nym_history::{MovementKind, Statement, date_of};
 use nym_io::clock::SECONDS_PER_DAY;
 use nym_mixnet_contract::types::{NodeId, Role};
-use serde::{Deserialize, Serialize};
+use nym_topology::{HopReport, HopsReport, Service};
+use serde::Serialize;
 
 use super::advice::USUALLY_ACTIVE;
 use super::report::{Check, Commands};
@@ -54,7 +55,7 @@ struct Clients {
 
 #[derive(Serialize)]
 struct HopShare {
-    hop: String,
+    hop: Service,
     share: Decimal,
 }
 
@@ -67,25 +68,6 @@ struct Income {
     tickets: Coin,
     /// False if the history has a gap, or more than one page of rows.
     is_complete: bool,
-}
-
-/// `/v1/nym-nodes/hops`
-#[derive(Deserialize)]
-struct Hops {
-    epoch: u32,
-    hops: Vec<Hop>,
-}
-
-#[derive(Deserialize)]
-struct Hop {
-    hop: String,
-    nodes: Vec<Weight>,
-}
-
-#[derive(Deserialize)]
-struct Weight {
-    node_id: NodeId,
-    stake: u64,
 }
 
 impl Operator {
@@ -112,7 +94,7 @@ impl Bonded {
         let since = reader.time.saturating_sub(u64::from(RECENT_DAYS - 1) * SECONDS_PER_DAY).cast_signed();
         let route = format!("v1/history/accounts/{}/statement?since={}", reader.address, date_of(since));
         let (hops, statement) = tokio::join!(
-            reader.in_time(from_any_api::<Hops>(&reader.apis, "v1/nym-nodes/hops", "list of hops")),
+            reader.in_time(from_any_api::<HopsReport>(&reader.apis, "v1/nym-nodes/hops", "list of hops")),
             reader.in_time(from_best_history::<Statement>(
                 &reader.apis,
                 RECENT_DAYS,
@@ -122,22 +104,18 @@ impl Bonded {
             )),
         );
         let bond = &self.node.node.details.bond_information;
-        self.clients = hops.map(|hops| Clients::of(bond.node_id, hops));
+        self.clients = hops.map(|hops| Clients::of(bond.node_id, &hops));
         self.income = statement.map(|statement| Income::of(statement, since, &bond.original_pledge.denom));
     }
 }
 
 impl Clients {
-    fn of(node_id: NodeId, Hops { epoch, hops }: Hops) -> Self {
-        let share = |Hop { hop, nodes }: Hop| {
-            let own = nodes.iter().find(|node| node.node_id == node_id)?.stake;
-            let total: u128 = nodes.iter().map(|node| u128::from(node.stake)).sum();
-            // Without any stake, clients choose evenly.
-            let share =
-                Decimal::checked_from_ratio(own, total).or(Decimal::checked_from_ratio(1_u8, nodes.len() as u64));
-            Some(HopShare { hop, share: share.ok()? })
+    fn of(node_id: NodeId, report: &HopsReport) -> Self {
+        let share = |hop: &HopReport| {
+            let (part, whole) = hop.share_of(node_id)?.ratio();
+            Some(HopShare { hop: hop.service, share: Decimal::checked_from_ratio(part, whole).ok()? })
         };
-        Self { epoch, hops: hops.into_iter().filter_map(share).collect() }
+        Self { epoch: report.epoch, hops: report.hops.iter().filter_map(share).collect() }
     }
 }
 
@@ -263,8 +241,9 @@ fn clients(bonded: &Bonded, facts: &Facts, commands: &Commands) -> Check {
         let detail = format!("the nym-api still has the list of epoch {epoch}");
         return Check::unknown("clients", detail, commands.query(&format!("status {}", facts.address)));
     }
-    let shares =
-        Vec::from_iter(hops.iter().map(|hop| format!("{} as {}", percent(hop.share), hop.hop.replace('_', " "))));
+    let shares = Vec::from_iter(
+        hops.iter().map(|hop| format!("{} as {}", percent(hop.share), hop.hop.name().replace('_', " "))),
+    );
     if !shares.is_empty() {
         Check::good("clients", format!("chosen by {}", shares.join(", ")))
     } else if bonded.node.node.role.is_some_and(|role| role.is_active()) {
@@ -277,7 +256,10 @@ fn clients(bonded: &Bonded, facts: &Facts, commands: &Commands) -> Check {
 /// A node that only mixes takes no tickets.
 fn tickets(bonded: &Bonded) -> Option<Check> {
     let is_gateway = matches!(bonded.node.node.role, Some(Role::EntryGateway | Role::ExitGateway))
-        || bonded.clients.as_ref().is_ok_and(|clients| clients.hops.iter().any(|hop| !hop.hop.starts_with("layer")));
+        || bonded
+            .clients
+            .as_ref()
+            .is_ok_and(|clients| clients.hops.iter().any(|hop| !matches!(hop.hop, Service::Layer(_))));
     match &bonded.income {
         Ok(income) => (is_gateway || !income.tickets.amount.is_zero())
             .then(|| Check::good("tickets", format!("paid to this account: {}", income.describe(&income.tickets)))),

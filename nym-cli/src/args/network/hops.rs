@@ -105,7 +105,7 @@ async fn read(session: &Session, network: &Network) -> Result<(Floors, Arc<Topol
 
 fn stakes(staked: &Topology, report: &HopsReport) -> Row {
     let unstaked = report.hops.iter().filter(|hop| hop.is_in_use() && hop.stake.unwrap_or(0) == 0);
-    let (unstaked, status) = (Vec::from_iter(unstaked.map(|hop| hop.hop)), staked.status);
+    let (unstaked, status) = (Vec::from_iter(unstaked.map(|hop| hop.service.name())), staked.status);
     if unstaked.is_empty() {
         Row::ok("stakes", format!("clients choose every hop by stake ({status})"))
     } else {
@@ -115,16 +115,14 @@ fn stakes(staked: &Topology, report: &HopsReport) -> Row {
 
 async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport, floors: Floors) -> Row {
     let in_use = || report.hops.iter().filter(|hop| hop.is_in_use());
-    let unset = Vec::from_iter(in_use().filter(|hop| hop.floor == 0).map(|hop| hop.hop));
+    let unset = Vec::from_iter(in_use().filter(|hop| hop.floor == 0).map(|hop| hop.service.name()));
     let mut problems = Vec::from_iter((!unset.is_empty()).then(|| {
         let hops = if floors == Floors::default() { "any hop".to_owned() } else { unset.join(", ") };
         format!("no floor is set for {hops}, so two thirds of the signers could choose users' nodes without a warning")
     }));
-    problems.extend(
-        in_use()
-            .filter(|hop| hop.is_below_floor())
-            .map(|hop| format!("{} has {} NYM, below its floor of {} NYM", hop.hop, hop.stake.unwrap_or(0), hop.floor)),
-    );
+    problems.extend(in_use().filter(|hop| hop.is_below_floor()).map(|hop| {
+        format!("{} has {} NYM, below its floor of {} NYM", hop.service.name(), hop.stake.unwrap_or(0), hop.floor)
+    }));
 
     let (advised, basis) = advise(network, staked, report).await;
     let figures = json!({"layer": advised.layer, "entry": advised.entry, "exit": advised.exit, "basis": basis});
@@ -256,7 +254,7 @@ fn cells(hop: &HopReport) -> [String; 7] {
         share(&name.or(group.node_id.map(|node_id| format!("node {node_id}")))?, group.stake)
     });
     [
-        Some(hop.hop.to_owned()),
+        Some(hop.service.name().to_owned()),
         Some(hop.nodes.len().to_string()),
         hop.stake.map(|stake| stake.to_string()),
         (hop.floor > 0).then(|| hop.floor.to_string()),

@@ -224,7 +224,9 @@ async fn an_operator_sees_its_node_from_the_bond_until_after_the_unbonding() {
     world.types(1, "mixnet operators nymnode pledge increase --amount 10nym", 0, "");
     let hops = |epoch: u32, node_id: u32| {
         let nodes = json!([{"node_id": node_id, "stake": 100}, {"node_id": 2, "stake": 300}]);
-        staking.answer("hops", json!({"epoch": epoch, "hops": [{"hop": "vpn_exit", "nodes": nodes}]}));
+        let hop =
+            json!({"hop": "vpn_exit", "floor": 0, "nodes": nodes, "operators": [], "subnets": [], "countries": []});
+        staking.answer("hops", json!({"epoch": epoch, "hops": [hop], "price": {}}));
     };
     hops(1, 1);
     let lacking = staking.status(1);
