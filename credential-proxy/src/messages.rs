@@ -55,9 +55,3 @@ impl TicketbookRequest {
 pub(crate) fn base58(text: &str) -> Option<Vec<u8>> {
     (text.len() <= 2 * WithdrawalRequest::LEN).then(|| bs58::decode(text).into_vec().ok())?
 }
-
-/// RFC 3339.
-pub(crate) fn timestamp(unix_seconds: i64) -> String {
-    let time = std::time::UNIX_EPOCH + std::time::Duration::from_secs(unix_seconds.unsigned_abs());
-    humantime::format_rfc3339_seconds(time).to_string()
-}

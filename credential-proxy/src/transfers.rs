@@ -203,7 +203,6 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::messages::timestamp;
 
     #[derive(Clone, Copy, Debug)]
     struct Node {
@@ -222,7 +221,8 @@ mod tests {
 
     impl Node {
         fn respond(self, method: &str) -> Value {
-            let (hash, height, time) = ("00".repeat(32), self.height.to_string(), timestamp(machine_time() - self.age));
+            let (hash, height, time) =
+                ("00".repeat(32), self.height.to_string(), nym_files::format_time(machine_time() - self.age));
             let result = match (method, self.transaction) {
                 ("abci_info", _) => json!({"response": {"data": self.application}}),
                 ("status", _) => json!({

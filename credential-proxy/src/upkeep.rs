@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use nym_files::format_time;
 use nyxd_client::{TimeBounds, innermost, machine_time};
 use serde_json::json;
 use tokio::time::timeout;
 
 use crate::error::Result;
 use crate::http::backends::{Included, with_public_data};
-use crate::messages::timestamp;
 use crate::orders::Order;
 use crate::service::Proxy;
 
@@ -66,8 +66,8 @@ impl Proxy {
             "credentialId": order.owner.credential,
             "data": data,
             "errorMessage": order.failure.map(|failure| failure.error().to_string()),
-            "created": timestamp(order.created),
-            "updated": timestamp(order.updated),
+            "created": format_time(order.created),
+            "updated": format_time(order.updated),
         });
         let body = json!({"ticketbookWalletShares": result, "secret": order.owner.secret}).to_string();
         let token = self.config.webhook_client_secret.as_ref().map_or("", |token| token.expose());

@@ -1,14 +1,13 @@
 //! Figures as people read them.
 
 use nym_governance::founding::SCALARS_OF_A_KEY;
+use nym_network::ChainDetails;
 use nyxd_client::dkg::contract::types::{Epoch, EpochState};
 
-use crate::parameters::NYM;
-
-/// Base units as NYM with two decimals.
+/// Base units of the mix denom in its display unit.
 pub fn nym(units: impl Into<u128>) -> String {
-    let units = units.into();
-    format!("{}.{:02} NYM", units / NYM, units % NYM * 100 / NYM)
+    let chain = ChainDetails::nyx();
+    nyxd_client::display_amount(units, &chain.mix_denom.base, &chain)
 }
 
 /// `1 signer`, `4 signers`.
@@ -37,7 +36,7 @@ mod tests {
 
     #[test]
     fn amounts_are_in_nym_and_one_signer_is_one() {
-        assert_eq!([1_234_567_u128, 50_000, 0].map(nym), ["1.23 NYM", "0.05 NYM", "0.00 NYM"]);
+        assert_eq!([1_234_567_u128, 50_000, 0].map(nym), ["1.234567 nym", "0.05 nym", "0 nym"]);
         assert_eq!([1, 4].map(signers), ["1 signer", "4 signers"]);
     }
 }

@@ -113,7 +113,7 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
     for shown in ["2101-01-0", "Rewards added to the stake on node 2", "+0.000001", "4 of 7 columns hidden"] {
         assert!(narrow.contains(shown), "{shown} is missing from {narrow}");
     }
-    let today = rows.iter().filter(|row| row.kind.is_earning() && nym_history::date_of(row.time) == until);
+    let today = rows.iter().filter(|row| row.kind.is_earning() && nym_files::format_date(row.time) == until);
     let today: i128 = today.map(|row| row.amount).sum();
     assert!(today > 0);
     for (basis, left_out) in [("paid", held.rewards), ("accrued", today)] {
@@ -193,7 +193,7 @@ async fn missing_blocks_are_a_gap_and_wrong_events_are_noticed() {
         let store = backfill(&deployed, &pruned, file, 0).await;
         let Statement { rows, closing, coverage, .. } = whole_statement(&store, account).await;
         assert_eq!((closing, coverage.differences), (deployed.holdings(account).await, 0));
-        let of_that_day = Vec::from_iter(rows.iter().filter(|row| nym_history::date_of(row.time) == "2101-01-06"));
+        let of_that_day = Vec::from_iter(rows.iter().filter(|row| nym_files::format_date(row.time) == "2101-01-06"));
         assert!(
             of_that_day.len() == if kind == MovementKind::Gap { 1 } else { 3 }
                 && of_that_day.iter().all(|row| row.kind == kind),
@@ -220,7 +220,7 @@ async fn missing_blocks_are_a_gap_and_wrong_events_are_noticed() {
     assert!(rows.iter().any(|row| row.kind == MovementKind::Correction && row.node_id == Some(3)));
     let earlier = Period { until: Some("2101-01-08".into()), ..Period::default() };
     assert_eq!(
-        store.statement(account.as_ref(), &earlier).await.unwrap().corrected_at.map(nym_history::date_of).unwrap(),
+        store.statement(account.as_ref(), &earlier).await.unwrap().corrected_at.map(nym_files::format_date).unwrap(),
         "2101-01-09"
     );
 

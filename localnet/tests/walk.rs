@@ -201,7 +201,7 @@ fn the_screen_fits_its_window_and_what_it_suggests_works() {
         terminal.until(|window| {
             window.starts_with("epoch 2 · next epoch in ")
                 && window.matches("next epoch").count() == 1
-                && window.lines().filter(|line| line.matches(" NYM").count() == 2).count() == nodes
+                && window.lines().filter(|line| line.matches(" nym").count() == 2).count() == nodes
                 && (nodes == 9 || window.contains(&format!("… and {} more nodes", 9 - nodes)))
                 && window.trim_end().ends_with("$ source ~/.nym/localnet.env.sh\n$ nym account balance")
         })

@@ -6,13 +6,13 @@ mod folder;
 use std::io;
 
 pub(crate) use folder::{Entry, Folder, Record};
-use nym_files::FileLock;
+use nym_files::{FileLock, format_time};
 use nyxd_client::{ClientError, Outcome, SignedTransaction, SigningClient, Transaction, machine_time};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::output::{moment, once_sent, progress, say};
+use crate::output::{once_sent, progress, say};
 use crate::{CliError, Mode, Receipt, Session};
 
 /// For this many seconds, the same payment after an interruption counts as a retry. Later it may as well be the next
@@ -218,7 +218,7 @@ fn ensure_retry(signed_at: i64, hash: &str) -> Result<(), CliError> {
     Err(CliError::Refused(format!(
         "a run that was interrupted at {} already paid this in transaction {hash}: to pay it again, first remove \
          all records of that run with `nym-cli tx forget` (`nym-cli tx unfinished` lists them)",
-        moment(signed_at)
+        format_time(signed_at)
     )))
 }
 

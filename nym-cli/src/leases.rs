@@ -6,13 +6,13 @@ use cosmwasm_std::Coin;
 use futures::future::ready;
 use futures::{StreamExt as _, TryStreamExt as _};
 use nym_contracts_common::MessageSignature;
+use nym_files::format_date;
 use nyxd_client::leases::common::{LEASE_BEGUN, LEASE_SETTLED, LeaseId, MOST_LEASES, Standing, Subject as _};
 use nyxd_client::leases::{Leased, Leases, Names};
 use nyxd_client::{AccountId, Ledger, SigningClient, Transaction};
 use serde::Serialize;
 
 use crate::output::for_people;
-use crate::vesting::date;
 use crate::{CliError, Done, Receipt};
 
 /// A term that has begun.
@@ -36,7 +36,10 @@ impl Term {
     /// The result as text; `title` says what was registered.
     pub(crate) fn describe(&self, title: &str) -> String {
         let Self { id, expires_at, receipt } = self;
-        format!("{title} is registered with ID {id} until {}; renew it before then\n{receipt}", date(*expires_at))
+        format!(
+            "{title} is registered with ID {id} until {}; renew it before then\n{receipt}",
+            format_date(*expires_at)
+        )
     }
 }
 

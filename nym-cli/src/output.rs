@@ -14,7 +14,6 @@ use nym_network::ChainDetails;
 use nyxd_client::Transaction;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use time::OffsetDateTime;
 
 use crate::{CliError, Format};
 
@@ -141,12 +140,6 @@ pub(crate) fn confirm(question: &str) -> Result<(), CliError> {
         let _no_answer_is_no = std::io::stdin().lock().take(100).read_line(&mut answer);
     }
     if matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") { Ok(()) } else { Err(CliError::NotConfirmed) }
-}
-
-/// Unix seconds in RFC 3339.
-pub(crate) fn moment(seconds: i64) -> String {
-    let Ok(time) = OffsetDateTime::from_unix_timestamp(seconds) else { return seconds.to_string() };
-    format!("{}T{:02}:{:02}:{:02}Z", time.date(), time.hour(), time.minute(), time.second())
 }
 
 /// What follows a transaction never fails its command: whoever hears of a failure pays once more.

@@ -3,11 +3,12 @@
 pub(crate) mod offline;
 
 use futures::TryStreamExt;
+use nym_files::format_time;
 use nyxd_client::{ClientError, Hash, QueryClient, Transaction};
 use serde_json::json;
 
 use crate::journal::{Entry, Record};
-use crate::output::{Output, moment, table};
+use crate::output::{Output, table};
 use crate::{CliError, Session};
 
 /// The transaction with a hash, whatever came of it.
@@ -69,12 +70,12 @@ pub(crate) fn search_table(found: &[Transaction]) -> String {
 pub(crate) fn unfinished(session: &Session) -> Result<Output, CliError> {
     let records = records(session)?;
     let rows = records.iter().map(|(_, Record { intent, time, signed, .. })| {
-        [moment(*time), signed.chain_id.clone(), signed.hash.to_string(), intent.what.clone()]
+        [format_time(*time), signed.chain_id.clone(), signed.hash.to_string(), intent.what.clone()]
     });
     let text = table(&["Signed", "Chain", "Hash", "Command"], rows);
     let list = records.iter().map(|(_, Record { intent, time, signed, .. })| {
         json!({
-            "time": moment(*time),
+            "time": format_time(*time),
             "chain_id": signed.chain_id,
             "sender": signed.sender,
             "transaction_hash": signed.hash.to_string(),

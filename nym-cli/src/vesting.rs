@@ -6,12 +6,12 @@ use std::path::Path;
 use cosmwasm_std::{Coin, coin};
 use ed25519_dalek::Signer;
 use nym_contracts_common::MessageSignature;
+use nym_files::format_date;
 use nym_mixnet_contract::signing::SigningPayload;
 use nym_vesting_contract::types::{Period, PledgeCap, VestingSpecification};
 use nyxd_client::vesting::{Schedule, Vesting};
 use nyxd_client::{AccountId, SigningClient};
 use serde::Serialize;
-use time::OffsetDateTime;
 
 use crate::output::{for_people, once_sent, table};
 use crate::{CliError, Receipt, identity_key};
@@ -98,15 +98,10 @@ impl fmt::Display for Standing {
             // At the very end of the last period its remainder is still to come.
             let after = if Some(period) == account.periods.last() { end.plus_nanos(1) } else { end };
             let all = Coin { amount: account.vested(after), denom: account.coin.denom.clone() };
-            [date(end.seconds()), for_people(&all)]
+            [format_date(end.seconds()), for_people(&all)]
         });
         f.write_str(&table(&["Until", "Vested"], periods))
     }
-}
-
-pub(crate) fn date(seconds: u64) -> String {
-    let time = i64::try_from(seconds).ok().and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());
-    time.map_or_else(|| seconds.to_string(), |time| time.date().to_string())
 }
 
 /// An account and where it stands.

@@ -58,13 +58,8 @@ impl std::fmt::Display for ChainProposal {
         if let Some(gov::Proposal { messages, voting_end_time: Some(end), .. }) = &self.details {
             let names: Vec<_> = messages.iter().filter_map(|message| message.type_url.rsplit('.').next()).collect();
             let names = if names.is_empty() { "text only".to_owned() } else { names.join(", ") };
-            write!(f, " ({}) until {}", nym_files::shorten(&names, 200), timestamp(end.seconds))?;
+            write!(f, " ({}) until {}", nym_files::shorten(&names, 200), nym_files::format_time(end.seconds))?;
         }
         write!(f, ": `nyxd query gov proposal {}`", self.id)
     }
-}
-
-fn timestamp(seconds: i64) -> String {
-    let time = cosmrs::tendermint::Time::from_unix_timestamp(seconds, 0);
-    time.map_or_else(|_| seconds.to_string(), |time| time.to_string())
 }

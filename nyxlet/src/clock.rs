@@ -4,6 +4,8 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tendermint_proto::google::protobuf::Timestamp;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
 
 /// Nanoseconds since the Unix epoch. Good until the year 2262, as the time of a CosmWasm block is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -33,24 +35,13 @@ impl Nanos {
 
     /// RFC 3339 in UTC with as many digits of the second as needed, as Go prints a time.
     pub fn rfc3339(self) -> String {
-        let Ok(moment) = time::OffsetDateTime::from_unix_timestamp(self.seconds()) else { return String::new() };
-        let (hour, minute, second) = moment.time().as_hms();
-        let date = format!(
-            "{:04}-{:02}-{:02}T{hour:02}:{minute:02}:{second:02}",
-            moment.year(),
-            u8::from(moment.month()),
-            moment.day()
-        );
-        let fraction = format!("{:09}", self.subsecond());
-        match fraction.trim_end_matches('0') {
-            "" => format!("{date}Z"),
-            digits => format!("{date}.{digits}Z"),
-        }
+        let moment = OffsetDateTime::from_unix_timestamp_nanos(self.0.into()).ok();
+        moment.and_then(|moment| moment.format(&Rfc3339).ok()).unwrap_or_default()
     }
 
     /// The moment an RFC 3339 text names.
     pub fn parse_rfc3339(text: &str) -> Option<Self> {
-        let moment = time::OffsetDateTime::parse(text, &time::format_description::well_known::Rfc3339).ok()?;
+        let moment = OffsetDateTime::parse(text, &Rfc3339).ok()?;
         i64::try_from(moment.unix_timestamp_nanos()).ok().map(Self)
     }
 }

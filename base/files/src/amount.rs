@@ -53,6 +53,15 @@ pub enum AmountError {
     Unit,
 }
 
+/// Reads a whole percentage: `20` or `20%`.
+///
+/// # Errors
+/// What to write instead.
+pub fn percentage(text: &str) -> Result<u64, &'static str> {
+    let percent = text.trim_end_matches([' ', '%']).parse().ok().filter(|percent| *percent <= 100);
+    percent.ok_or("write a whole number from 0 to 100, for example 30 for 30%")
+}
+
 /// Separates a number from the unit after it, if there is one. [`base_units`] checks the number.
 ///
 /// # Errors

@@ -18,6 +18,7 @@
 mod amount;
 mod country;
 mod date;
+mod display;
 mod escape;
 mod files;
 mod format;
@@ -29,9 +30,10 @@ pub mod pem;
 mod secret;
 pub mod settings;
 
-pub use amount::{AmountError, Notation, base_units, split_amount};
+pub use amount::{AmountError, Notation, base_units, percentage, split_amount};
 pub use country::{CountryError, country};
 pub use date::{DateError, moment, unix_seconds};
+pub use display::{format_date, format_duration, format_span, format_time};
 pub use escape::{escape, escape_json, escape_lines, quote, shell_word, shorten};
 pub use files::{
     FileError, create_private, failed, folder_of, owner_only, read, read_text, warn_if_others_can_read, wipe,

@@ -5,11 +5,11 @@ use cosmrs::proto::cosmwasm::wasm::v1::{CodeInfoResponse, QueryCodesRequest, Que
 use cosmwasm_std::{BankMsg, Coin, CosmosMsg, WasmMsg};
 use nym_files::escape;
 use nym_network::ChainDetails;
+use nyxd_client::display_amount;
 use serde_json::Value;
 
 use crate::json::{fields, has_only_fields_of, parsed, unreadable, words};
 use crate::meanings::meaning;
-use crate::units::amount;
 use crate::{ContractKind, Governance, Message, Result};
 
 impl Governance {
@@ -30,8 +30,13 @@ impl Governance {
     }
 
     pub(crate) async fn action(&self, message: &CosmosMsg) -> Result<(String, bool)> {
-        let coins =
-            |coins: &[Coin]| coins.iter().map(|coin| amount(coin, &self.units)).collect::<Vec<_>>().join(" and ");
+        let coins = |coins: &[Coin]| {
+            coins
+                .iter()
+                .map(|coin| display_amount(coin.amount, &coin.denom, &self.units))
+                .collect::<Vec<_>>()
+                .join(" and ")
+        };
         Ok(match message {
             CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, funds }) => {
                 let paid = if funds.is_empty() { String::new() } else { format!(", and pay it {}", coins(funds)) };

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use nym_files::format_time;
 use nym_program::{Check, Verdict};
 use nyxd_client::ecash::Ecash;
 use tokio::time::timeout;
 
-use crate::{ContractKind, Governance, Pending, moment, relative};
+use crate::{ContractKind, Governance, Pending, relative};
 
 /// The others are counted in one more line.
 const MAX_LISTED: usize = 10;
@@ -37,7 +38,7 @@ impl Governance {
         let (result, detail) = match timeout(PAUSE_TIMEOUT, read).await {
             Ok(Ok(paused)) => {
                 let (until, now) = paused?;
-                let end = format!("{} ({})", moment(until), relative(until, now));
+                let end = format!("{} ({})", format_time(until), relative(until, now));
                 (Verdict::Doubtful, format!("payouts are paused until {end}, so gateways wait for their money"))
             }
             Ok(Err(error)) => (Verdict::Unknown, format!("cannot read whether payouts are paused: {error}")),

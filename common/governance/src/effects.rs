@@ -4,7 +4,7 @@
 use cosmwasm_std::{Coin, CosmosMsg, Decimal, Uint128, WasmMsg, coin};
 use cw_utils::{Threshold, ThresholdResponse};
 use futures::TryStreamExt;
-use nyxd_client::Ledger;
+use nym_files::{format_duration, format_time};
 use nyxd_client::dkg::contract::msg as dkg;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::ecash::contract::msg as ecash;
@@ -18,11 +18,11 @@ use nyxd_client::mixnet::contract::types::{
     Interval, IntervalRewardingParamsUpdate, NodeId, PendingIntervalEventKind, RewardedSetParams, RewardingParams,
 };
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
+use nyxd_client::{Ledger, display_amount};
 use serde_json::Value;
 
 use crate::founding::{EPOCH_SECS, MAX_PLACES, advice, migrate_message, shortest_vote, weakness_of_threshold};
 use crate::json::parsed;
-use crate::units::{amount, moment, period};
 use crate::{ContractKind, Governance, Message, Result};
 
 /// Base units in the unit of the mixnet contract's table of stakes.
@@ -245,7 +245,7 @@ impl Effects<'_> {
     async fn on_pause(&mut self, ecash: &Ecash, seconds: u64) -> Result<()> {
         let now = Ledger::latest_block(ecash.ledger()).await?.time;
         let Some(pause) = ecash.payout_pause().await?.filter(|pause| pause.until > now) else { return Ok(()) };
-        let end = moment(pause.until);
+        let end = format_time(pause.until);
         self.changes.push(format!("payouts are paused until {end} now"));
         if now.saturating_add(seconds) < pause.until {
             self.doubts.push(
@@ -273,7 +273,7 @@ impl Effects<'_> {
             [("the voting period", voting, now.voting_period_secs), ("the delay", delay, now.delay_secs)]
         {
             if let Some(seconds) = new {
-                self.change(name, period(seconds), period(now));
+                self.change(name, format_duration(seconds), format_duration(now));
             }
         }
         if delay.is_some_and(|delay| delay < now.delay_secs) {
@@ -285,7 +285,7 @@ impl Effects<'_> {
             self.doubts.push(format!(
                 "the validators could replace the contracts within {}, which is less than this delay: they should change the \
                  voting rules too",
-                period(vote)
+                format_duration(vote)
             ));
         }
         if let Some(Threshold::AbsolutePercentage { percentage: share }) = threshold {
@@ -300,13 +300,20 @@ impl Effects<'_> {
     }
 
     fn epoch(&mut self, seconds: u64, now: u64, delay: u64) {
-        let (new, [min, max]) = (period(seconds), [*EPOCH_SECS.start(), *EPOCH_SECS.end()]);
-        self.change("the length of an epoch", &new, period(now));
+        let (new, [min, max]) = (format_duration(seconds), [*EPOCH_SECS.start(), *EPOCH_SECS.end()]);
+        self.change("the length of an epoch", &new, format_duration(now));
         // A development chain may have shorter epochs already.
         if seconds < min.min(now) || seconds > max {
-            self.harms.push(format!("an epoch would last {new}, and must last {} to {}", period(min), period(max)));
+            self.harms.push(format!(
+                "an epoch would last {new}, and must last {} to {}",
+                format_duration(min),
+                format_duration(max)
+            ));
         } else if seconds > now && 2 * seconds > delay {
-            self.harms.push(format!("stakers need two epochs of {new} to leave, but the delay is {}", period(delay)));
+            self.harms.push(format!(
+                "stakers need two epochs of {new} to leave, but the delay is {}",
+                format_duration(delay)
+            ));
         }
     }
 
@@ -359,7 +366,7 @@ impl Effects<'_> {
     }
 
     fn shown(&self, coin: &Coin) -> String {
-        amount(coin, &self.governance.units)
+        display_amount(coin.amount, &coin.denom, &self.governance.units)
     }
 
     fn change(&mut self, name: &str, new: impl ToString, now: impl ToString) {

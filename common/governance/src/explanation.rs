@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use cw_utils::Expiration;
 use cw3::Status;
 use nym_contracts_common::quorum::is_alive;
-use nym_files::escape;
+use nym_files::{escape, format_duration, format_time};
 use nyxd_client::multisig::Proposal;
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
 use nyxd_client::multisig::contract::state::Schedule;
@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use crate::members::labelled;
 use crate::quorum::window;
-use crate::units::{moment, period, with_dates};
+use crate::units::with_dates;
 use crate::{Governance, Result, Tally};
 
 /// What `nym-cli quorum show` prints.
@@ -117,14 +117,14 @@ pub fn standing(proposal: &Proposal, schedule: Option<&Schedule>, now: u64) -> S
         (Status::Rejected, _, Some(_)) => "cancelled".to_owned(),
         (Status::Passed, _, Some((_, until))) if until < now => "passed, but was not executed in time".to_owned(),
         (Status::Passed, _, Some((from, until))) => {
-            format!("passed, can be executed from {} to {}", moment(from), moment(until))
+            format!("passed, can be executed from {} to {}", format_time(from), format_time(until))
         }
         (Status::Open, Some(Schedule { delay_secs, .. }), _) => {
             let end = match proposal.expires {
-                Expiration::AtTime(end) => format!(" until {}", moment(end.seconds())),
+                Expiration::AtTime(end) => format!(" until {}", format_time(end.seconds())),
                 _ => String::new(),
             };
-            format!("open{end}, waits {} after it passes", period(*delay_secs))
+            format!("open{end}, waits {} after it passes", format_duration(*delay_secs))
         }
         _ => status,
     }

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use cosmwasm_std::Coin;
-use nym_files::quote;
+use nym_files::{format_duration, quote};
 use nym_network::ChainDetails;
+use nyxd_client::display_amount;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
-
-use crate::units::{amount, period};
 
 /// `None` also if a key is repeated: a voter might be shown another value than the contract takes.
 pub(crate) fn parsed(message: &[u8]) -> Option<Value> {
@@ -47,12 +46,12 @@ fn shown(value: &Value, units: &ChainDetails) -> String {
         Value::Object(entries) => coin(value).map_or_else(
             || {
                 let entries = entries.iter().map(|(key, value)| match (key.strip_suffix("_secs"), value.as_u64()) {
-                    (Some(key), Some(seconds)) => format!("{}: {}", words(key), period(seconds)),
+                    (Some(key), Some(seconds)) => format!("{}: {}", words(key), format_duration(seconds)),
                     _ => format!("{}: {}", words(key), nested(value)),
                 });
                 entries.collect::<Vec<_>>().join(", ")
             },
-            |coin| amount(&coin, units),
+            |coin| display_amount(coin.amount, &coin.denom, units),
         ),
         Value::Array(items) => format!("[{}]", items.iter().map(nested).collect::<Vec<_>>().join(", ")),
         Value::Null => "not given".to_owned(),

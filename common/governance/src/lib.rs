@@ -28,7 +28,7 @@ use nym_network::{ChainDetails, Network, variable};
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, ClientError, Contract, QueryClient};
 pub use pending::{Pending, PendingProposal, State, Voters, one_line};
-pub use units::{moment, period, relative, span, with_dates};
+pub use units::{relative, with_dates};
 
 use crate::founding::{Addresses, FoundingError, addresses_of};
 pub use crate::founding::{ContractKind, Message};

@@ -4,11 +4,10 @@ use std::fmt;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use nym_files::escape;
+use nym_files::{escape, format_duration, format_time};
 use serde::{Deserialize, Serialize};
 
 use crate::Governance;
-use crate::units::{moment, period};
 
 /// For each of the two steps that read the quorum's proposals. The validators' are read meanwhile.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -89,8 +88,8 @@ impl PendingProposal {
         let stakes = if self.reaches_stakes { " and can reach stakes" } else { "" };
         let time = match (self.voters, self.state, self.earliest) {
             (Voters::Quorum, State::Open, _) if self.delay_secs == 0 => ", as soon as it passes".to_owned(),
-            (Voters::Quorum, State::Open, _) => format!(", {} after it passes", period(self.delay_secs)),
-            (.., Some(earliest)) => format!(", from {}", moment(earliest)),
+            (Voters::Quorum, State::Open, _) => format!(", {} after it passes", format_duration(self.delay_secs)),
+            (.., Some(earliest)) => format!(", from {}", format_time(earliest)),
             (.., None) => String::new(),
         };
         let verb = if self.reaches_stakes || time.is_empty() { "" } else { " and can take effect" };
@@ -130,14 +129,14 @@ impl fmt::Display for PendingProposal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.name, self.state)?;
         match (self.state, self.voting_ends, self.earliest.zip(self.latest)) {
-            (State::Open, Some(end), _) => write!(f, " until {}", moment(end))?,
+            (State::Open, Some(end), _) => write!(f, " until {}", format_time(end))?,
             (State::Passed, _, Some((from, until))) => {
-                write!(f, ", can be executed from {} to {}", moment(from), moment(until))?;
+                write!(f, ", can be executed from {} to {}", format_time(from), format_time(until))?;
             }
             _ => {}
         }
         match (self.voters, self.state) {
-            (Voters::Quorum, State::Open) => write!(f, ", waits {} after it passes", period(self.delay_secs))?,
+            (Voters::Quorum, State::Open) => write!(f, ", waits {} after it passes", format_duration(self.delay_secs))?,
             (Voters::Validators, State::Open) => write!(f, ", takes effect then if the validators pass it")?,
             (_, State::Passed) => {}
         }

@@ -10,12 +10,13 @@ use cw3::Status;
 use futures::{StreamExt, stream};
 use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
 use nym_contracts_common::quorum::is_alive;
+use nym_files::format_span;
 use nyxd_client::MAX_CLOCK_SKEW;
 use nyxd_client::multisig::contract::state::{Rules, SCHEDULES, Schedule};
 use nyxd_client::multisig::{Multisig, Proposal};
 use tokio::time::timeout;
 
-use crate::{Governance, Pending, PendingProposal, Result, State, Voters, malformed, span};
+use crate::{Governance, Pending, PendingProposal, Result, State, Voters, malformed};
 
 /// The IDs whose schedules one query reads.
 const PAGE: u64 = 100;
@@ -44,7 +45,7 @@ impl Governance {
             if age > MAX_CLOCK_SKEW && !self.chain.is_nyxlet().await.unwrap_or(false) {
                 pending.gaps.push(format!(
                     "the RPC node's latest block is {} old, so later proposals may be missing",
-                    span(age)
+                    format_span(age)
                 ));
             }
             match &multisig {

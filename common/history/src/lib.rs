@@ -22,7 +22,7 @@ mod yields;
 pub use block::{Block, Call, Event, Transaction};
 pub use error::HistoryError;
 pub use follower::{Follower, GapPolicy, Health};
-pub use period::{Period, date_of, parse_date};
+pub use period::{Period, parse_date};
 pub use replay::{Contracts, Replay};
 pub use source::block as read_block;
 pub use store::Store;

@@ -1,8 +1,7 @@
 //! Days, and the range of a request.
 
-use nym_files::quote;
+use nym_files::{format_date, quote};
 use serde::Deserialize;
-use time::OffsetDateTime;
 
 use crate::{Coverage, HistoryError, Result};
 
@@ -31,11 +30,6 @@ pub(crate) struct Range {
     pub(crate) start: (i64, i64),
 }
 
-/// The date of a Unix time.
-pub fn date_of(time: i64) -> String {
-    OffsetDateTime::from_unix_timestamp(time).map_or_else(|_| time.to_string(), |time| time.date().to_string())
-}
-
 /// The Unix time at which a date begins.
 ///
 /// # Errors
@@ -43,7 +37,7 @@ pub fn date_of(time: i64) -> String {
 pub fn parse_date(text: &str) -> Result<i64, &'static str> {
     let moment = nym_files::moment(text).ok().filter(|_| text.contains(['-', '/']) && !text.contains(':'));
     moment
-        .map(OffsetDateTime::unix_timestamp)
+        .map(|moment| moment.unix_timestamp())
         .ok_or("write an existing day from 1970 on, without a time, like 2027-01-31")
 }
 
@@ -63,7 +57,7 @@ impl Period {
         }
         let (since, until) = (since.max(day_of(coverage.first_time)), until.min(day_of(coverage.time)));
         if since > until {
-            let (first, last) = (date_of(coverage.first_time), date_of(coverage.time));
+            let (first, last) = (format_date(coverage.first_time), format_date(coverage.time));
             return Err(HistoryError::NotRecorded(format!("this history covers only {first} to {last}")));
         }
         let start = self.cursor.as_deref().map_or(Some((since, i64::MIN)), |cursor| match cursor.split_once('.') {

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use nym_ecash::TICKETBOOK_SIZE;
+use nym_files::format_time;
 use nyxd_client::machine_time;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -18,7 +19,7 @@ use super::backends::{Included, Which, partial_keys, with_public_data};
 use super::{Shared, parse};
 use crate::database::DAY;
 use crate::error::{Error, Result};
-use crate::messages::{TicketbookRequest, base58, timestamp};
+use crate::messages::{TicketbookRequest, base58};
 use crate::orders::{Order, Owner, found};
 use crate::service::Proxy;
 
@@ -84,7 +85,7 @@ async fn health(State(proxy): Shared) -> Json<Value> {
     let offer =
         |price| json!({"address": proxy.address, "bookPrice": format!("{}{}", proxy.units(price), proxy.denom)});
     let transfers = proxy.config.book_price.filter(|_| proxy.offers_transfers.load(Ordering::Relaxed)).map(offer);
-    Json(json!({"status": "ok", "timestampUtc": timestamp(machine_time()), "transfers": transfers}))
+    Json(json!({"status": "ok", "timestampUtc": format_time(machine_time()), "transfers": transfers}))
 }
 
 /// What this process has observed about itself, with the cause of each failure.
@@ -115,7 +116,7 @@ async fn account(proxy: Shared, path: Path<AccountPath>) -> Result<Json<Value>> 
 #[utoipa::path(get, path = "/account/{account}/summary", params(AccountPath), responses((status = 200, description = "`{credit, account, …}`")))]
 async fn summary(State(proxy): Shared, Path(AccountPath { account }): Path<AccountPath>) -> Result<Json<Value>> {
     let (credit, created) = proxy.database.account(&account).await?.unwrap_or((0, machine_time()));
-    let (status, created) = (if credit > 0 { "active" } else { "inactive" }, timestamp(created));
+    let (status, created) = (if credit > 0 { "active" } else { "inactive" }, format_time(created));
     Ok(Json(json!({
         "credit": credit,
         "account": {"account_addr": account, "status": status, "created_on_utc": created, "last_updated_utc": created},
@@ -143,7 +144,7 @@ async fn claim_transfer(proxy: Shared, path: Path<AccountPath>, body: Bytes) -> 
 /// For upstream's clients. Nothing is stored: the account's token decides alone.
 #[utoipa::path(post, path = "/account/{account}/device", params(AccountPath), request_body = Device, responses((status = 200, description = "`{device_identity_key, status}`")))]
 async fn add_device(body: Bytes) -> Result<Json<Value>> {
-    let (key, now) = (device_key(parse::<Device>(&body)?.device_identity_key)?, timestamp(machine_time()));
+    let (key, now) = (device_key(parse::<Device>(&body)?.device_identity_key)?, format_time(machine_time()));
     Ok(Json(json!({"device_identity_key": key, "status": "active", "created_on_utc": now, "last_updated_utc": now})))
 }
 
@@ -205,11 +206,11 @@ fn describe(order: &Order, pending_because: Option<String>) -> Value {
         "status": order.shares.as_ref().map(|_| "active").or(order.failure.map(|_| "error")).unwrap_or("pending"),
         "message": order.failure.map(|failure| failure.error().to_string()).or(pending_because),
         "ticketbook_type": ticketbook_type,
-        "valid_from_utc": timestamp(order.created),
-        "valid_until_utc": timestamp(i64::from(expiration_date.timestamp()) + DAY - 1),
+        "valid_from_utc": format_time(order.created),
+        "valid_until_utc": format_time(i64::from(expiration_date.timestamp()) + DAY - 1),
         "issued_bandwidth_in_gb": TICKETBOOK_SIZE * ticketbook_type.bandwidth() / 1_000_000_000,
         "blinded_shares": order.shares,
-        "created_on_utc": timestamp(order.created),
-        "last_updated_utc": timestamp(order.updated),
+        "created_on_utc": format_time(order.created),
+        "last_updated_utc": format_time(order.updated),
     })
 }

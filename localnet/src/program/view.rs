@@ -12,6 +12,7 @@ use super::epochs::Roles;
 use super::layout::shortened;
 use super::quorum::Standing;
 use super::traffic::Traffic;
+use crate::parameters::NYM;
 use crate::words::{nym, signers};
 
 /// How the network stands at the begin of an epoch.
@@ -49,8 +50,8 @@ impl View<'_> {
                 node_id.to_string(),
                 shortened(node.bond_information.owner.as_str()),
                 self.roles.get(&node_id).map_or("-", |role| role_name(*role)).to_owned(),
-                nym(stake.to_uint_floor()),
-                self.rewards.get(&node_id).map_or_else(|| "-".to_owned(), |reward| nym(reward.to_uint_floor())),
+                rounded(stake),
+                self.rewards.get(&node_id).map_or_else(|| "-".to_owned(), |reward| rounded(*reward)),
             ]);
         }
         table.lines().collect()
@@ -105,6 +106,12 @@ fn standing(quorum: Standing) -> String {
         quorum.deposits,
         quorum.spent
     )
+}
+
+/// Rounded down to a hundredth, so that the table fits a narrow window.
+fn rounded(units: Decimal) -> String {
+    let units = units.to_uint_floor().u128();
+    nym(units - units % (NYM / 100))
 }
 
 fn role_name(role: Role) -> &'static str {

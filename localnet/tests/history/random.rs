@@ -5,7 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
-use nym_history::{MovementKind, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Series, Statement, date_of};
+use nym_files::format_date;
+use nym_history::{MovementKind, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Series, Statement};
 use nyxd_client::mixnet::contract::types::Delegation;
 use nyxd_client::{Execution, Gas, Ledger, SigningClient};
 use nyxlet::mnemonic::PUBLIC_MNEMONIC;
@@ -83,7 +84,7 @@ async fn run(rpc: &str, clock: Option<&Chain>, contracts: &Path, seed: u64, epoc
             exports.after_epoch(&deployed, epoch).await;
         }
         if epoch % 2 == 1 && clock.is_some() {
-            let date = date_of(deployed.chain().block_time(None).await.unwrap().unix_timestamp());
+            let date = format_date(deployed.chain().block_time(None).await.unwrap().unix_timestamp());
             for account in &accounts {
                 truth.insert((date.clone(), account.to_string()), deployed.holdings(account).await);
             }

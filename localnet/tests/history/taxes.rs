@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use nym_history::{Holdings, MovementKind, Statement, date_of, parse_date};
+use nym_files::format_date;
+use nym_history::{Holdings, MovementKind, Statement, parse_date};
 use nyxd_client::bank_send;
 use nyxlet::chain::Moment;
 use nyxlet::clock::Nanos;
@@ -117,7 +118,7 @@ impl Exports {
         assert_eq!((&both["complete"], both["servers"].as_array().unwrap().len()), (&json!(true), 2));
         let alone: Value = self.late.cli(&format!("{account} -o json")).await.unwrap().parse().unwrap();
         assert_eq!((&alone["complete"], &alone["missing"][0]["from"]), (&json!(false), &Value::Null));
-        assert_eq!(date_of(alone["missing"][0]["to"].as_i64().unwrap()), second);
+        assert_eq!(format_date(alone["missing"][0]["to"].as_i64().unwrap()), second);
     }
 
     async fn export(&self, deployed: &Deployed, name: &str, range: &str) {

@@ -41,7 +41,7 @@ pub(super) struct Terms {
     #[arg(long, requires = "owner")]
     amount: Option<String>,
     /// Percentage of the rewards that the operator keeps after the operating cost
-    #[arg(long, requires = "owner", default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
+    #[arg(long, requires = "owner", default_value_t = 20, value_name = "PERCENT", value_parser = nym_files::percentage)]
     profit_margin_percent: u64,
     /// Operating cost per interval, paid to the operator before rewards are shared [default: 40nym]
     #[arg(long, requires = "owner", value_name = "AMOUNT")]
@@ -206,10 +206,4 @@ fn in_base_units(text: &str, chain: &ChainDetails) -> anyhow::Result<u128> {
         "without a unit it is less than 1 {display}: give it in {display} or {base}"
     );
     Ok(units)
-}
-
-/// `20` or `20%`, as `nym-cli` takes it.
-fn percent(text: &str) -> Result<u64, &'static str> {
-    let percent = text.trim_end_matches([' ', '%']).parse().ok().filter(|percent| *percent <= 100);
-    percent.ok_or("write a whole number from 0 to 100")
 }

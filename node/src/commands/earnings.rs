@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::time::Duration;
 
-use cosmwasm_std::{Coin, Decimal};
+use cosmwasm_std::Coin;
 use nym_node::Earnings;
 use nym_program::Format;
 use nyxd_client::{Config, Ledger, QueryClient};
@@ -88,8 +88,5 @@ pub(super) fn delay(earnings: &Earnings) -> Option<String> {
 
 /// Other denominations stay in base units, because the node's settings do not have their exponent.
 pub(super) fn in_nym(coin: &Coin) -> String {
-    match Decimal::from_atomics(coin.amount, 6) {
-        Ok(amount) if coin.denom == "unym" => format!("{amount} nym"),
-        _ => coin.to_string(),
-    }
+    nyxd_client::display_amount(coin.amount, &coin.denom, &nym_network::ChainDetails::nyx())
 }

@@ -4,9 +4,9 @@ mod types;
 
 use nym_api_requests::directory::NodeDescription;
 use nym_epochs::scores::Hundredths;
+use nym_files::format_time;
 use nyxd_client::mixnet::contract::types::NymNodeDetails;
 use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 pub(crate) use types::*;
 
 use super::snapshot::{describe, semi_skimmed};
@@ -26,10 +26,6 @@ pub(crate) struct Summary {
     pub(crate) gateways: Option<usize>,
     /// Mixnodes, entries and exits.
     pub(crate) roles: [Option<i64>; 3],
-}
-
-pub(crate) fn timestamp(time: i64) -> String {
-    OffsetDateTime::from_unix_timestamp(time).ok().and_then(|time| time.format(&Rfc3339).ok()).unwrap_or_default()
 }
 
 impl Snapshot {
@@ -56,7 +52,7 @@ impl Snapshot {
 
 impl From<Summary> for NetworkSummary {
     fn from(summary: Summary) -> Self {
-        let ([mixnodes, entry, exit], updated) = (summary.roles, || timestamp(summary.time));
+        let ([mixnodes, entry, exit], updated) = (summary.roles, || format_time(summary.time));
         let historical = || HistoricalCount { count: None, last_updated_utc: updated() };
         Self {
             total_nodes: summary.nodes,
@@ -132,7 +128,7 @@ impl Listed<'_> {
             },
             last_probe_result: None,
             last_testrun_utc: None,
-            last_updated_utc: timestamp(self.snapshot.refreshed_at),
+            last_updated_utc: format_time(self.snapshot.refreshed_at),
             routing_score: score.map_or(0.0, |score| fraction(score.delivery)),
             config_score: score.and_then(|score| Some(score.configuration.as_ref()?.score.get())).unwrap_or(0),
             bridges: self.bridges(),

@@ -14,6 +14,7 @@ use ed25519_dalek::VerifyingKey;
 use futures::{StreamExt as _, TryStreamExt as _};
 use nym_api_requests::issued::SignerStatusBody;
 use nym_api_requests::signed::SignedMessage;
+use nym_files::format_duration;
 use nym_program::{Check, Verdict};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::group::Group;
@@ -33,11 +34,6 @@ const MOST_ANSWER: usize = 64 * 1024;
 /// Members of the group that are read.
 const MOST_MEMBERS: usize = 1024;
 
-/// Like `1h 5m`.
-pub(crate) fn duration(seconds: u64) -> humantime::FormattedDuration {
-    humantime::format_duration(Duration::from_secs(seconds))
-}
-
 /// Compares this machine's clock with the latest block's, unless the chain's time is the only time.
 pub async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
     let name = "clock";
@@ -50,7 +46,7 @@ pub async fn check_clock(ledger: &dyn Ledger, chain_time: bool) -> Check {
     }
     let now = nym_io::clock::unix_seconds();
     let (behind, ahead) = (now.saturating_sub(block.time), block.time.saturating_sub(now));
-    let [age, lag] = [behind, ahead].map(duration);
+    let [age, lag] = [behind, ahead].map(format_duration);
     if ahead > CLOCK_TOLERANCE {
         Check::bad(name, format!("this machine is {lag} behind block {}: set up time synchronisation", block.height))
     } else if behind > STALLED {
@@ -140,7 +136,7 @@ pub async fn check_voting(
         times.verification_key_submission_time_secs.saturating_add(times.verification_key_validation_time_secs);
     match config.max_voting_period {
         VotingPeriod::Time(period) if period < needed => {
-            let [period, needed] = [period, needed].map(duration);
+            let [period, needed] = [period, needed].map(format_duration);
             return Check::doubtful(
                 name,
                 format!(

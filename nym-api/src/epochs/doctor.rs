@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use nym_epochs::{EpochError, History as _, Transition, mixnet_of};
+use nym_files::format_duration;
 use nym_network::Network;
 use nym_program::{Check, Verdict};
 use nyxd_client::{AccountId, QueryClient};
 
-use crate::dkg::doctor::{duration, versions};
+use crate::dkg::doctor::versions;
 
 /// Seconds after its end at which an epoch is late, as the alert has it.
 const LATE: u64 = 600;
@@ -59,7 +60,7 @@ async fn examine(
     chain.stakes(mixnet.address(), facts.height).await?;
     let late = facts.now.saturating_sub(facts.epoch_end);
     if late > LATE {
-        let late = duration(late);
+        let late = format_duration(late);
         return doubt(format!(
             "epoch {} should have ended {late} ago and is {}: see the log",
             facts.epoch, facts.state

@@ -1,8 +1,7 @@
 //! The pending proposals as an Atom feed (RFC 4287). All of its text has the type `text`, so readers show markup as it is written.
 
 use atom_syndication::{Content, Entry, Feed, FixedDateTime, Person, Text};
-use nym_files::{escape, shorten};
-use nym_governance::moment;
+use nym_files::{escape, format_time, shorten};
 use nym_io::clock::SECONDS_PER_DAY;
 
 use super::listing::{self, Listing};
@@ -24,7 +23,7 @@ pub(super) fn write(listing: &Listing, scope: &str, network_name: &str) -> Strin
     };
     let feed = Feed {
         title: Text::plain(format!("Governance of the Nym network {}", line(network_name, MAX_TITLE))),
-        subtitle: Some(Text::plain(format!("{state} (read at {})", moment(listing.time)))),
+        subtitle: Some(Text::plain(format!("{state} (read at {})", format_time(listing.time)))),
         updated: date(listing.time),
         authors: vec![Person { name: "nym-api".to_owned(), ..Person::default() }],
         id,
@@ -77,7 +76,7 @@ fn id_part(text: &str) -> String {
 }
 
 fn date(unix_seconds: u64) -> FixedDateTime {
-    FixedDateTime::parse_from_rfc3339(&moment(unix_seconds)).unwrap_or_default()
+    FixedDateTime::parse_from_rfc3339(&format_time(unix_seconds)).unwrap_or_default()
 }
 
 #[cfg(test)]

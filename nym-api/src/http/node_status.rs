@@ -8,7 +8,8 @@ use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use axum::{Extension, Json};
 use nym_api_requests::ErrorCode;
-use nym_history::{HistoryError, NetworkDay, Period, Store, date_of, parse_date};
+use nym_files::{format_date, format_time};
+use nym_history::{HistoryError, NetworkDay, Period, Store, parse_date};
 use nym_io::clock::SECONDS_PER_DAY;
 use serde::{Deserialize, Serialize};
 use utoipa::IntoParams;
@@ -21,7 +22,7 @@ use super::wanted::Wanted;
 use crate::directory::Document;
 use crate::directory::node_status::{
     DailyStats, DailySummary, ExplorerNode, Listed, NetworkSummary, NodeDelegation, SkinnyGateway, StatusGateway,
-    StatusPage, Summary, Uptime, timestamp,
+    StatusPage, Summary, Uptime,
 };
 use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
@@ -153,7 +154,7 @@ async fn summary_history(State(roles): State<Arc<Roles>>, wanted: Wanted) -> Api
     let days = last_days(turn.store, 0).await?.into_iter().rev().map(|NetworkDay { date, figures, .. }| {
         let (time, roles) = (parse_date(&date).unwrap_or(0), [figures.mixnodes, figures.entries, figures.exits]);
         let summary = Summary { time, nodes: figures.nodes, described: None, gateways: None, roles };
-        DailySummary { date, value_json: summary.into(), timestamp_utc: timestamp(time) }
+        DailySummary { date, value_json: summary.into(), timestamp_utc: format_time(time) }
     });
     turn.respond(wanted, RECENT_MAX_AGE, move || Document::json_only(&Vec::from_iter(days))).await
 }
@@ -184,7 +185,8 @@ async fn status_health(status: Extension<Arc<Status>>) -> Json<Uptime> {
 
 async fn last_days(store: &Store, offset: u16) -> ApiResult<Vec<NetworkDay>> {
     let now = store.coverage().await?.time;
-    let before = |days: i64| Some(date_of((now - (days + i64::from(offset)) * SECONDS_PER_DAY.cast_signed()).max(0)));
+    let before =
+        |days: i64| Some(format_date((now - (days + i64::from(offset)) * SECONDS_PER_DAY.cast_signed()).max(0)));
     match store.network_days(&Period { since: before(DAYS - 1), until: before(0), cursor: None }).await {
         Err(HistoryError::NotRecorded(_)) => Ok(Vec::new()),
         page => Ok(page?.rows),

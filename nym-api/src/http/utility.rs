@@ -11,8 +11,6 @@ use axum::{Json, Router};
 use nym_files::Secret;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use crate::directory::Directory;
 
@@ -42,6 +40,5 @@ async fn refresh(State(directory): State<Arc<Directory>>) -> Json<Value> {
 }
 
 async fn timestamp(State(directory): State<Arc<Directory>>) -> Response {
-    let time = OffsetDateTime::from_unix_timestamp(directory.confirmed_at()).unwrap_or(OffsetDateTime::UNIX_EPOCH);
-    Json(json!({ "timestamp": time.format(&Rfc3339).ok() })).into_response()
+    Json(json!({ "timestamp": nym_files::format_time(directory.confirmed_at()) })).into_response()
 }

@@ -10,6 +10,7 @@ use nym_api_requests::issued::{
 };
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_ecash::EcashDay;
+use nym_files::format_time;
 
 use super::Issuance;
 use crate::error::{ApiError, ApiResult};
@@ -142,7 +143,7 @@ impl Issuance {
             generation.public.signers.iter().any(|signer| Some(signer.owner.as_str()) == account)
         });
         let body = SignerStatusBody {
-            current_time: rfc3339(self.context.now().await),
+            current_time: format_time(self.context.now().await),
             dkg_ecash_epoch_id: service.map_or(0, |generation| generation.epoch_id()),
             signer_disabled: !self.context.is_enabled || self.context.health.is_impaired(),
             is_ecash_signer: own || listed,
@@ -164,10 +165,4 @@ impl Issuance {
             _ => Ok(()),
         }
     }
-}
-
-fn rfc3339(unix_seconds: i64) -> String {
-    let day = EcashDay::containing(unix_seconds).map_or_else(|_| "1970-01-01".to_owned(), |day| day.to_string());
-    let second = unix_seconds.rem_euclid(86_400);
-    format!("{day}T{:02}:{:02}:{:02}Z", second / 3600, second / 60 % 60, second % 60)
 }

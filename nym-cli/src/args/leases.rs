@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Args, Subcommand};
 use ed25519_dalek::Signer as _;
 use nym_contracts_common::MessageSignature;
+use nym_files::format_date;
 use nym_network::ChainDetails;
 use nyxd_client::AccountId;
 use nyxd_client::leases::common::{InstantiateMsg, LeaseId, Standing};
@@ -14,7 +15,6 @@ use serde_json::json;
 use super::Ran;
 use crate::output::{Output, for_people, table};
 use crate::plausibility::checked_coin;
-use crate::vesting::date;
 use crate::{Amount, CliError, Done, Session, identity_key, leases};
 
 #[derive(Debug, Subcommand)]
@@ -175,7 +175,7 @@ impl Shared {
                 let owner = owner.map(|owner| session.address_or_own(Some(&owner))).transpose()?;
                 let all = leases::list(&reading, owner.as_ref()).await?;
                 let rows = all.iter().map(|Standing { lease, expired }| {
-                    let until = date(lease.expires_at) + if *expired { " (expired)" } else { "" };
+                    let until = format_date(lease.expires_at) + if *expired { " (expired)" } else { "" };
                     [
                         lease.id.to_string(),
                         title(&lease.subject).to_owned(),

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, Subcommand};
-use nym_files::{Kind, failed, write_public};
+use nym_files::{Kind, failed, format_time, write_public};
 use nym_governance::founding::{
     Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm, advice, duration, renewed,
 };
@@ -25,7 +25,7 @@ use self::hops::Row;
 use self::proposals::Notices;
 use super::Ran;
 use crate::keys::{Keyring, address_or_key};
-use crate::output::{Output, moment, progress, say, table};
+use crate::output::{Output, progress, say, table};
 use crate::unused::GlobalOption;
 use crate::{CliError, Receipt, Session, account};
 
@@ -352,7 +352,7 @@ fn warn(plan: &Plan, joins: &[Join]) {
 fn note_start(founding: &Founding) {
     let start = advice::genesis_time(founding).and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok());
     if let Some(start) = start.map(|start| start.as_secs().cast_signed()).filter(|start| *start > machine_time()) {
-        progress(&format!("note: the chain starts at {}, and its nodes do not answer before then", moment(start)));
+        progress(&format!("note: the chain starts at {}, and its nodes do not answer before then", format_time(start)));
     }
 }
 

@@ -102,7 +102,7 @@ pub(super) struct BondingArgs {
     #[arg(long, visible_alias = "custom-http-port", alias = "custom-http-api-port", value_name = "PORT")]
     http_api_port: Option<u16>,
     /// Percentage of the rewards that the operator keeps after the operating cost, 0 to 100
-    #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
+    #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = nym_files::percentage)]
     profit_margin_percent: u64,
     /// Operating cost per interval, paid to the operator before rewards are shared [default: 40nym]
     #[arg(long, value_name = "AMOUNT")]
@@ -134,7 +134,7 @@ pub(super) enum Settings {
     /// Change the profit margin or operating cost at the end of the interval; omitted values are unchanged
     UpdateCostParameters {
         /// Percentage of the rewards that the operator keeps after the operating cost, 0 to 100
-        #[arg(long, value_name = "PERCENT", value_parser = percent)]
+        #[arg(long, value_name = "PERCENT", value_parser = nym_files::percentage)]
         profit_margin_percent: Option<u64>,
         /// Operating cost per interval, for example 40nym
         #[arg(long, value_name = "AMOUNT")]
@@ -303,9 +303,4 @@ impl BondingArgs {
             pledge: session.stake(&self.amount)?,
         })
     }
-}
-
-pub(super) fn percent(text: &str) -> Result<u64, String> {
-    let percent = text.trim_end_matches([' ', '%']).parse().ok().filter(|percent| *percent <= 100);
-    percent.ok_or_else(|| "write a whole number from 0 to 100, for example 30 for 30%".to_owned())
 }

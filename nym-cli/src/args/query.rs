@@ -4,13 +4,13 @@ use clap::Subcommand;
 use cosmwasm_std::{Coin, Decimal};
 use nym_contracts_common::Percent;
 use nym_epochs::Published;
+use nym_files::format_span;
 use nym_mixnet_contract::types::NodeId;
 use nyxd_client::mixnet::Mixnet;
 use serde_json::json;
 use url::Url;
 
 use super::{NodeArgs, Ran};
-use crate::mixnet::moments::span;
 use crate::mixnet::names::NodeNames;
 use crate::mixnet::query::{self, NodeKind, Whose};
 use crate::mixnet::report::{self, Score};
@@ -171,9 +171,9 @@ impl Command {
                 let text = format!(
                     "keys rotate in epoch {} (in about {}), then every {} epochs ({})",
                     keys.next_rotation_start,
-                    span(length.saturating_mul(between.into()).saturating_add(left)),
+                    format_span(length.saturating_mul(between.into()).saturating_add(left)),
                     keys.epochs,
-                    span(length.saturating_mul(keys.epochs.into()))
+                    format_span(length.saturating_mul(keys.epochs.into()))
                 );
                 Ok(Output::json(&keys)?.with_text(text))
             }

@@ -16,7 +16,6 @@ use nyxd_client::{AccountId, Ledger};
 use serde::Serialize;
 
 use super::Ran;
-use super::operators::percent;
 use super::vesting::{Queued, queued};
 use crate::journal::once;
 use crate::mixnet::moments::send;
@@ -108,7 +107,7 @@ pub(super) enum Settings {
     /// Change the profit margin or operating cost at the end of the interval; omitted values are unchanged
     VestingUpdateCostParameters {
         /// Percentage of the rewards that the operator keeps after the operating cost
-        #[arg(long, value_name = "PERCENT", value_parser = percent)]
+        #[arg(long, value_name = "PERCENT", value_parser = nym_files::percentage)]
         profit_margin_percent: Option<u64>,
         /// Operating cost per interval, for example 40nym
         #[arg(long, value_name = "AMOUNT")]
@@ -168,7 +167,7 @@ pub(super) struct MixnodeArgs {
     #[arg(long, default_value = "")]
     version: String,
     /// Percentage of the rewards that the operator keeps after the operating cost
-    #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = percent)]
+    #[arg(long, default_value_t = 20, value_name = "PERCENT", value_parser = nym_files::percentage)]
     profit_margin_percent: u64,
     /// Operating cost per interval, paid to the operator before rewards are shared [default: 40nym]
     #[arg(long, value_name = "AMOUNT")]

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use cosmwasm_std::{Coin, Decimal, coin};
+use nym_files::format_time;
 use nym_vesting_contract::types::{PledgeCap, VestingSpecification};
 use nyxd_client::mixnet::Bonding;
 use nyxd_client::{ChainFailure, ClientError, Ledger, Stage, Transaction, chain_time};
@@ -11,7 +12,7 @@ use super::vested_nodes::Signed;
 use super::{NodeArgs, Ran};
 use crate::journal::once;
 use crate::mixnet::moments::{epoch_end, exit_time, send};
-use crate::output::{Output, for_people, moment};
+use crate::output::{Output, for_people};
 use crate::plausibility::warn_and_ask;
 use crate::{Amount, CliError, Done, Receipt, Session, identity_key, vesting};
 
@@ -149,10 +150,10 @@ impl Create {
             (chain_time(queries).await?, schedule.period_seconds().saturating_mul(schedule.num_periods()));
         let given = self.start_time.map(|start| i64::try_from(start).unwrap_or(i64::MAX));
         if let Some(start) = given.filter(|start| !self.force && start.saturating_add_unsigned(length) <= now) {
-            let end = moment(start.saturating_add_unsigned(length));
+            let end = format_time(start.saturating_add_unsigned(length));
             let reason =
                 format!("the schedule ended at {end}, so nothing would be locked; pass --force if you mean that");
-            return Err(CliError::value("the start time", moment(start), reason));
+            return Err(CliError::value("the start time", format_time(start), reason));
         }
         let pledge_cap = Coin::new(cap.clone().unwrap_or_default().of(amount.into()), queries.mix_denom());
         let created = vesting::create(&vesting, &owner, staker.as_ref(), schedule, cap, amount).await?;
@@ -161,7 +162,7 @@ impl Create {
             None => queries.block_time(Some(created.receipt.height)).await.map_or(now, |time| time.unix_timestamp()),
         };
         let end_time = start_time.saturating_add_unsigned(length);
-        let (start, end, cap) = (moment(start_time), moment(end_time), for_people(&pledge_cap));
+        let (start, end, cap) = (format_time(start_time), format_time(end_time), for_people(&pledge_cap));
         let text = format!("{created}\nvesting runs from {start} to {end}; up to {cap} may be staked");
         Ok(Output::json(&Granted { created, start_time, end_time, pledge_cap })?.with_text(text))
     }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use nym_files::{folder_of, write_private};
+use nym_files::{folder_of, format_time, write_private};
 use nym_network::ChainDetails;
 use nyxd_client::{AccountId, bank_send, machine_time, parse_address};
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,7 @@ use super::plan::{Plan, name_refused_row};
 use super::{Log, Options, Run, Step, count};
 use crate::account::{Sent, Transfer};
 use crate::journal::{self, Record, is_within_retry_window};
-use crate::output::{Output, can_ask, for_people, moment, once_sent, progress, say};
+use crate::output::{Output, can_ask, for_people, once_sent, progress, say};
 use crate::table::{self, DecimalMark, Layout};
 use crate::{CliError, Mode, Receipt, Session};
 
@@ -172,7 +172,7 @@ async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Resul
             "a run that was interrupted at {} already paid {} of these rows, last in transaction {hash}: pass --resume \
              to finish it, or remove its records with `nym-cli tx forget` to pay all rows (`nym-cli tx unfinished` \
              lists them)",
-            moment(time),
+            format_time(time),
             rows.len() - unpaid.len()
         )));
     }
@@ -261,7 +261,7 @@ impl Finished {
 
     /// Scripts pay the same table regularly. But a repeat during a run, or soon after a recovery, is likely a mistake.
     fn check_repeat(&self, was_concurrent: bool, is_dry: bool) -> Result<(), CliError> {
-        let paid = format!("this table was already paid at {}, in transaction {}", moment(self.time), self.hash);
+        let paid = format!("this table was already paid at {}, in transaction {}", format_time(self.time), self.hash);
         let is_recovering = self.was_resumed && is_within_retry_window(self.time);
         if (was_concurrent || is_recovering) && !is_dry {
             return Err(CliError::Refused(format!("{paid}: pass --again to pay it once more")));

@@ -4,13 +4,13 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use nym_files::{FileError, FolderFormat, failed, folder_of, owner_only, write_private};
+use nym_files::{FileError, FolderFormat, failed, folder_of, format_time, owner_only, write_private};
 use nyxd_client::{SignedTransaction, machine_time};
 use serde::{Deserialize, Serialize};
 
 use super::Intent;
 use crate::Receipt;
-use crate::output::{moment, say};
+use crate::output::say;
 
 const VARIABLE: &str = "NYM_CLI_FOLDER";
 const FORMAT: FolderFormat = FolderFormat::new("nym-cli", 1);
@@ -125,7 +125,7 @@ impl Folder {
             let _another_run_may_be_first = fs::rename(&path, path.with_extension("log.1"));
         }
         let SignedTransaction { chain_id, sender, hash, .. } = signed;
-        let line = format!("{} {chain_id} {sender} {hash}\n", moment(machine_time()));
+        let line = format!("{} {chain_id} {sender} {hash}\n", format_time(machine_time()));
         let mut file = owner_only().create(true).append(true).open(&path).map_err(failed("write", &path))?;
         file.write_all(line.as_bytes()).and_then(|()| file.sync_data()).map_err(failed("write", &path))
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use nym_files::format_span;
 use nym_mixnet_contract::types::EpochState;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{ClientError, Ledger};
@@ -24,7 +25,7 @@ pub(crate) async fn epoch_end(mixnet: &Mixnet<impl Ledger>) -> String {
     let left =
         mixnet.current_interval().await.ok().map(|now| now.interval.seconds_until_epoch_end(now.current_blocktime));
     match left {
-        Some(left) if left > 0 => format!("at the end of the epoch, in {}", span(left)),
+        Some(left) if left > 0 => format!("at the end of the epoch, in {}", format_span(left)),
         Some(_) => "at the end of the epoch, which is due now".to_owned(),
         None => "at the end of the epoch".to_owned(),
     }
@@ -57,16 +58,7 @@ pub(crate) async fn interval_end(mixnet: &Mixnet<impl Ledger>) -> String {
     let from_epoch = interval.interval_end_unix() - interval.epoch_start_unix();
     let end = interval.current_epoch_start() + Duration::from_secs(from_epoch.max(0).unsigned_abs());
     let left = interval.seconds_until_interval_end(now.current_blocktime);
-    format!("at the end of the interval, in {} ({})", span(left), end.date())
-}
-
-pub(crate) fn span(seconds: i64) -> String {
-    match seconds {
-        ..120 => format!("{seconds} s"),
-        120..7200 => format!("{} minutes", seconds / 60),
-        7200..172_800 => format!("{} hours", seconds / 3600),
-        _ => format!("{} days", seconds / 86_400),
-    }
+    format!("at the end of the interval, in {} ({})", format_span(left), end.date())
 }
 
 /// Whether the contract refused because it is preparing the next epoch.
@@ -90,16 +82,5 @@ where
             is_said = true;
         }
         sleep(Duration::from_millis(500)).await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::span;
-
-    #[test]
-    fn spans_are_said_in_the_unit_that_fits() {
-        let said = [0, 119, 3600, 7200, 1_000_000].map(span);
-        assert_eq!(said, ["0 s", "119 s", "60 minutes", "2 hours", "11 days"]);
     }
 }

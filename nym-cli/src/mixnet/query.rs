@@ -4,6 +4,7 @@ use std::fmt;
 
 use cosmwasm_std::Decimal;
 use futures::TryStreamExt;
+use nym_files::{format_span, format_time};
 use nym_mixnet_contract::msg::{CurrentIntervalResponse, PendingMove};
 use nym_mixnet_contract::types::{
     Delegation, EpochState, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingEpochEventKind,
@@ -13,11 +14,11 @@ use nyxd_client::mixnet::{Mixnet, RewardedSet};
 use nyxd_client::{AccountId, Ledger};
 use serde::Serialize;
 
-use super::moments::{epoch_end, interval_end, span};
+use super::moments::{epoch_end, interval_end};
 use super::names::NodeNames;
 use super::overview::describe_costs;
 use crate::CliError;
-use crate::output::{for_people, moment, table};
+use crate::output::{for_people, table};
 
 /// A bonded node and what it does in this epoch.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -96,9 +97,9 @@ impl fmt::Display for Epoch {
         )?;
         let ends = |left: i64| match left {
             ..=0 => "has ended and is waiting to be advanced".to_owned(),
-            _ => format!("ends in {}, at {}", span(left), moment(left.saturating_add_unsigned(now))),
+            _ => format!("ends in {}, at {}", format_span(left), format_time(left.saturating_add_unsigned(now))),
         };
-        let length = span(i64::try_from(interval.epoch_length().as_secs()).unwrap_or(i64::MAX));
+        let length = format_span(interval.epoch_length().as_secs());
         writeln!(f, "the epoch {}; each lasts {length}", ends(interval.seconds_until_epoch_end(now)))?;
         write!(f, "the interval {}", ends(interval.seconds_until_interval_end(now)))?;
         match &self.status.state {

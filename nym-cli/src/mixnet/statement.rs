@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use jiff::tz::TimeZone;
-use nym_files::{failed, write_private};
-use nym_history::{Holdings, Movement, Statement, date_of, parse_date};
+use nym_files::{failed, format_date, format_time, write_private};
+use nym_history::{Holdings, Movement, Statement, parse_date};
 use serde::Serialize;
 
 use self::days::{Days, Span, parse_zone};
@@ -24,7 +24,7 @@ use self::prices::Prices;
 use self::servers::Servers;
 use self::values::{SUMS, Values, unpriced};
 use crate::CliError;
-use crate::output::{Output, moment, say, table};
+use crate::output::{Output, say, table};
 use crate::session::Session;
 use crate::unused::GlobalOption;
 
@@ -169,12 +169,14 @@ impl Arguments {
         let lacks_price = |record: &&tax::Record| {
             record.amount != 0 && prices.is_some_and(|prices| prices.value(record.amount, record.time).is_none())
         };
-        if let Some(days) = unpriced(&records.iter().filter(lacks_price).map(|record| date_of(record.time)).collect()) {
+        if let Some(days) =
+            unpriced(&records.iter().filter(lacks_price).map(|record| format_date(record.time)).collect())
+        {
             say(&format!("warning: {} has rows without a value; {days}", file.display()));
         }
         let mut text = format!("wrote {}", file.display());
         if self.rewards == tax::Basis::Accrued && statement.rows.iter().any(|row| tax::is_provisional(row, statement)) {
-            let today = date_of(statement.coverage.time);
+            let today = format_date(statement.coverage.time);
             text += &format!("\nIt leaves out the earnings of {today}, because that day has not ended in UTC.");
         }
         Ok(text)
@@ -184,7 +186,7 @@ impl Arguments {
 impl Report {
     fn head(&self, unit: &Unit) -> String {
         let Statement { account, since, until, coverage, .. } = &self.statement;
-        let (height, time) = (coverage.height, moment(coverage.time));
+        let (height, time) = (coverage.height, format_time(coverage.time));
         format!("{account}, {since} to {until}, in {}\nThe history reaches block {height}, at {time}.", unit.name)
     }
 
@@ -197,7 +199,7 @@ impl Report {
     }
 
     fn warnings(&self) -> Vec<String> {
-        let corrected = self.statement.corrected_at.map(moment).map(|time| {
+        let corrected = self.statement.corrected_at.map(format_time).map(|time| {
             let account = &self.statement.account;
             format!("{account} differed from the chain and was corrected at {time}: earlier rows may be wrong")
         });
@@ -218,7 +220,7 @@ impl Unit {
 }
 
 fn lack(missing: Span) -> String {
-    let (from, to) = (moment(missing.from), moment(missing.to));
+    let (from, to) = (format_time(missing.from), format_time(missing.to));
     match missing.ends() {
         (None, _) => format!("this history begins at {to}, and knows nothing earlier"),
         (_, None) => format!("this history ends at {from}, and lacks any later blocks"),

@@ -5,7 +5,8 @@ use std::time::Duration;
 use cosmwasm_std::{Coin, Decimal, coin};
 use futures::TryStreamExt;
 use nym_epochs::scores::GOOD_SCORE;
-use nym_history::{MovementKind, Statement, date_of};
+use nym_files::format_date;
+use nym_history::{MovementKind, Statement};
 use nym_io::clock::SECONDS_PER_DAY;
 use nym_mixnet_contract::types::{NodeId, Role};
 use nym_topology::{HopReport, HopsReport, Service};
@@ -92,7 +93,7 @@ impl Operator {
 impl Bonded {
     pub(super) async fn read_traffic(&mut self, reader: &Reader<'_>) {
         let since = reader.time.saturating_sub(u64::from(RECENT_DAYS - 1) * SECONDS_PER_DAY).cast_signed();
-        let route = format!("v1/history/accounts/{}/statement?since={}", reader.address, date_of(since));
+        let route = format!("v1/history/accounts/{}/statement?since={}", reader.address, format_date(since));
         let (hops, statement) = tokio::join!(
             reader.in_time(from_any_api::<HopsReport>(&reader.apis, "v1/nym-nodes/hops", "list of hops")),
             reader.in_time(from_best_history::<Statement>(

@@ -2,7 +2,8 @@
 
 use nym_files::Notation::{DecimalComma, DecimalPoint, Plain, Spreadsheet};
 use nym_files::{
-    AmountError, DateError, MnemonicError, base_units, check_host, country, mnemonic, split_amount, unix_seconds,
+    AmountError, DateError, MnemonicError, base_units, check_host, country, format_date, format_duration, format_span,
+    format_time, mnemonic, percentage, split_amount, unix_seconds,
 };
 use proptest::prelude::*;
 
@@ -177,4 +178,27 @@ proptest! {
             prop_assert_eq!(read.to_string(), WORDS);
         }
     }
+}
+
+#[test]
+fn percentages_are_whole_and_at_most_100() {
+    assert_eq!(["0", "20%", "100 %"].map(percentage), [Ok(0), Ok(20), Ok(100)]);
+    for text in ["101", "0.2", "-1", "%"] {
+        assert!(percentage(text).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn times_are_written_in_utc_or_as_their_number() {
+    assert_eq!([0, 1_800_796_654].map(format_time), ["1970-01-01T00:00:00Z", "2027-01-24T13:17:34Z"]);
+    assert_eq!([-1, 1_800_796_654].map(format_date), ["1969-12-31", "2027-01-24"]);
+    assert_eq!(format_time(u64::MAX), u64::MAX.to_string());
+    assert_eq!(format_date(i64::MAX), i64::MAX.to_string());
+}
+
+#[test]
+fn durations_are_exact_or_in_the_unit_that_fits() {
+    assert_eq!(format_duration(129_600), "1day 12h");
+    let spans = [0, 119, 3600, 7200, 1_000_000].map(format_span);
+    assert_eq!(spans, ["0 s", "119 s", "60 minutes", "2 hours", "11 days"]);
 }

@@ -5,8 +5,9 @@ use std::io::{self, IsTerminal};
 use clap::{Subcommand, ValueEnum};
 use nym_ecash::TicketType;
 use nym_files::Secret;
-use nym_network::DenomDetails;
+use nym_network::ChainDetails;
 use nym_program::Exit;
+use nyxd_client::display_amount;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
@@ -115,9 +116,10 @@ impl Command {
                 )
             }
             Self::Balance => {
-                let (amount, denom) = (context.account().await?.balance().await?, denom(&context)?);
-                let (mut text, mut object) =
-                    (coins(amount, &denom), json!({"amount": amount.to_string(), "denom": denom.base}));
+                let amount = context.account().await?.balance().await?;
+                let chain = chain(&context)?;
+                let mut text = display_amount(amount, &chain.mix_denom.base, &chain);
+                let mut object = json!({"amount": amount.to_string(), "denom": chain.mix_denom.base});
                 if let Some(proxy) = context.account().await?.proxy()? {
                     let (line, credit) = credit(proxy.credit().await?);
                     (text, object["credit"]) = (format!("{text}\n{line}"), credit["credit"].clone());
@@ -210,7 +212,10 @@ async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(
     let bought = types.iter().position(|kind| unfinished.contains(kind)).unwrap_or(0);
     let price = match account.proxy()? {
         Some(_) => "one unit of credit".to_owned(),
-        None => coins(account.price().await?, &denom(context)?),
+        None => {
+            let chain = chain(context)?;
+            display_amount(account.price().await?, &chain.mix_denom.base, &chain)
+        }
     };
     for kind in types.repeat(amount.into()).into_iter().skip(bought) {
         context.note(format!("getting a {kind} ticketbook; one costs {price}"));
@@ -258,11 +263,6 @@ fn buying(auto_buy: bool) -> &'static str {
     if auto_buy { "ticketbooks are bought before tickets run out" } else { "ticketbooks are not bought automatically" }
 }
 
-fn denom(context: &Context) -> Result<DenomDetails> {
-    Ok(context.network()?.details.chain_details.mix_denom)
-}
-
-fn coins(amount: u128, denom: &DenomDetails) -> String {
-    let whole = cosmwasm_std::Decimal::from_atomics(amount, denom.display_exponent);
-    whole.map_or_else(|_| format!("{amount}{}", denom.base), |whole| format!("{whole} {}", denom.display))
+fn chain(context: &Context) -> Result<ChainDetails> {
+    Ok(context.network()?.details.chain_details)
 }

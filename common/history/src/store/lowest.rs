@@ -1,10 +1,11 @@
 //! Every node's lowest stake, from which floors are advised.
 
 use futures::future::BoxFuture;
+use nym_files::format_date;
 
 use super::{Store, rows};
 use crate::period::{DAY, day_of};
-use crate::{HistoryError, LOWEST_STAKE_DAYS, LowestStake, LowestStakes, Result, date_of};
+use crate::{HistoryError, LOWEST_STAKE_DAYS, LowestStake, LowestStakes, Result};
 
 /// Each node's rows from the one that holds at the end of the first day. `CROSS JOIN` makes SQLite read no older ones.
 const QUERY: &str = "SELECT nodes.node_id, MIN(pledged + delegated)
@@ -28,7 +29,7 @@ impl Store {
                 Ok(LowestStake { node_id: node_id.try_into().map_err(rows::damaged)?, stake: stake.into() })
             };
             let nodes = stored.into_iter().map(node).collect::<Result<_>>()?;
-            Ok(LowestStakes { since: date_of(since), nodes, coverage })
+            Ok(LowestStakes { since: format_date(since), nodes, coverage })
         })
     }
 }

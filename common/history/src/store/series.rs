@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
+use nym_files::format_date;
 use sqlx::any::AnyRow;
 use sqlx::{AssertSqlSafe, Row as _};
 
@@ -10,7 +11,7 @@ use super::{Store, rows};
 use crate::batch::ROLES;
 use crate::period::{DAY, days};
 use crate::stakes::{Node, UNIT};
-use crate::{Coverage, HistoryError, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Period, Result, Series, date_of};
+use crate::{Coverage, HistoryError, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Period, Result, Series};
 
 const MAX_DAYS: i64 = 366;
 const MAX_EPOCHS: usize = 1000;
@@ -36,7 +37,7 @@ impl Store {
             let before = before.filter(|_| !coverage.is_interrupted(day)).map(rows::node).transpose()?;
             let growth = before.and_then(|before| growth(&before, &node));
             let figures = if is_changed { rows::node_figures(row)? } else { node.figures() };
-            let (date, partial) = (date_of(day), coverage.is_partial(day));
+            let (date, partial) = (format_date(day), coverage.is_partial(day));
             Ok((is_changed || node.has_stake()).then_some(NodeDay { date, partial, figures, growth, roles }))
         }))
     }
@@ -49,7 +50,7 @@ impl Store {
                 (figures.sums.operator_reward, figures.sums.delegator_reward, figures.ticketbooks, figures.tickets) =
                     (0, 0, 0, 0);
             }
-            Ok(Some(NetworkDay { date: date_of(day), partial: coverage.is_partial(day), figures }))
+            Ok(Some(NetworkDay { date: format_date(day), partial: coverage.is_partial(day), figures }))
         }))
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
+use nym_files::format_date;
 use sqlx::any::AnyRow;
 use sqlx::{AnyConnection, AssertSqlSafe, Row as _};
 
@@ -10,7 +11,7 @@ use super::rows::{self, integer};
 use super::{Store, stakes_at};
 use crate::period::{DAY, day_of};
 use crate::stakes::{Key, Node, Position};
-use crate::{HistoryError, Holdings, Movement, MovementKind, Period, Result, Statement, date_of};
+use crate::{HistoryError, Holdings, Movement, MovementKind, Period, Result, Statement};
 
 /// Stored rows of a page.
 const MAX_MOVEMENTS: usize = 1000;
@@ -61,7 +62,7 @@ impl Store {
             let correction = "SELECT time FROM movement WHERE account = $1 AND time >= $2 AND kind = 'correction' ORDER BY time LIMIT 1";
             let corrected_at =
                 sqlx::query_scalar(correction).bind(account).bind(range.since).fetch_all(&mut *db).await?.pop();
-            let (since, until) = (date_of(range.since), date_of(range.until));
+            let (since, until) = (format_date(range.since), format_date(range.until));
             Ok(Statement {
                 account: account.to_owned(),
                 since,

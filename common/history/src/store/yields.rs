@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
+use nym_files::format_date;
 use sqlx::{AnyConnection, AssertSqlSafe};
 
 use super::{Store, rows};
 use crate::period::{DAY, day_of, days};
 use crate::yields::{CostChange, DayEnd, WholeDay, window_starts};
-use crate::{Coverage, HistoryError, NodeYield, Result, WINDOWS, Yields, date_of};
+use crate::{Coverage, HistoryError, NodeYield, Result, WINDOWS, Yields};
 
 impl Store {
     /// What every node has paid up to the day before the last block's. This reads a year of all nodes' days, so keep the result.
@@ -36,7 +37,7 @@ impl Store {
                 let node_id = u32::try_from(id).map_err(rows::damaged)?;
                 nodes.extend(NodeYield::new(node_id, until, &whole_days, &stored, &own.unwrap_or_default()));
             }
-            Ok(Yields { until: date_of(until), windows: WINDOWS, costs_since, nodes, coverage })
+            Ok(Yields { until: format_date(until), windows: WINDOWS, costs_since, nodes, coverage })
         })
     }
 }

@@ -232,7 +232,7 @@ mod tests {
     fn pledges_are_shown_in_nym() {
         let shown =
             [coin(500_000_000_000, "unym"), coin(1_500_001, "unym"), coin(7, "stake")].map(|coin| in_nym(&coin));
-        assert_eq!(shown, ["500000 nym", "1.500001 nym", "7stake"]);
+        assert_eq!(shown, ["500000 nym", "1.500001 nym", "7 stake"]);
     }
 
     #[test]

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cosmwasm_std::coin;
-use nym_files::shell_word;
+use nym_files::{format_date, shell_word};
 use nym_governance::TOKEN;
 use nym_governance::founding::{Finding, Verdict, addresses_of};
-use nym_history::{LOWEST_STAKE_DAYS, LowestStakes, date_of};
+use nym_history::{LOWEST_STAKE_DAYS, LowestStakes};
 use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_network::{ListedGateway, Network, variable};
 use nym_topology::{
@@ -149,7 +149,7 @@ async fn advise(network: &Network, staked: &Topology, report: &HopsReport) -> (F
         from_best_history::<LowestStakes>(&apis, LOWEST_STAKE_DAYS, route, "list of stakes", HISTORY_TIMEOUT).await;
     let lack = match history {
         Err(_) => "no nym-api gives a history".to_owned(),
-        Ok(history) if history.since == date_of(history.coverage.time) => "the history began today".to_owned(),
+        Ok(history) if history.since == format_date(history.coverage.time) => "the history began today".to_owned(),
         Ok(LowestStakes { since, nodes, .. }) => {
             let whole = |units: i128| u64::try_from(units / TOKEN.cast_signed()).unwrap_or(0);
             let lowest: BTreeMap<NodeId, u64> = nodes.iter().map(|node| (node.node_id, whole(node.stake))).collect();

@@ -2,12 +2,12 @@
 
 use jiff::Timestamp;
 use jiff::tz::{Offset, TimeZone, TimeZoneDatabase};
-use nym_history::{Movement, Statement, date_of};
+use nym_files::{format_date, format_time};
+use nym_history::{Movement, Statement};
 use nym_io::clock::SECONDS_PER_DAY;
 use serde::{Serialize, Serializer};
 
 use super::plan::MAX_TIME;
-use crate::output::moment;
 
 pub(super) const DAY: i64 = SECONDS_PER_DAY.cast_signed();
 
@@ -88,13 +88,13 @@ impl Days {
         statement.opening = opening;
         statement.closing = statement.rows.iter().fold(opening, |sum, row| sum + row.change);
         // The server's dates are in UTC, and the history's first or last block may have another date in this zone.
-        let local_date = |time: i64| date_of(time.saturating_add(offset_at(&self.zone, time)).clamp(0, MAX_TIME));
+        let local_date = |time: i64| format_date(time.saturating_add(offset_at(&self.zone, time)).clamp(0, MAX_TIME));
         statement.since = local_date(statement.coverage.first_time).min(statement.since.clone());
         statement.until = local_date(statement.coverage.time).max(statement.until.clone());
-        if let Some(since) = self.since.map(date_of).filter(|since| *since > statement.since) {
+        if let Some(since) = self.since.map(format_date).filter(|since| *since > statement.since) {
             statement.since = since;
         }
-        if let Some(until) = self.until.map(date_of).filter(|until| *until < statement.until) {
+        if let Some(until) = self.until.map(format_date).filter(|until| *until < statement.until) {
             statement.until = until;
         }
     }
@@ -112,12 +112,12 @@ impl Days {
     /// A row's time in RFC 3339. Outside UTC, earnings have only their date.
     pub(super) fn time_of(&self, row: &Movement) -> String {
         match offset_at(&self.zone, row.time) {
-            _ if self.zone.to_fixed_offset().is_ok_and(Offset::is_zero) => moment(row.time),
-            _ if row.kind.is_earning() => date_of(row.time),
+            _ if self.zone.to_fixed_offset().is_ok_and(Offset::is_zero) => format_time(row.time),
+            _ if row.kind.is_earning() => format_date(row.time),
             offset => {
                 let (sign, minutes) = (if offset < 0 { '-' } else { '+' }, offset.abs() / 60);
                 let zone = format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60);
-                moment(row.time.saturating_add(offset)).replace('Z', &zone)
+                format_time(row.time.saturating_add(offset)).replace('Z', &zone)
             }
         }
     }

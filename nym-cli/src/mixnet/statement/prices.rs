@@ -10,8 +10,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use cosmwasm_std::Uint128;
-use nym_files::{AmountError, Kind, failed, quote};
-use nym_history::date_of;
+use nym_files::{AmountError, Kind, failed, format_date, quote};
 
 use self::columns::{Columns, Moment};
 use self::currency::{Evidence, code, parse_currency};
@@ -99,7 +98,7 @@ impl Prices {
             let time = time - i64::from(columns.moment == Moment::Closing && stamp.clock.is_some());
             let earlier = by_time.entry(time).or_insert(Quotation { line: line.number, price });
             if earlier.price != price {
-                let (day, earlier) = (date_of(time), earlier.line);
+                let (day, earlier) = (format_date(time), earlier.line);
                 let advice = "keep the rows of one coin and one source";
                 return Err((line.number, format!("{day} has a price already, in line {earlier}: {advice}")));
             }

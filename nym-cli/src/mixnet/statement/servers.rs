@@ -6,7 +6,8 @@ use std::time::Duration;
 use futures::future::join_all;
 use nym_api_requests::{ClientError, NymApiClient};
 use nym_epochs::EpochError;
-use nym_history::{Coverage, Statement, date_of};
+use nym_files::format_date;
+use nym_history::{Coverage, Statement};
 use nym_net::Route;
 use nyxd_client::{machine_time, redacted};
 use url::Url;
@@ -100,7 +101,7 @@ async fn download(url: &Url, account: &str, span: Span) -> Result<Statement, Cli
         NymApiClient::with_timeout(url.clone(), TIMEOUT, &Route::direct())?,
         format!("v1/history/accounts/{account}/statement"),
     );
-    let ((since, until), date) = (span.ends(), |time: i64| date_of(time.clamp(0, MAX_TIME)));
+    let ((since, until), date) = (span.ends(), |time: i64| format_date(time.clamp(0, MAX_TIME)));
     let page = async |cursor: Option<String>| {
         let query = [("since", since.map(date)), ("until", until.map(date)), ("cursor", cursor)];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();

@@ -7,13 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
-use nym_files::escape;
-use nym_history::{Movement, MovementKind, Statement, date_of};
+use nym_files::{escape, format_date, format_time};
+use nym_history::{Movement, MovementKind, Statement};
 
 use super::Unit;
 use super::days::{Span, day_of};
 use super::prices::Prices;
-use crate::output::moment;
 
 const AMOUNTS: [&str; 7] =
     ["Date", "Sent Amount", "Sent Currency", "Received Amount", "Received Currency", "Fee Amount", "Fee Currency"];
@@ -82,7 +81,7 @@ pub(super) fn records(statement: &Statement, missing: &[Span], basis: Basis) -> 
         let change = rows[1..].iter().fold(rows[0].change, |sum, row| sum + row.change);
         let row = Movement { change, ..rows[0].clone() };
         let (time, name) = if row.kind.is_earning() {
-            let name = format!("earnings-{}-node-{}", date_of(row.time), row.node_id.unwrap_or(0));
+            let name = format!("earnings-{}-node-{}", format_date(row.time), row.node_id.unwrap_or(0));
             (day_of(row.time) + EARNINGS_TIME, name)
         } else {
             (row.time, row.transaction.clone().unwrap_or_else(|| format!("history-{}", row.time)))
@@ -161,7 +160,7 @@ fn marker(missing: Span) -> Record {
 }
 
 fn utc(time: i64) -> String {
-    moment(time).replace('T', " ").replace('Z', "")
+    format_time(time).replace('T', " ").replace('Z', "")
 }
 
 /// Keeps a spreadsheet from running a cell as a formula, also one that splits lines at semicolons.

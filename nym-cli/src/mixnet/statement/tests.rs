@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZoneDatabase;
-use nym_history::{Coverage, Gap, Holdings, Movement, MovementKind, Statement, date_of, parse_date};
+use nym_files::format_date;
+use nym_history::{Coverage, Gap, Holdings, Movement, MovementKind, Statement, parse_date};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
@@ -36,8 +37,8 @@ fn row(time: i64, kind: MovementKind, change: i128) -> Movement {
 fn statement(coverage: Coverage, opening: i128, rows: Vec<Movement>) -> Statement {
     Statement {
         account: String::new(),
-        since: date_of(coverage.first_time),
-        until: date_of(coverage.time),
+        since: format_date(coverage.first_time),
+        until: format_date(coverage.time),
         opening: balance(opening),
         closing: rows.iter().fold(balance(opening), |sum, row| sum + row.change),
         corrected_at: None,
@@ -196,7 +197,7 @@ fn the_dates_of_the_heading_select_all_its_rows() {
         for (from, to) in [(None, None), (Some(since), Some(until))] {
             let mut cut = statement(server(first, &[], last), 0, rows.clone());
             Days { since: from, until: to, zone: parse_zone(zone).unwrap() }.cut(&mut cut);
-            assert_eq!((cut.since, cut.until, cut.rows.len()), (date_of(since), date_of(until), 2), "{zone}");
+            assert_eq!((cut.since, cut.until, cut.rows.len()), (format_date(since), format_date(until), 2), "{zone}");
         }
     }
 }
@@ -325,7 +326,7 @@ fn adjacent_periods_add_up_to_the_year_in_every_zone() {
             let (mut held, mut seen) = (whole.opening, Vec::new());
             for pair in starts.windows(2) {
                 let part = period(&rows, &name, pair[0], pair[1] - DAY);
-                assert_eq!(part.opening, held, "{name}, {}", date_of(pair[0]));
+                assert_eq!(part.opening, held, "{name}, {}", format_date(pair[0]));
                 held = part.closing;
                 for row in part.rows {
                     let local = if row.kind.is_earning() { row.time } else { wall_clock(row.time) };

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use nym_files::quote;
-use nym_history::{Movement, MovementKind, date_of};
+use nym_files::{format_date, quote};
+use nym_history::{Movement, MovementKind};
 use serde::Serialize;
 
 use super::Unit;
@@ -45,7 +45,7 @@ impl Values {
             for (amount, time) in rows.clone().map(|row| (part(row), row.time)).filter(|(amount, _)| *amount != 0) {
                 match prices.value(amount, time) {
                     Some(value) => sum = sum.saturating_add(value * amount.signum()),
-                    None => drop(days_without_price.insert(date_of(time))),
+                    None => drop(days_without_price.insert(format_date(time))),
                 }
             }
             unit.number(sum)

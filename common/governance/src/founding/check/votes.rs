@@ -1,9 +1,7 @@
 //! The validators' votes, which can replace any contract without the quorum.
 
-use std::time::Duration;
-
 use cosmrs::proto::cosmos::gov::v1 as gov;
-use humantime::format_duration;
+use nym_files::format_duration;
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{ChainProposal, ClientError, QueryClient};
 use semver::Version;
@@ -52,7 +50,7 @@ fn shortest_period(params: &gov::Params) -> u64 {
 
 fn judge(version: &str, params: &gov::Params, delay_secs: u64, powers: &[u64]) -> Checked {
     let (mut report, shortest) = (Report::default(), shortest_period(params));
-    let [vote, delay] = [shortest, delay_secs].map(|seconds| format_duration(Duration::from_secs(seconds)));
+    let [vote, delay] = [shortest, delay_secs].map(format_duration);
     report.fail_if(
         !Version::parse(version).is_ok_and(|version| version >= TWO_THIRDS_SINCE),
         format!(
@@ -85,7 +83,7 @@ mod tests {
     #[test]
     fn an_older_tally_and_a_fast_vote_fail_and_a_large_validator_is_named() {
         let judged = |version: &str, expedited_days: u64, powers: &[u64]| {
-            let period = |days: u64| Duration::from_secs(days * DAY).try_into().ok();
+            let period = |days: u64| std::time::Duration::from_secs(days * DAY).try_into().ok();
             let params = gov::Params {
                 voting_period: period(4),
                 expedited_voting_period: period(expedited_days),

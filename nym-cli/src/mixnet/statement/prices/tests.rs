@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
 use clap::Parser;
-use nym_history::date_of;
+use nym_files::format_date;
 
 use super::{Options, Prices};
 use crate::table::Fault;
@@ -23,7 +23,7 @@ fn parse(table: &str, arguments: &str) -> Result<Prices, Fault> {
 
 /// Each day that has a price, with the value of a million base units in its last second.
 fn days(prices: &Prices) -> String {
-    let day = |day: &i64| format!("{} {}", date_of(*day), prices.value(1_000_000, day + 86_399).unwrap());
+    let day = |day: &i64| format!("{} {}", format_date(*day), prices.value(1_000_000, day + 86_399).unwrap());
     Vec::from_iter(prices.by_day.keys().map(day)).join(", ")
 }
 
