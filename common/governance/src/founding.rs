@@ -19,9 +19,9 @@ mod takeover;
 mod validator;
 mod values;
 
+pub use check::check;
 pub use check::contracts::longest_epoch;
 pub use check::votes::shortest_vote;
-pub use check::{Finding, Verdict, check};
 pub use contracts::{
     Addresses, CONTRACTS, Contract, GOVERNING_MULTISIG, Wasm, addresses_of, can_govern, deployed, version,
 };

@@ -11,17 +11,17 @@ use std::time::{Duration, Instant, SystemTime};
 use clap::{Args, Subcommand};
 use nym_files::{Kind, failed, format_time, write_public};
 use nym_governance::founding::{
-    Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Verdict, Wasm, advice, duration, renewed,
+    Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Wasm, advice, duration, renewed,
 };
 use nym_io::http::{BodyError, read_body, send};
 use nym_net::Route;
 use nym_network::{Network, ValidatorDetails};
+use nym_program::{Check, Verdict};
 use nyxd_client::{AccountKey, ClientError, innermost, machine_time, redacted};
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use url::Url;
 
-use self::hops::Row;
 use self::proposals::Notices;
 use super::Ran;
 use crate::keys::{Keyring, address_or_key};
@@ -407,17 +407,16 @@ async fn check(session: &Session, network: &Network, founding: Option<&Founding>
     let (start, mut awaited) = (Instant::now(), String::new());
     loop {
         let findings = nym_governance::founding::check(network, founding).await?;
-        let failed: Vec<_> =
-            findings.iter().filter(|one| one.verdict == Verdict::Failed).map(|one| one.check).collect();
+        let failed: Vec<_> = findings.iter().filter(|one| one.result == Verdict::Bad).map(|one| one.name).collect();
         if failed.is_empty() || start.elapsed() >= timeout {
-            let is_deployed = findings.iter().any(|one| one.check == "contracts" && one.verdict != Verdict::Failed);
+            let is_deployed = findings.iter().any(|one| one.name == "contracts" && one.result != Verdict::Bad);
             let hops =
                 async { if is_deployed { Box::pin(hops::check(session, network)).await } else { Default::default() } };
             let notices = Box::pin(Notices::read(network, !failed.contains(&"RPC endpoints")));
             let ((more, overview), notices) = tokio::join!(hops, notices);
-            let rows = notices.around(findings.into_iter().map(Row::from).chain(more).collect());
+            let rows = notices.around([findings, more].concat());
             let text = rows.iter().map(line).collect::<Vec<_>>().join("\n") + &overview;
-            return Output::list(&rows, text)?.if_it_holds(failed.is_empty());
+            return Output::list(&Vec::from_iter(rows.iter().map(to_json)), text)?.if_it_holds(failed.is_empty());
         }
         if awaited != failed.join(", ") {
             awaited = failed.join(", ");
@@ -427,13 +426,21 @@ async fn check(session: &Session, network: &Network, founding: Option<&Founding>
     }
 }
 
-fn line(finding: &Row) -> String {
-    let verdict = match finding.verdict {
-        Verdict::Ok => nym_program::Verdict::Good,
-        Verdict::Warning => nym_program::Verdict::Doubtful,
-        _ => nym_program::Verdict::Bad,
+fn line(check: &Check) -> String {
+    check.result.line(check.name, 14, &nym_files::escape(&check.detail))
+}
+
+fn to_json(check: &Check) -> Value {
+    let verdict = match check.result {
+        Verdict::Good => "ok",
+        Verdict::Unknown | Verdict::Doubtful => "warning",
+        Verdict::Bad => "failed",
     };
-    verdict.line(finding.check, 14, &nym_files::escape(&finding.detail))
+    let mut json = json!({"check": check.name, "verdict": verdict, "detail": check.detail});
+    if let Some((key, figures)) = &check.figures {
+        json[*key] = figures.clone();
+    }
+    json
 }
 
 impl From<FoundingError> for CliError {
@@ -444,5 +451,21 @@ impl From<FoundingError> for CliError {
             FoundingError::Chain(error) => error.into(),
             other => Self::Refused(other.to_string()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn figures_stand_beside_the_keys_of_a_check() {
+        let check = Check { figures: Some(("advised", json!({"layer": 2}))), ..Check::doubtful("floors", "unset") };
+        assert_eq!(
+            to_json(&check),
+            json!({"check": "floors", "verdict": "warning", "detail": "unset", "advised": {"layer": 2}})
+        );
+        assert_eq!(to_json(&Check::good("chain", ""))["verdict"], "ok");
+        assert_eq!(to_json(&Check::bad("chain", ""))["verdict"], "failed");
     }
 }

@@ -4,10 +4,11 @@ use std::cmp::Reverse;
 
 use cosmwasm_std::{Coin, coin};
 use nym_mixnet_contract::types::NodeId;
+use nym_program::{Check, Verdict};
 use serde::Serialize;
 
 use super::advice::{Adviser, weakness};
-use super::report::{Check, Commands};
+use super::report::Commands;
 use super::{Facts, Reader};
 use crate::CliError;
 use crate::mixnet::listing::market::{Market, percent};
@@ -92,13 +93,13 @@ pub(super) fn judge(delegator: &Delegator, facts: &Facts, commands: &Commands) -
     let mut checks =
         vec![Check::good("holdings", format!("{delegated} delegated, and {unclaimed} of unclaimed rewards"))];
     match &facts.market {
-        Err(reason) => checks.push(Check::unread("yields", reason, commands)),
+        Err(reason) => checks.push(commands.unread("yields", reason)),
         Ok(market) => {
-            checks.extend(market.missing_scores.as_ref().map(|reason| Check::unread("scores", reason, commands)));
+            checks.extend(market.missing_scores.as_ref().map(|reason| commands.unread("scores", reason)));
             let mut adviser = Adviser::new(market);
             let judged = |position: &Position| position.judge(market, &mut adviser, delegator.can_move, commands);
             let mut positions = Vec::from_iter(delegator.positions.iter().map(judged));
-            positions.sort_by_key(|check| Reverse(check.severity()));
+            positions.sort_by_key(|check| Reverse(check.result));
             checks.extend(positions);
         }
     }
@@ -117,20 +118,17 @@ impl Position {
             (false, false) => format!("mixnet delegators undelegate --mix-id {node_id}"),
         });
         let Some(node) = market.nodes.get(&node_id) else {
-            return Check::bad(NAME, format!("{stake} node {node_id} earn nothing: it has unbonded"), leave);
+            return Check::bad(NAME, format!("{stake} node {node_id} earn nothing: it has unbonded")).with_next(leave);
         };
         let stake = format!("{stake} {}", node.label());
         if node.is_leaving {
-            return Check::doubtful(
-                NAME,
-                format!("{stake} will earn nothing: it unbonds at the end of the epoch"),
-                leave,
-            );
+            return Check::doubtful(NAME, format!("{stake} will earn nothing: it unbonds at the end of the epoch"))
+                .with_next(leave);
         }
         let Some(yearly) = market.yearly(node, if self.is_queued { amount } else { 0 }) else {
             let rise = node.cost_rise.as_ref().map(|rise| format!("; its costs rise ({rise})")).unwrap_or_default();
             let detail = format!("{stake}: its score is unknown{rise}");
-            return Check::unknown(NAME, detail, commands.query(&format!("mixnet query score {node_id}")));
+            return Check::unknown(NAME, detail).with_next(commands.query(&format!("mixnet query score {node_id}")));
         };
         let earns = if yearly.is_zero() { "nothing".to_owned() } else { format!("about {} a year", percent(yearly)) };
         let compare = commands.query("mixnet query nodes --sort yield");
@@ -140,19 +138,21 @@ impl Position {
             }
             let detail =
                 format!("{stake}: it has no active role in this epoch, and no history says how often it has one");
-            return Check::unknown(NAME, detail, compare);
+            return Check::unknown(NAME, detail).with_next(compare);
         };
         let found = format!("{stake} earn {earns}: {cause}");
-        let problem = if yearly.is_zero() && node.cost_rise.is_none() { Check::bad } else { Check::doubtful };
+        let result = if yearly.is_zero() && node.cost_rise.is_none() { Verdict::Bad } else { Verdict::Doubtful };
         match adviser.better(node_id, amount, yearly) {
             Some((target, there)) => {
                 let words = format!("mixnet delegators redelegate --mix-id {node_id} --to-mix-id {}", target.node_id);
                 let next =
                     if can_move && !self.is_vesting && !self.is_queued { commands.transaction(&words) } else { leave };
-                problem(NAME, format!("{found}; {} would pay about {}", target.label(), percent(there)), next)
+                Check::new(NAME, result, format!("{found}; {} would pay about {}", target.label(), percent(there)))
+                    .with_next(next)
             }
             None if yearly.is_zero() => {
-                problem(NAME, format!("{found}; no active node with a good score would pay more"), compare)
+                Check::new(NAME, result, format!("{found}; no active node with a good score would pay more"))
+                    .with_next(compare)
             }
             None => Check::good(NAME, format!("{found}, but no other node would pay clearly more")),
         }

@@ -9,11 +9,12 @@ use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_governance::host_name;
 use nym_net::Route;
+use nym_program::Check;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::{AccountId, Ledger, MAX_CLOCK_SKEW, QuorumContracts};
 use serde::Serialize;
 
-use super::report::{Check, Commands, top_up};
+use super::report::{Commands, top_up};
 use super::{Known, Reader, or_null};
 use crate::CliError;
 use crate::output::for_people;
@@ -124,19 +125,20 @@ impl Holder {
 pub(super) fn judge(member: &Member, token: u128, commands: &Commands) -> Vec<Check> {
     let ceremony = if member.is_in_ceremony { "; a ceremony is running" } else { "" };
     let mut checks = match &member.keys {
-        Err(reason) => vec![Check::unread("share", reason, commands)],
+        Err(reason) => vec![commands.unread("share", reason)],
         Ok(None) => {
-            vec![Check::bad(
-                "share",
-                format!("the quorum has no keys, and issues no ticketbooks{ceremony}"),
-                CEREMONY.to_owned(),
-            )]
+            vec![
+                Check::bad("share", format!("the quorum has no keys, and issues no ticketbooks{ceremony}"))
+                    .with_next(CEREMONY.to_owned()),
+            ]
         }
         Ok(Some(keys)) => vec![share(keys, member.address.as_ref(), ceremony), margin(keys, commands)],
     };
     if member.balance.amount.u128() < MIN_BALANCE.saturating_mul(token) {
         let next = top_up(member.address.as_ref(), MIN_BALANCE, token, &member.balance.denom, commands);
-        checks.push(Check::doubtful("fees", format!("the signer has only {}", for_people(&member.balance)), next));
+        checks.push(
+            Check::doubtful("fees", format!("the signer has only {}", for_people(&member.balance))).with_next(next),
+        );
     }
     checks.push(votes(member, commands));
     checks
@@ -144,15 +146,12 @@ pub(super) fn judge(member: &Member, token: u128, commands: &Commands) -> Vec<Ch
 
 fn share(keys: &Keys, address: &str, ceremony: &str) -> Check {
     let Some(own) = keys.signers.iter().find(|signer| signer.address == address) else {
-        return Check::doubtful(
-            "share",
-            format!("{address} has no share of the keys in service{ceremony}"),
-            CEREMONY.to_owned(),
-        );
+        return Check::doubtful("share", format!("{address} has no share of the keys in service{ceremony}"))
+            .with_next(CEREMONY.to_owned());
     };
     let found = format!("{} has share {}", own.label(), own.index);
     match own.fault {
-        Some(fault) => Check::bad("share", format!("{found}, but {fault}{ceremony}"), DOCTOR.to_owned()),
+        Some(fault) => Check::bad("share", format!("{found}, but {fault}{ceremony}")).with_next(DOCTOR),
         None => Check::good("share", format!("{found}, and is ready to sign{ceremony}")),
     }
 }
@@ -170,30 +169,26 @@ fn margin(keys: &Keys, commands: &Commands) -> Check {
         (format!("{ready} of {all} signers are ready and {} are needed", keys.threshold), faults.concat());
     let check = commands.query("network check");
     match ready.checked_sub(keys.threshold) {
-        None => Check::bad("quorum", format!("{found}, so no ticketbook can be issued{faults}"), check),
-        Some(0) if ready == all => Check::doubtful(
-            "quorum",
-            format!("{found}, so none may fail"),
-            commands.query("quorum propose add-member --help"),
-        ),
-        Some(0) => Check::doubtful("quorum", format!("{found}, so no other may fail{faults}"), check),
+        None => Check::bad("quorum", format!("{found}, so no ticketbook can be issued{faults}")).with_next(check),
+        Some(0) if ready == all => Check::doubtful("quorum", format!("{found}, so none may fail"))
+            .with_next(commands.query("quorum propose add-member --help")),
+        Some(0) => Check::doubtful("quorum", format!("{found}, so no other may fail{faults}")).with_next(check),
         Some(spare) if ready == all => Check::good("quorum", format!("{found}, so {spare} may fail")),
-        Some(spare) => Check::doubtful("quorum", format!("{found}, so {spare} more may fail{faults}"), check),
+        Some(spare) => Check::doubtful("quorum", format!("{found}, so {spare} more may fail{faults}")).with_next(check),
     }
 }
 
 fn votes(member: &Member, commands: &Commands) -> Check {
     match member.votes_owed.as_deref() {
-        Err(reason) => {
-            Check::unknown("votes", format!("they cannot be read: {reason}"), commands.query("quorum proposals"))
-        }
-        Ok([]) => Check::good("votes", "none is owed".to_owned()),
+        Err(reason) => Check::unknown("votes", format!("they cannot be read: {reason}"))
+            .with_next(commands.query("quorum proposals")),
+        Ok([]) => Check::good("votes", "none is owed"),
         Ok(owed @ [first, ..]) => {
             let ids = Vec::from_iter(owed.iter().map(ToString::to_string)).join(", ");
             let key = member.governance_key.as_ref().map(|key| format!(", by the governance key {key}"));
             let detail = format!("a vote is owed on proposal {ids}{}", key.unwrap_or_default());
             let next = format!("quorum show {first}  # then: quorum vote {first} yes, or no");
-            Check::doubtful("votes", detail, commands.query(&next))
+            Check::doubtful("votes", detail).with_next(commands.query(&next))
         }
     }
 }

@@ -9,11 +9,12 @@ use nym_files::format_date;
 use nym_history::{MovementKind, Statement};
 use nym_io::clock::SECONDS_PER_DAY;
 use nym_mixnet_contract::types::{NodeId, Role};
+use nym_program::Check;
 use nym_topology::{HopReport, HopsReport, Service};
 use serde::Serialize;
 
 use super::advice::USUALLY_ACTIVE;
-use super::report::{Check, Commands};
+use super::report::Commands;
 use super::{Facts, Known, Reader, or_null};
 use crate::CliError;
 use crate::mixnet::listing::market::{Offer, RECENT_DAYS, from_any_api, percent};
@@ -148,7 +149,9 @@ pub(super) fn judge(operator: &Operator, facts: &Facts, commands: &Commands) -> 
                 return vec![Check::good("node", found)];
             }
             let next = commands.transaction(&format!("mixnet delegators return-all --mix-id {node_id}"));
-            return vec![Check::doubtful("node", format!("{found}; delegations left on it: {delegations}"), next)];
+            return vec![
+                Check::doubtful("node", format!("{found}; delegations left on it: {delegations}")).with_next(next),
+            ];
         }
     };
     let (overview, bond) = (&bonded.node, &bonded.node.node.details.bond_information);
@@ -161,7 +164,7 @@ pub(super) fn judge(operator: &Operator, facts: &Facts, commands: &Commands) -> 
     let found = format!("{label} at {}, with a pledge of {}", bond.node.host, for_people(&bond.original_pledge));
     let mut checks = vec![if bond.is_unbonding {
         let next = commands.transaction("mixnet operators nymnode cancel unbond") + "  # to keep it";
-        Check::doubtful("node", format!("{found}, is unbonding"), next)
+        Check::doubtful("node", format!("{found}, is unbonding")).with_next(next)
     } else {
         Check::good("node", found)
     }];
@@ -170,7 +173,7 @@ pub(super) fn judge(operator: &Operator, facts: &Facts, commands: &Commands) -> 
             let missing = facts.market.as_ref().ok().and_then(|market| market.missing_scores.as_deref());
             checks.extend([role(offer), score(offer, missing, commands), saturation(offer, bonded, commands)]);
         }
-        Err(reason) => checks.push(Check::unread("score", reason, commands)),
+        Err(reason) => checks.push(commands.unread("score", reason)),
     }
     checks.push(clients(bonded, facts, commands));
     let claimable = overview.claimable_reward.clone().unwrap_or_else(|| coin(0, &bond.original_pledge.denom));
@@ -193,18 +196,19 @@ fn role(node: &Offer) -> Check {
     if node.is_active() || node.active_share >= Some(USUALLY_ACTIVE) {
         Check::good("role", detail)
     } else {
-        Check::doubtful("role", detail, DOCTOR.to_owned())
+        Check::doubtful("role", detail).with_next(DOCTOR)
     }
 }
 
 fn score(node: &Offer, missing: Option<&str>, commands: &Commands) -> Check {
     let explain = commands.query(&format!("mixnet query score {}", node.node_id));
     match (node.score, missing) {
-        (None, Some(reason)) => Check::unread("score", reason, commands),
-        (None, None) => Check::unknown("score", "the node has not been measured".to_owned(), DOCTOR.to_owned()),
-        (Some(score), _) if score.is_zero() => Check::bad("score", "0, so the node earns nothing".to_owned(), explain),
+        (None, Some(reason)) => commands.unread("score", reason),
+        (None, None) => Check::unknown("score", "the node has not been measured").with_next(DOCTOR),
+        (Some(score), _) if score.is_zero() => Check::bad("score", "0, so the node earns nothing").with_next(explain),
         (Some(score), _) if score < GOOD_SCORE.percent().value() => {
-            Check::doubtful("score", format!("{score}, so the node is paid less and drawn less often"), explain)
+            Check::doubtful("score", format!("{score}, so the node is paid less and drawn less often"))
+                .with_next(explain)
         }
         (Some(score), _) => Check::good("score", score.to_string()),
     }
@@ -213,7 +217,7 @@ fn score(node: &Offer, missing: Option<&str>, commands: &Commands) -> Check {
 fn saturation(node: &Offer, bonded: &Bonded, commands: &Commands) -> Check {
     let Some(saturation) = node.saturation else {
         let detail = "the network has no saturation point".to_owned();
-        return Check::unknown("saturation", detail, commands.query("mixnet query rewarding-params"));
+        return Check::unknown("saturation", detail).with_next(commands.query("mixnet query rewarding-params"));
     };
     let details = &bonded.node.node.details;
     let (stake, denom) = (&details.rewarding_details, &details.bond_information.original_pledge.denom);
@@ -221,11 +225,8 @@ fn saturation(node: &Offer, bonded: &Bonded, commands: &Commands) -> Check {
     let found = format!("{} with a stake of {total}; delegations: {}", percent(saturation), stake.unique_delegations);
     if saturation < LOW_SATURATION && !node.is_active() {
         let next = commands.transaction("mixnet operators nymnode pledge increase --amount AMOUNT");
-        Check::doubtful(
-            "saturation",
-            format!("{found}; so little is seldom drawn: pledge more, or find delegators"),
-            next,
-        )
+        Check::doubtful("saturation", format!("{found}; so little is seldom drawn: pledge more, or find delegators"))
+            .with_next(next)
     } else if saturation > Decimal::one() {
         Check::good("saturation", format!("{found}; stake above 100 % earns nothing"))
     } else {
@@ -236,11 +237,11 @@ fn saturation(node: &Offer, bonded: &Bonded, commands: &Commands) -> Check {
 fn clients(bonded: &Bonded, facts: &Facts, commands: &Commands) -> Check {
     let Clients { epoch, hops } = match &bonded.clients {
         Ok(clients) => clients,
-        Err(reason) => return Check::unread("clients", reason, commands),
+        Err(reason) => return commands.unread("clients", reason),
     };
     if facts.epoch.as_ref().is_ok_and(|current| current.number != *epoch) {
         let detail = format!("the nym-api still has the list of epoch {epoch}");
-        return Check::unknown("clients", detail, commands.query(&format!("status {}", facts.address)));
+        return Check::unknown("clients", detail).with_next(commands.query(&format!("status {}", facts.address)));
     }
     let shares = Vec::from_iter(
         hops.iter().map(|hop| format!("{} as {}", percent(hop.share), hop.hop.name().replace('_', " "))),
@@ -248,9 +249,9 @@ fn clients(bonded: &Bonded, facts: &Facts, commands: &Commands) -> Check {
     if !shares.is_empty() {
         Check::good("clients", format!("chosen by {}", shares.join(", ")))
     } else if bonded.node.node.role.is_some_and(|role| role.is_active()) {
-        Check::doubtful("clients", "no client chooses the node, although it has a role".to_owned(), DOCTOR.to_owned())
+        Check::doubtful("clients", "no client chooses the node, although it has a role").with_next(DOCTOR)
     } else {
-        Check::good("clients", "none without an active role".to_owned())
+        Check::good("clients", "none without an active role")
     }
 }
 
@@ -266,7 +267,7 @@ fn tickets(bonded: &Bonded) -> Option<Check> {
             .then(|| Check::good("tickets", format!("paid to this account: {}", income.describe(&income.tickets)))),
         Err(reason) => is_gateway.then(|| {
             let next = "nym-node earnings  # on the node's machine".to_owned();
-            Check::unknown("tickets", format!("no nym-api gives a history: {reason}"), next)
+            Check::unknown("tickets", format!("no nym-api gives a history: {reason}")).with_next(next)
         }),
     }
 }

@@ -5,8 +5,9 @@ use std::fmt;
 use cosmwasm_std::coin;
 use nym_files::{escape, shell_word};
 use nym_governance::{PendingProposal, relative};
-use nym_program::Verdict;
-use serde::Serialize;
+use nym_program::{Check, Verdict};
+use serde::{Serialize, Serializer};
+use serde_json::json;
 
 use super::{Epoch, Facts, Known, delegator, member, operator};
 use crate::output::{fit, for_people};
@@ -23,21 +24,12 @@ const NAME_WIDTH: usize = 11;
 pub(super) struct Report<'a> {
     /// The worst result of the checks.
     verdict: Verdict,
-    checks: Vec<Check>,
+    #[serde(serialize_with = "serialize_checks")]
+    checks: Vec<(Section, Check)>,
     #[serde(flatten)]
     facts: &'a Facts,
     #[serde(skip)]
     commands: &'a Commands,
-}
-
-/// One line, and for a problem the command to run next.
-#[derive(Debug, Serialize)]
-pub(super) struct Check {
-    section: Section,
-    name: &'static str,
-    pub(super) result: Verdict,
-    detail: String,
-    next: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -67,39 +59,17 @@ impl Commands {
         let from = self.key.as_ref().map(|key| format!(" --from {}", shell_word(key)));
         self.query(words) + &from.unwrap_or_default()
     }
+
+    /// The check of a source that failed.
+    pub(super) fn unread(&self, name: &'static str, reason: &str) -> Check {
+        Check::unknown(name, format!("it cannot be read: {reason}")).with_next(self.query("network check"))
+    }
 }
 
-impl Check {
-    pub(super) fn good(name: &'static str, detail: String) -> Self {
-        Self { section: Section::Account, name, result: Verdict::Good, detail, next: None }
-    }
-
-    pub(super) fn unknown(name: &'static str, detail: String, next: String) -> Self {
-        Self { result: Verdict::Unknown, next: Some(next), ..Self::good(name, detail) }
-    }
-
-    pub(super) fn doubtful(name: &'static str, detail: String, next: String) -> Self {
-        Self { result: Verdict::Doubtful, next: Some(next), ..Self::good(name, detail) }
-    }
-
-    pub(super) fn bad(name: &'static str, detail: String, next: String) -> Self {
-        Self { result: Verdict::Bad, next: Some(next), ..Self::good(name, detail) }
-    }
-
-    /// Of a source that failed.
-    pub(super) fn unread(name: &'static str, reason: &str, commands: &Commands) -> Self {
-        Self::unknown(name, format!("it cannot be read: {reason}"), commands.query("network check"))
-    }
-
-    /// Higher is worse.
-    pub(super) fn severity(&self) -> u8 {
-        match self.result {
-            Verdict::Good => 0,
-            Verdict::Unknown => 1,
-            Verdict::Doubtful => 2,
-            Verdict::Bad => 3,
-        }
-    }
+fn serialize_checks<S: Serializer>(checks: &[(Section, Check)], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(checks.iter().map(|(section, Check { name, result, detail, next, .. })| {
+        json!({"section": section, "name": name, "result": result, "detail": detail, "next": next})
+    }))
 }
 
 pub(super) fn judge<'a>(facts: &'a Facts, commands: &'a Commands) -> Report<'a> {
@@ -116,9 +86,9 @@ pub(super) fn judge<'a>(facts: &'a Facts, commands: &'a Commands) -> Report<'a> 
             of_role(&facts.member, "membership", commands, |it| member::judge(it, facts.token, commands)),
         ),
     ];
-    let placed = |(section, checks): (Section, Vec<Check>)| checks.into_iter().map(move |one| Check { section, ..one });
+    let placed = |(section, checks): (Section, Vec<Check>)| checks.into_iter().map(move |check| (section, check));
     let checks = Vec::from_iter(sections.into_iter().flat_map(placed));
-    let verdict = checks.iter().max_by_key(|check| check.severity()).map_or(Verdict::Unknown, |check| check.result);
+    let verdict = checks.iter().map(|(_, check)| check.result).max().unwrap_or(Verdict::Unknown);
     Report { verdict, checks, facts, commands }
 }
 
@@ -130,7 +100,7 @@ fn of_role<T>(
 ) -> Vec<Check> {
     match role {
         Ok(role) => role.as_ref().map(judge).unwrap_or_default(),
-        Err(reason) => vec![Check::unread(name, reason, commands)],
+        Err(reason) => vec![commands.unread(name, reason)],
     }
 }
 
@@ -142,12 +112,12 @@ fn governance(facts: &Facts, commands: &Commands) -> Vec<Check> {
         let when = earliest.map(|earliest| format!("; at the earliest {}", relative(earliest, pending.time)));
         let command = proposal.command();
         let next = command.strip_prefix("nym-cli ").map_or_else(|| command.clone(), |words| commands.query(words));
-        Check::doubtful("governance", proposal.summary() + &when.unwrap_or_default(), next)
+        Check::doubtful("governance", proposal.summary() + &when.unwrap_or_default()).with_next(next)
     };
     let concerning = pending.proposals.iter().filter(|proposal| is_member || proposal.reaches_stakes);
     let mut checks = Vec::from_iter(concerning.map(warning));
     if !pending.gaps.is_empty() {
-        checks.push(Check::unknown("proposals", pending.gaps.join("; "), commands.query("quorum proposals")));
+        checks.push(Check::unknown("proposals", pending.gaps.join("; ")).with_next(commands.query("quorum proposals")));
     }
     if checks.is_empty() {
         let detail = match pending.proposals.len() {
@@ -162,9 +132,11 @@ fn governance(facts: &Facts, commands: &Commands) -> Vec<Check> {
     match &facts.other_admins {
         _ if !has_stake && !is_member => {}
         Ok(powers) => checks.extend(
-            powers.iter().map(|power| Check::doubtful("admins", power.clone(), commands.query("network check"))),
+            powers
+                .iter()
+                .map(|power| Check::doubtful("admins", power.clone()).with_next(commands.query("network check"))),
         ),
-        Err(reason) => checks.push(Check::unread("admins", reason, commands)),
+        Err(reason) => checks.push(commands.unread("admins", reason)),
     }
     checks
 }
@@ -175,11 +147,13 @@ fn account(facts: &Facts, commands: &Commands) -> Vec<Check> {
     let balance = for_people(&facts.balance);
     let mut checks = vec![if is_staker && facts.balance.amount.u128() < facts.token / FEES_IN_A_TOKEN {
         let detail = format!("{balance} may not pay the fee of a claim or an exit");
-        Check::doubtful(
-            "balance",
-            detail,
-            top_up(facts.address.as_ref(), 1, facts.token, &facts.balance.denom, commands),
-        )
+        Check::doubtful("balance", detail).with_next(top_up(
+            facts.address.as_ref(),
+            1,
+            facts.token,
+            &facts.balance.denom,
+            commands,
+        ))
     } else {
         Check::good("balance", balance)
     }];
@@ -194,10 +168,7 @@ fn account(facts: &Facts, commands: &Commands) -> Vec<Check> {
         checks.push(epoch(&facts.epoch, facts.time, commands));
     } else if matches!((&facts.operator, &facts.delegator, &facts.member), (Ok(None), Ok(None), Ok(None))) {
         let detail = "the account has no node and no delegation, and is no member of the quorum";
-        checks.push(Check {
-            next: Some(commands.query("mixnet query nodes")),
-            ..Check::good("stake", detail.to_owned())
-        });
+        checks.push(Check::good("stake", detail).with_next(commands.query("mixnet query nodes")));
     }
     checks
 }
@@ -211,11 +182,11 @@ pub(super) fn top_up(address: &str, tokens: u128, token: u128, denom: &str, comm
 /// This also finds a halted chain, and an RPC node that has fallen behind.
 fn epoch(epoch: &Known<Epoch>, now: u64, commands: &Commands) -> Check {
     match *epoch {
-        Err(ref reason) => Check::unread("epoch", reason, commands),
+        Err(ref reason) => commands.unread("epoch", reason),
         Ok(Epoch { number, ends }) if now > ends.saturating_add(MAX_EPOCH_DELAY) => {
             let detail =
                 format!("{number} should have ended {}: rewards and requests wait for it", relative(ends, now));
-            Check::doubtful("epoch", detail, commands.query("network check"))
+            Check::doubtful("epoch", detail).with_next(commands.query("network check"))
         }
         Ok(Epoch { number, ends }) => Check::good("epoch", format!("{number} ends {}", relative(ends.max(now), now))),
     }
@@ -223,8 +194,8 @@ fn epoch(epoch: &Known<Epoch>, now: u64, commands: &Commands) -> Check {
 
 impl Report<'_> {
     fn verdict_in_words(&self) -> String {
-        let problems = self.checks.iter().filter(|check| matches!(check.result, Verdict::Doubtful | Verdict::Bad));
-        let unknown = self.checks.iter().filter(|check| check.result == Verdict::Unknown).count();
+        let problems = self.checks.iter().filter(|(_, check)| check.result >= Verdict::Doubtful);
+        let unknown = self.checks.iter().filter(|(_, check)| check.result == Verdict::Unknown).count();
         let attention = match problems.count() {
             0 if unknown == 0 => return "All is well.".to_owned(),
             0 => return format!("Not all is known: {unknown} could not be checked."),
@@ -235,7 +206,7 @@ impl Report<'_> {
     }
 
     fn write_section(&self, f: &mut fmt::Formatter<'_>, section: Section) -> fmt::Result {
-        let checks = Vec::from_iter(self.checks.iter().filter(|check| check.section == section));
+        let checks = Vec::from_iter(self.checks.iter().filter(|(place, _)| *place == section).map(|(_, check)| check));
         let indent = " ".repeat(Verdict::Good.line("", NAME_WIDTH, "").len());
         let width = fit::width().map_or(usize::MAX, |width| width.saturating_sub(indent.len()));
         for alike in checks.chunk_by(|one, other| one.name == other.name) {
@@ -271,7 +242,7 @@ impl fmt::Display for Report<'_> {
             (Section::Delegator, "Delegator"),
             (Section::Member, "Member of the quorum"),
         ] {
-            if self.checks.iter().any(|check| check.section == section) {
+            if self.checks.iter().any(|(place, _)| *place == section) {
                 writeln!(f, "{heading}")?;
                 self.write_section(f, section)?;
             }

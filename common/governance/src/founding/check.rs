@@ -5,51 +5,26 @@ pub(crate) mod contracts;
 pub(crate) mod votes;
 
 use nym_network::Network;
+use nym_program::{Check, Verdict};
 use nyxd_client::{ClientError, QueryClient};
-use serde::Serialize;
 
 use crate::founding::contracts::{Addresses, addresses_of};
 use crate::founding::error::Result;
 use crate::founding::genesis::Founding;
 
-/// How a check came out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum Verdict {
-    /// As it should be.
-    Ok,
-    /// It works, with less margin than is wise.
-    Warning,
-    /// Money or service is at risk, or the check could not be made.
-    Failed,
-}
-
-/// The result of one check.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
-pub struct Finding {
-    /// What was checked.
-    pub check: &'static str,
-    /// How it came out.
-    pub verdict: Verdict,
-    /// What was found, and what to do.
-    pub detail: String,
-}
-
 /// Checks a network. With its founding, also that the contracts were deployed as planned.
 ///
 /// # Errors
 /// When the description is unusable. An endpoint that does not answer is a finding.
-pub async fn check(network: &Network, founding: Option<&Founding>) -> Result<Vec<Finding>> {
+pub async fn check(network: &Network, founding: Option<&Founding>) -> Result<Vec<Check>> {
     let checker = Checker { network, chain: QueryClient::from_network(network)?, addresses: addresses_of(network)? };
     let mut findings = vec![finding("RPC endpoints", checker.endpoints().await)];
-    if findings[0].verdict == Verdict::Failed {
+    if findings[0].result == Verdict::Bad {
         return Ok(findings);
     }
     findings.push(finding("chain", checker.chain_rules().await));
     let code = finding("contracts", checker.code().await);
-    let is_deployed = code.verdict != Verdict::Failed;
+    let is_deployed = code.result != Verdict::Bad;
     findings.push(code);
     if !is_deployed {
         return Ok(findings);
@@ -103,14 +78,13 @@ impl Report {
     }
 }
 
-fn finding(check: &'static str, checked: Checked) -> Finding {
-    let (verdict, detail) = match checked {
-        Err(error) => (Verdict::Failed, error.to_string()),
+fn finding(name: &'static str, checked: Checked) -> Check {
+    match checked {
+        Err(error) => Check::bad(name, error),
         Ok(Report { failures, warnings, .. }) if !failures.is_empty() => {
-            (Verdict::Failed, [failures, warnings].concat().join("; "))
+            Check::bad(name, [failures, warnings].concat().join("; "))
         }
-        Ok(Report { warnings, .. }) if !warnings.is_empty() => (Verdict::Warning, warnings.join("; ")),
-        Ok(Report { summary, .. }) => (Verdict::Ok, summary),
-    };
-    Finding { check, verdict, detail }
+        Ok(Report { warnings, .. }) if !warnings.is_empty() => Check::doubtful(name, warnings.join("; ")),
+        Ok(Report { summary, .. }) => Check::good(name, summary),
+    }
 }

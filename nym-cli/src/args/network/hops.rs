@@ -9,17 +9,17 @@ use std::time::Duration;
 use cosmwasm_std::coin;
 use nym_files::{format_date, shell_word};
 use nym_governance::TOKEN;
-use nym_governance::founding::{Finding, Verdict, addresses_of};
+use nym_governance::founding::addresses_of;
 use nym_history::{LOWEST_STAKE_DAYS, LowestStakes};
 use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_network::{ListedGateway, Network, variable};
+use nym_program::Check;
 use nym_topology::{
     Floors, Follower, GroupStake, HopKind, HopReport, HopsReport, Node, NodeId, Service, Settings, Sources, StakeTable,
     Topology, report_hops,
 };
 use nyxd_client::Ledger;
-use serde::Serialize;
-use serde_json::{Map, Value, json};
+use serde_json::json;
 use url::{Host, Url};
 
 use crate::Session;
@@ -31,51 +31,20 @@ const HISTORY_TIMEOUT: Duration = Duration::from_secs(15);
 /// Gateways in the command that turns the relay on.
 const MAX_LISTED: usize = 5;
 
-/// A [`Finding`], with figures for programs.
-#[derive(Serialize)]
-pub(super) struct Row {
-    pub(super) check: &'static str,
-    pub(super) verdict: Verdict,
-    pub(super) detail: String,
-    #[serde(flatten)]
-    figures: Map<String, Value>,
-}
-
 /// The findings, and the text that follows all findings.
-pub(super) async fn check(session: &Session, network: &Network) -> (Vec<Row>, String) {
+pub(super) async fn check(session: &Session, network: &Network) -> (Vec<Check>, String) {
     let file = session.network.env_file.as_deref();
     let (floors, staked) = match read(session, network).await {
         Ok(read) => read,
-        Err(reason) => return (vec![Row::warning("stakes", reason), relay(network, file, None)], String::new()),
+        Err(reason) => return (vec![Check::doubtful("stakes", reason), relay(network, file, None)], String::new()),
     };
     let report = report_hops(&staked);
     let rows = vec![
-        stakes(&staked, &report).with("report", json!(report)),
+        Check { figures: Some(("report", json!(report))), ..stakes(&staked, &report) },
         Box::pin(check_floors(network, &staked, &report, floors)).await,
         relay(network, file, Some(&staked)),
     ];
     (rows, overview(&report))
-}
-
-impl Row {
-    pub(super) fn ok(check: &'static str, detail: String) -> Self {
-        Self { check, verdict: Verdict::Ok, detail, figures: Map::new() }
-    }
-
-    pub(super) fn warning(check: &'static str, detail: String) -> Self {
-        Self { verdict: Verdict::Warning, ..Self::ok(check, detail) }
-    }
-
-    fn with(mut self, key: &str, figures: Value) -> Self {
-        self.figures.insert(key.to_owned(), figures);
-        self
-    }
-}
-
-impl From<Finding> for Row {
-    fn from(Finding { check, verdict, detail, .. }: Finding) -> Self {
-        Self { check, verdict, detail, figures: Map::new() }
-    }
 }
 
 /// Reads the network as a client does, or says why there are no figures.
@@ -103,17 +72,17 @@ async fn read(session: &Session, network: &Network) -> Result<(Floors, Arc<Topol
     Ok((Floors { layer, entry, exit }, staked))
 }
 
-fn stakes(staked: &Topology, report: &HopsReport) -> Row {
+fn stakes(staked: &Topology, report: &HopsReport) -> Check {
     let unstaked = report.hops.iter().filter(|hop| hop.is_in_use() && hop.stake.unwrap_or(0) == 0);
     let (unstaked, status) = (Vec::from_iter(unstaked.map(|hop| hop.service.name())), staked.status);
     if unstaked.is_empty() {
-        Row::ok("stakes", format!("clients choose every hop by stake ({status})"))
+        Check::good("stakes", format!("clients choose every hop by stake ({status})"))
     } else {
-        Row::warning("stakes", format!("clients find no stake in {} ({status})", unstaked.join(", ")))
+        Check::doubtful("stakes", format!("clients find no stake in {} ({status})", unstaked.join(", ")))
     }
 }
 
-async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport, floors: Floors) -> Row {
+async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport, floors: Floors) -> Check {
     let in_use = || report.hops.iter().filter(|hop| hop.is_in_use());
     let unset = Vec::from_iter(in_use().filter(|hop| hop.floor == 0).map(|hop| hop.service.name()));
     let mut problems = Vec::from_iter((!unset.is_empty()).then(|| {
@@ -131,15 +100,15 @@ async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport,
         .map(|floor| for_people(&coin(u128::from(floor) * TOKEN, denom)).replace(' ', ""));
     let options = format!("--layer {layer} --entry {entry} --exit {exit}");
     let row = if problems.is_empty() {
-        Row::ok("floors", format!("every hop holds its floor; advised by {basis}: {options}"))
+        Check::good("floors", format!("every hop holds its floor; advised by {basis}: {options}"))
     } else if advised == floors {
-        Row::warning("floors", format!("{}; check again when those hops have lasting stake", problems.join("; ")))
+        Check::doubtful("floors", format!("{}; check again when those hops have lasting stake", problems.join("; ")))
     } else {
         let first = if in_use().any(HopReport::is_below_floor) { "unless missing nodes come back, " } else { "" };
         let command = format!("`nym-cli quorum propose floors {options}`");
-        Row::warning("floors", format!("{}; {first}run {command}, which follows {basis}", problems.join("; ")))
+        Check::doubtful("floors", format!("{}; {first}run {command}, which follows {basis}", problems.join("; ")))
     };
-    row.with("advised", figures)
+    Check { figures: Some(("advised", figures)), ..row }
 }
 
 /// The advised floors, and in words what they follow.
@@ -182,13 +151,13 @@ fn two_thirds(staked: &Topology, report: &HopsReport, limit: impl Fn(NodeId) -> 
     }
 }
 
-fn relay(network: &Network, file: Option<&Path>, staked: Option<&Topology>) -> Row {
+fn relay(network: &Network, file: Option<&Path>, staked: Option<&Topology>) -> Check {
     let count = network.details.gateways().len();
     if count > 0 {
-        return Row::ok("relay", format!("the network file lists gateways: {count}, which were not contacted"));
+        return Check::good("relay", format!("the network file lists gateways: {count}, which were not contacted"));
     }
     let Some(file) = file else {
-        return Row::warning("relay", "not checked: pass the published network file with -c".to_owned());
+        return Check::doubtful("relay", "not checked: pass the published network file with -c".to_owned());
     };
     let pool = staked.map(|staked| staked.default_pool(Service::MixnetEntry));
     let mut entries = Vec::from_iter(pool.iter().flat_map(|pool| pool.weights()));
@@ -206,7 +175,7 @@ fn relay(network: &Network, file: Option<&Path>, staked: Option<&Topology>) -> R
         "the network file lists no gateways, so clients show their IP addresses to the network's servers; once those all have \
          https:// addresses, {remedy} and publish the file"
     );
-    Row::warning("relay", detail)
+    Check::doubtful("relay", detail)
 }
 
 /// With TLS if the node offers it. Its host name is its operator's text.
@@ -263,18 +232,4 @@ fn cells(hop: &HopReport) -> [String; 7] {
         largest(&hop.countries),
     ]
     .map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn figures_stand_beside_the_keys_of_a_finding() {
-        let row = Row::warning("floors", "unset".to_owned()).with("advised", json!({"layer": 2}));
-        assert_eq!(
-            json!(row),
-            json!({"check": "floors", "verdict": "warning", "detail": "unset", "advised": {"layer": 2}})
-        );
-    }
 }

@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use nym_governance::founding::Verdict;
 use nym_governance::{Governance, Members};
 use nym_network::Network;
+use nym_program::{Check, Verdict};
 use nyxd_client::QueryClient;
 use tokio::time::timeout;
-
-use super::hops::Row;
 
 const NAMES_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -16,16 +14,16 @@ const NAMES_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Default)]
 pub(super) struct Notices {
     /// What is pending.
-    first: Vec<Row>,
+    first: Vec<Check>,
     /// That nothing is, or that it is not known.
-    last: Vec<Row>,
+    last: Vec<Check>,
     members: Members,
 }
 
 impl Notices {
     pub(super) async fn read(network: &Network, has_endpoint: bool) -> Self {
         let unread = |reason: String| Self {
-            last: vec![Row::warning("proposals", format!("not checked: {reason}"))],
+            last: vec![Check::doubtful("proposals", format!("not checked: {reason}"))],
             ..Self::default()
         };
         let governance = match QueryClient::from_network(network).and_then(|chain| Governance::new(chain, network)) {
@@ -37,17 +35,17 @@ impl Notices {
         let mut notices = Self { members: members.ok().and_then(Result::ok).unwrap_or_default(), ..Self::default() };
         for check in checks {
             match check.result {
-                nym_program::Verdict::Good => notices.last.push(Row::ok(check.name, check.detail)),
-                nym_program::Verdict::Unknown => notices.last.push(Row::warning(check.name, check.detail)),
-                _ => notices.first.push(Row::warning(check.name, check.detail)),
+                Verdict::Good => notices.last.push(check),
+                Verdict::Unknown => notices.last.push(Check { result: Verdict::Doubtful, ..check }),
+                Verdict::Doubtful | Verdict::Bad => notices.first.push(Check { result: Verdict::Doubtful, ..check }),
             }
         }
         notices
     }
 
     /// Puts the other rows between these, with its name beside each member that they complain of.
-    pub(super) fn around(self, mut rows: Vec<Row>) -> Vec<Row> {
-        for row in rows.iter_mut().filter(|row| row.verdict != Verdict::Ok) {
+    pub(super) fn around(self, mut rows: Vec<Check>) -> Vec<Check> {
+        for row in rows.iter_mut().filter(|row| row.result != Verdict::Good) {
             for member in &self.members.0 {
                 row.detail = row.detail.replace(&member.address, &member.to_string());
             }
