@@ -4,8 +4,6 @@ use std::fmt::Display;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use futures::future::join_all;
-use nym_api_requests::NymApiClient;
 use nym_network::Network;
 use nym_program::{Check, Exit, Format, Verdict};
 use nym_server::doctor::{self, Checks, Layout, Server};
@@ -126,12 +124,7 @@ impl Proxy {
 
     async fn check_signers(&self, checks: &mut Checks) -> Result<()> {
         let generation = self.generation().await?;
-        let signers = generation.signers.iter().map(async |signer| {
-            let status = NymApiClient::over(self.http.clone(), signer.api.clone()).signer_status().await.ok();
-            let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);
-            (format!("{} ({})", signer.api, signer.owner), can_sign)
-        });
-        checks.add(doctor::check_signers(&join_all(signers).await, generation.threshold));
+        checks.add(doctor::check_signers(&generation.readiness(&self.http).await, generation.threshold));
         Ok(())
     }
 

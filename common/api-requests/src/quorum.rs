@@ -6,11 +6,14 @@ mod stored;
 use std::sync::Arc;
 
 use futures::TryStreamExt;
+use futures::future::join_all;
 use nym_ecash::{EcashError, PreparedKey, VerificationKeyAuth};
 use nyxd_client::dkg::Dkg;
 use nyxd_client::dkg::contract::types::{ContractVKShare, DealerDetails, KeyGeneration as Listed};
 use nyxd_client::{ClientError, Ledger};
 use url::Url;
+
+use crate::NymApiClient;
 
 /// A signer of a generation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -178,6 +181,16 @@ impl KeyGeneration {
     /// The signer at an index.
     pub fn signer(&self, index: u64) -> Option<&Signer> {
         self.signers.iter().find(|signer| signer.index == index)
+    }
+
+    /// Each signer's name for operators, and whether it says that it can sign. `None` if it does not answer.
+    pub async fn readiness(&self, http: &reqwest::Client) -> Vec<(String, Option<bool>)> {
+        let signers = self.signers.iter().map(async |signer| {
+            let status = NymApiClient::over(http.clone(), signer.api.clone()).signer_status().await.ok();
+            let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);
+            (format!("{} ({})", signer.api, signer.owner), can_sign)
+        });
+        join_all(signers).await
     }
 
     /// Whether its tickets may be spent at a time.

@@ -3,8 +3,6 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use futures::future::join_all;
-use nym_api_requests::NymApiClient;
 use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::KeyGeneration;
 use nym_net::Route;
@@ -30,12 +28,7 @@ pub(super) async fn check_signers(node: &Node, checks: &mut Checks) -> anyhow::R
     let Ok(quorum) = QuorumContracts::of(network, QueryClient::from_network(network)?) else { return Ok(()) };
     let generation = KeyGeneration::in_service(&quorum.dkg).await?.context("the quorum has no key yet")?;
     let http = http_client(SIGNER_TIMEOUT, &Route::direct())?;
-    let signers = generation.signers.iter().map(async |signer| {
-        let status = NymApiClient::over(http.clone(), signer.api.clone()).signer_status().await.ok();
-        let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);
-        (format!("{} ({})", signer.api, signer.owner), can_sign)
-    });
-    let mut check = doctor::check_signers(&join_all(signers).await, generation.threshold);
+    let mut check = doctor::check_signers(&generation.readiness(&http).await, generation.threshold);
     if check.result == Verdict::Bad {
         check.result = Verdict::Doubtful;
     }

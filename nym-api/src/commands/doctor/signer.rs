@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use anyhow::anyhow;
-use futures::future::join_all;
 use nym_api::config::Options;
 use nym_api::dkg::{Reader, doctor};
 use nym_api::identity;
+use nym_api_requests::KeyGeneration;
 use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::Signer;
-use nym_api_requests::{KeyGeneration, NymApiClient};
 use nym_net::Route;
 use nym_program::Verdict;
 use nym_server::doctor::{self as report, Checks};
@@ -112,12 +111,7 @@ pub(super) async fn check_signers(api: &Api, checks: &mut Checks) -> anyhow::Res
         return Ok(());
     };
     let http = http_client(TIMEOUT, &Route::direct())?;
-    let signers = keys.signers.iter().map(async |signer| {
-        let status = NymApiClient::over(http.clone(), signer.api.clone()).signer_status().await.ok();
-        let can_sign = status.map(|status| status.body.has_signing_keys && !status.body.signer_disabled);
-        (format!("{} ({})", signer.api, signer.owner), can_sign)
-    });
-    checks.add(report::check_signers(&join_all(signers).await, keys.threshold));
+    checks.add(report::check_signers(&keys.readiness(&http).await, keys.threshold));
     Ok(())
 }
 
