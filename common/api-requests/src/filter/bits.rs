@@ -137,7 +137,7 @@ mod tests {
 
     /// The false positives of seven such days stay below 0.1%.
     #[test]
-    #[ignore = "it is slow: scripts/test large-filter"]
+    #[ignore = "it is slow: scripts/test long-variants"]
     #[allow(clippy::print_stdout, reason = "the figure is in the specification")]
     fn ten_million_tickets_a_day_leave_few_false_positives() {
         let fingerprints = |seed| {
