@@ -33,8 +33,7 @@ fn fixture() -> NamedTempFile {
 async fn assert_whole(path: &Path) {
     let config = Config { vpn: Some(Vpn { is_free: true, ..Vpn::local() }), ..Config::local(Mode::EntryGateway) };
     let identity = crate::keys::ServiceKeys::derived(SigningKey::from_bytes(&[1; 32]));
-    let ports =
-        vpn::Ports::open(&config, Default::default(), &identity, Arc::new(NextHops::new(true))).await.unwrap().unwrap();
+    let ports = vpn::Ports::open(&config, &identity, Arc::new(NextHops::new(true))).await.unwrap().unwrap();
     let earned = earnings(path).unwrap();
     assert_eq!((earned.taken, earned.waiting, earned.unconfirmed, earned.paid), (4, 3, 0, 1));
     let database = open(path).unwrap();

@@ -23,6 +23,7 @@ const WEALTH: u128 = 1_000_000_000_000;
 
 /// What somebody asks for.
 #[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "a run has a few hundred steps")]
 enum Step {
     Bond {
         actor: u8,
