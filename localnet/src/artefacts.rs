@@ -65,7 +65,7 @@ fn read_file(file: &Path) -> Result<Vec<u8>, LocalnetError> {
 }
 
 /// Builds the contracts if `folder` is the cache and does not exist yet.
-pub async fn build_if_missing(folder: &Path) -> Result<(), LocalnetError> {
+pub(crate) async fn build_if_missing(folder: &Path) -> Result<(), LocalnetError> {
     if folder.exists() || cached().as_deref() != Some(folder) {
         return Ok(());
     }

@@ -63,7 +63,7 @@ impl Chain {
     }
 
     /// REST and gRPC. Where a node elsewhere serves them is not known.
-    pub fn faces_url(&self) -> Option<&str> {
+    pub(crate) fn faces_url(&self) -> Option<&str> {
         self.node.is_some().then(|| self.rpc_url())
     }
 
@@ -102,7 +102,7 @@ impl Chain {
     }
 
     /// How many transactions an account has sent.
-    pub async fn sent_by(&self, address: &AccountId) -> Result<u64, LocalnetError> {
+    pub(crate) async fn sent_by(&self, address: &AccountId) -> Result<u64, LocalnetError> {
         Ok(self.queries.account(address).await?.map_or(0, |account| account.sequence))
     }
 
@@ -115,7 +115,12 @@ impl Chain {
     }
 
     /// Sends for an account without its key, by the own chain's impersonation. It pays [`UNSIGNED_FEE`].
-    pub async fn send_unsigned(&self, sender: &AccountId, messages: Vec<Any>, memo: &str) -> Result<(), LocalnetError> {
+    pub(crate) async fn send_unsigned(
+        &self,
+        sender: &AccountId,
+        messages: Vec<Any>,
+        memo: &str,
+    ) -> Result<(), LocalnetError> {
         let failed = |detail: String| LocalnetError::Step { name: format!("{memo} for {sender}"), detail };
         let chain = self.node.as_ref().ok_or_else(|| failed("its key is needed on this chain".into()))?.chain();
         let fee = cosmrs::Coin::new(UNSIGNED_FEE, DENOM).expect("the denomination is valid");

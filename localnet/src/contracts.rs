@@ -77,7 +77,7 @@ async fn first_instance(
 }
 
 /// What earlier runs uploaded, oldest first.
-pub async fn stored_codes(chain: &QueryClient, accounts: &Accounts) -> Result<Vec<Code>, LocalnetError> {
+pub(crate) async fn stored_codes(chain: &QueryClient, accounts: &Accounts) -> Result<Vec<Code>, LocalnetError> {
     let is_ours = |code: &Code| std::future::ready(code.creator == accounts.master.address);
     Ok(chain.codes().try_filter(is_ours).try_collect().await?)
 }

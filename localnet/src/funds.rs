@@ -42,7 +42,10 @@ pub async fn fund(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
 }
 
 /// Funds those that have no account yet; an earlier run on the same home has funded the others. Returns what reads back wrong.
-pub async fn open_accounts(network: &Localnet, wanted: &[(&Account, u128)]) -> Result<Vec<String>, LocalnetError> {
+pub(crate) async fn open_accounts(
+    network: &Localnet,
+    wanted: &[(&Account, u128)],
+) -> Result<Vec<String>, LocalnetError> {
     let Localnet { chain, accounts, .. } = network;
     let mut missing = Vec::new();
     for (account, amount) in wanted {
@@ -75,7 +78,7 @@ pub async fn give(network: &Localnet, receiver: &AccountId, amount: u128) -> Res
 }
 
 /// Sends the mixnet contract what it pays rewards from.
-pub async fn fund_pool(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
+pub(crate) async fn fund_pool(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let Localnet { chain, accounts, mixnet, setup, .. } = network;
     let pool = mixnet.rewarding_params().await?.interval.reward_pool;
     let promised = pool.to_uint_ceil().u128();

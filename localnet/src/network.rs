@@ -294,7 +294,7 @@ impl Localnet {
     ///
     /// # Errors
     /// [`LocalnetError::Server`] for the first that has lost one.
-    pub fn check_servers(&self) -> Result<(), LocalnetError> {
+    pub(crate) fn check_servers(&self) -> Result<(), LocalnetError> {
         let failed = |failure: String| format!("failed: {failure}");
         let here = self.signers.iter().filter(|signer| signer.process().is_none());
         let signers = here.filter_map(|signer| Some((signer.name(), signer.ended()?)));

@@ -21,7 +21,7 @@ pub fn rewarded_set(parameters: Parameters, nodes: u32) -> Result<RewardedSetPar
 }
 
 /// What the contracts are instantiated with.
-pub fn of_contracts(setup: &Setup) -> Result<nym_governance::founding::Parameters, LocalnetError> {
+pub(crate) fn of_contracts(setup: &Setup) -> Result<nym_governance::founding::Parameters, LocalnetError> {
     let mut parameters = nym_governance::founding::Parameters::default();
     if setup.node_count() > 0 {
         parameters.places = rewarded_set(setup.params, setup.node_count())?;

@@ -90,7 +90,7 @@ impl Provider {
     }
 
     /// Reads the quorum's filter of spent tickets anew.
-    pub async fn refresh_filter(&mut self) -> Result<(), LocalnetError> {
+    pub(crate) async fn refresh_filter(&mut self) -> Result<(), LocalnetError> {
         let today = EcashDay::containing(self.now().await?)?;
         self.generations = self.client.key_generations().await?;
         let signers = self.generations.first().map_or(&[][..], |generation| &generation.signers);

@@ -19,7 +19,7 @@ const TOLERATED_EPOCHS: u64 = 2;
 
 /// Completes an epoch transition, or an unbonding of the smoke test, that the last run left unfinished. Until then the contract
 /// refuses changes to the nodes and their stake.
-pub async fn finish_epoch(network: &Localnet) -> Result<(), LocalnetError> {
+pub(crate) async fn finish_epoch(network: &Localnet) -> Result<(), LocalnetError> {
     let Some(admin) = admin(network).await? else { return Ok(()) };
     if let Some(normal) = network.record()?.normal_rewarders {
         restore_rewarders(network, &admin, normal).await?;
@@ -37,7 +37,7 @@ pub async fn finish_epoch(network: &Localnet) -> Result<(), LocalnetError> {
 /// Extends the current epoch to the present and ends it; the contract would otherwise replay every missed epoch.
 ///
 /// Setting the chain's clock back instead would break tickets, which clients date by the machine's clock.
-pub async fn skip_missed_epochs(network: &Localnet) -> Result<(), LocalnetError> {
+pub(crate) async fn skip_missed_epochs(network: &Localnet) -> Result<(), LocalnetError> {
     let (Some(home), Some(admin)) = (&network.setup.home, admin(network).await?) else { return Ok(()) };
     let interval = network.mixnet.current_interval().await?.interval;
     let interrupted = Deployment::load(home)?.normal_epoch_secs;

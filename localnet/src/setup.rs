@@ -160,7 +160,7 @@ impl Setup {
     }
 
     /// How many signers there are.
-    pub fn signer_count(&self) -> u32 {
+    pub(crate) fn signer_count(&self) -> u32 {
         if self.no_quorum { 0 } else { u32::from(self.signers) }
     }
 

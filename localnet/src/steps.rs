@@ -72,7 +72,7 @@ pub struct Steps {
 
 impl Steps {
     /// None yet; each is announced when it begins and when it is done.
-    pub fn announced_by(announce: impl Fn(News<'_>) + Send + Sync + 'static) -> Self {
+    pub(crate) fn announced_by(announce: impl Fn(News<'_>) + Send + Sync + 'static) -> Self {
         Self { done: Mutex::default(), announce: Box::new(announce) }
     }
 

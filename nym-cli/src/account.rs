@@ -14,7 +14,7 @@ use crate::output::for_people;
 use crate::{CliError, Receipt, Session};
 
 /// What a transfer says for itself unless told otherwise.
-pub const DEFAULT_MEMO: &str = "Sending tokens with nym-cli";
+pub(crate) const DEFAULT_MEMO: &str = "Sending tokens with nym-cli";
 
 /// A new account. Showing it shows its mnemonic.
 #[derive(Serialize)]

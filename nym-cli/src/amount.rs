@@ -24,7 +24,7 @@ impl Amount {
 
     /// The same in a unit that is named elsewhere, unless it has one.
     #[must_use]
-    pub fn or_unit(self, unit: Option<String>) -> Self {
+    pub(crate) fn or_unit(self, unit: Option<String>) -> Self {
         Self { unit: self.unit.or(unit), ..self }
     }
 

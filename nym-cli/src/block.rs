@@ -25,7 +25,7 @@ pub async fn time(queries: &QueryClient, height: u64) -> Result<String, CliError
 ///
 /// # Errors
 /// When the node does not answer.
-pub async fn current_height(queries: &QueryClient) -> Result<u64, CliError> {
+pub(crate) async fn current_height(queries: &QueryClient) -> Result<u64, CliError> {
     Ok(queries.height().await?)
 }
 

@@ -73,7 +73,7 @@ pub async fn upload(client: &SigningClient, path: &Path, memo: &str) -> Result<U
 ///
 /// # Errors
 /// When there is no such contract.
-pub async fn raw_state(queries: &QueryClient, contract: &AccountId) -> Result<Vec<DumpedEntry>, CliError> {
+pub(crate) async fn raw_state(queries: &QueryClient, contract: &AccountId) -> Result<Vec<DumpedEntry>, CliError> {
     use base64::Engine;
     use base64::engine::general_purpose::STANDARD;
     // The list of a contract that is not there is empty, which would look like an answer.

@@ -216,7 +216,7 @@ impl Export {
 /// # Errors
 /// [`CliError::Ticketbook`], and [`CliError::Unfinished`] when the file cannot be written; the ticketbook is then still in the
 /// store.
-pub async fn issue_to_file(
+pub(crate) async fn issue_to_file(
     buyer: QuorumBuyer,
     user: &SecretKeyUser,
     ticket_type: TicketType,

@@ -87,7 +87,7 @@ pub fn generate(private: &Path, public: Option<&Path>) -> Result<GeneratedKey, C
 ///
 /// # Errors
 /// [`CliError::KeyFile`] when the file holds something else or cannot be written.
-pub fn write_private_key(path: &Path, key: &SigningKey) -> Result<(), CliError> {
+pub(crate) fn write_private_key(path: &Path, key: &SigningKey) -> Result<(), CliError> {
     if path.exists() {
         let there = read_private_key(path)?;
         let same = there.verifying_key() == key.verifying_key();
@@ -101,14 +101,14 @@ pub fn write_private_key(path: &Path, key: &SigningKey) -> Result<(), CliError> 
 ///
 /// # Errors
 /// [`CliError::KeyFile`] for a file that is missing or no such key. Its contents are not repeated.
-pub fn read_private_key(path: &Path) -> Result<SigningKey, CliError> {
+pub(crate) fn read_private_key(path: &Path) -> Result<SigningKey, CliError> {
     let seed = ED25519.read_private(path).map_err(|error| unreadable(path, error))?;
     warn_if_others_can_read(path);
     Ok(SigningKey::from_bytes(&seed))
 }
 
 /// The identity: the public key in base58.
-pub fn public_text(key: &SigningKey) -> String {
+pub(crate) fn public_text(key: &SigningKey) -> String {
     bs58::encode(key.verifying_key().as_bytes()).into_string()
 }
 
@@ -116,7 +116,7 @@ pub fn public_text(key: &SigningKey) -> String {
 ///
 /// # Errors
 /// [`CliError::Value`] for anything else, so that nobody can have the node's key sign an arbitrary text.
-pub fn sign_contract_message(key: &SigningKey, message: &str) -> Result<SignedMessage, CliError> {
+pub(crate) fn sign_contract_message(key: &SigningKey, message: &str) -> Result<SignedMessage, CliError> {
     let message = message.trim();
     let refused = |reason: &str| CliError::value("the message", nym_files::shorten(message, 24), reason);
     let bytes = bs58::decode(message).into_vec().map_err(|_| refused("it is not base58"))?;
@@ -141,7 +141,7 @@ pub fn sign_contract_message(key: &SigningKey, message: &str) -> Result<SignedMe
 ///
 /// # Errors
 /// [`CliError::Value`] for what is no key.
-pub fn decode_node_key(base64: &str) -> Result<String, CliError> {
+pub(crate) fn decode_node_key(base64: &str) -> Result<String, CliError> {
     let refused = |reason: &str| CliError::value("the key", base64, reason);
     let bytes = STANDARD.decode(base64.trim()).map_err(|_| refused("it is not base64"))?;
     if bytes.len() != 32 {

@@ -125,14 +125,14 @@ impl Session {
     }
 
     /// Says which variables of the environment differ from the env file, and who wins.
-    pub fn log_single_variables(&self) {
+    pub(crate) fn log_single_variables(&self) {
         if let Ok((_, Some(note))) = self.resolve() {
             tracing::warn!("{note}");
         }
     }
 
     /// The network, for commands that can do without one.
-    pub fn network_if_named(&self) -> Result<Option<Network>, CliError> {
+    pub(crate) fn network_if_named(&self) -> Result<Option<Network>, CliError> {
         match self.network() {
             Err(CliError::Network(NetworkError::NotChosen)) => Ok(None),
             named => named.map(Some),
@@ -220,7 +220,7 @@ impl Session {
     }
 
     /// The mixnet contract, for sending from the account.
-    pub fn mixnet_transactions(&self) -> Result<Mixnet<SigningClient>, CliError> {
+    pub(crate) fn mixnet_transactions(&self) -> Result<Mixnet<SigningClient>, CliError> {
         Ok(Mixnet::new(self.signing()?, self.mixnet_contract()?))
     }
 
@@ -230,12 +230,12 @@ impl Session {
     }
 
     /// The vesting contract, for sending from the account.
-    pub fn vesting_transactions(&self) -> Result<Vesting<SigningClient>, CliError> {
+    pub(crate) fn vesting_transactions(&self) -> Result<Vesting<SigningClient>, CliError> {
         Ok(Vesting::new(self.signing()?, self.vesting_contract()?))
     }
 
     /// The address that was given, or the account's own.
-    pub fn address_or_own(&self, given: Option<&str>) -> Result<AccountId, CliError> {
+    pub(crate) fn address_or_own(&self, given: Option<&str>) -> Result<AccountId, CliError> {
         let prefix = self.chain()?.bech32_account_prefix;
         match given {
             Some(address) => Ok(nyxd_client::parse_address(address.trim(), &prefix)?),

@@ -37,7 +37,7 @@ pub fn sign(signer: &AccountKey, message: &str) -> Result<Signed, CliError> {
 ///
 /// # Errors
 /// For a key or a prefix that gives no address.
-pub fn wallet_document(key: &PublicKey, prefix: &str, text: &str) -> Result<String, CliError> {
+pub(crate) fn wallet_document(key: &PublicKey, prefix: &str, text: &str) -> Result<String, CliError> {
     const NO_CHAIN: &str = r#""account_number":"0","chain_id":"","fee":{"amount":[],"gas":"0"},"memo":"""#;
     let signer = key.account_id(prefix).map_err(|reason| CliError::value("the prefix", prefix, reason))?;
     let value = format!(r#"{{"data":"{}","signer":"{signer}"}}"#, BASE64.encode(text));
@@ -61,7 +61,7 @@ impl fmt::Display for Verified {
 ///
 /// # Errors
 /// For what is neither, and for an account whose key the chain does not know.
-pub async fn resolve_key(
+pub(crate) async fn resolve_key(
     key_or_address: &str,
     queries: impl FnOnce() -> Result<QueryClient, CliError>,
 ) -> Result<PublicKey, CliError> {

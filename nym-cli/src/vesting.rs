@@ -121,7 +121,7 @@ pub async fn standing(vesting: &Vesting, owner: &AccountId) -> Result<Standing, 
 ///
 /// # Errors
 /// [`CliError::KeyFile`] for a key that cannot be read, [`CliError::Value`] for a signature that is none.
-pub fn signature_over<Data: Serialize>(
+pub(crate) fn signature_over<Data: Serialize>(
     document: &SigningPayload<Data>,
     private_key: Option<&Path>,
     signature: Option<&str>,

@@ -250,12 +250,12 @@ impl Chain {
     }
 
     /// Whether a transaction was taken in and stands in no committed block yet.
-    pub fn is_on_its_way(&self, hash: &TxHash) -> bool {
+    pub(crate) fn is_on_its_way(&self, hash: &TxHash) -> bool {
         self.shared.mempool.has_seen(hash) && matches!(record::find_tx(&self.tip().snapshot, hash), Ok(None))
     }
 
     /// The first transactions that wait for a block.
-    pub fn first_waiting(&self, limit: usize) -> Vec<Vec<u8>> {
+    pub(crate) fn first_waiting(&self, limit: usize) -> Vec<Vec<u8>> {
         self.shared.mempool.first(limit)
     }
 

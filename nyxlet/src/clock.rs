@@ -113,7 +113,7 @@ impl ChainClock {
     ///
     /// # Errors
     /// [`ClockError::TooFar`].
-    pub fn warp_by(&mut self, wall: Nanos, by: Duration) -> Result<(), ClockError> {
+    pub(crate) fn warp_by(&mut self, wall: Nanos, by: Duration) -> Result<(), ClockError> {
         let by = i64::try_from(by.as_nanos()).map_err(|_| ClockError::TooFar)?;
         let to = self.now(wall).0.checked_add(by).ok_or(ClockError::TooFar)?;
         self.warp_to(wall, Nanos(to))

@@ -41,7 +41,7 @@ impl SdkError {
 
     /// The error as an ABCI query answers it: statuses become the registered errors that stand for them.
     #[must_use]
-    pub fn for_query(self) -> Self {
+    pub(crate) fn for_query(self) -> Self {
         let root = match (self.codespace.as_ref(), self.code) {
             (GRPC, code) if code == Status::NotFound as u32 => Root::KeyNotFound,
             (GRPC, code) if code == Status::InvalidArgument as u32 => Root::InvalidRequest,
@@ -60,7 +60,7 @@ impl SdkError {
     }
 
     /// A query's request that is no protobuf, in the words of a node when it ends too early.
-    pub fn undecodable_request(error: &prost::DecodeError) -> Self {
+    pub(crate) fn undecodable_request(error: &prost::DecodeError) -> Self {
         let text = error.to_string();
         let cut_short = ["buffer underflow", "invalid varint"].iter().any(|reason| text.contains(reason));
         Self::unregistered(if cut_short { "unexpected EOF".to_owned() } else { text })

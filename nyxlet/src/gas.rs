@@ -27,7 +27,7 @@ pub struct GasConfig {
 }
 
 /// The prices of every module store.
-pub const KV_GAS: GasConfig = GasConfig {
+pub(crate) const KV_GAS: GasConfig = GasConfig {
     has: 1000,
     delete: 1000,
     read_flat: 1000,

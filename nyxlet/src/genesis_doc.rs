@@ -107,13 +107,13 @@ pub enum GenesisDocError {
 impl GenesisDoc {
     /// The same genesis with its validator named.
     #[must_use]
-    pub fn with_validator(mut self, validator: &Validator) -> Self {
+    pub(crate) fn with_validator(mut self, validator: &Validator) -> Self {
         self.validator = Some(validator.public_key());
         self
     }
 
     /// The part the application starts from.
-    pub fn app_genesis(&self) -> Genesis {
+    pub(crate) fn app_genesis(&self) -> Genesis {
         Genesis {
             chain_id: self.chain_id.clone(),
             time_nanos: u64::try_from(self.genesis_time.0).unwrap_or_default(),

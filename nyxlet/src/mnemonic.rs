@@ -14,7 +14,7 @@ use crate::address;
 pub const PUBLIC_MNEMONIC: &str = "test test test test test test test test test test test junk";
 
 /// The most accounts that are derived from one mnemonic.
-pub const MAX_ACCOUNTS: u32 = 10_000;
+pub(crate) const MAX_ACCOUNTS: u32 = 10_000;
 
 /// Why a mnemonic gives no accounts.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -36,7 +36,7 @@ impl Home {
     }
 
     /// Nothing is written yet.
-    pub fn open_or_new(kind: Kind, id: &str) -> Result<Self> {
+    pub(crate) fn open_or_new(kind: Kind, id: &str) -> Result<Self> {
         let group = match kind {
             Kind::Socks5 => "socks5-clients",
             Kind::Websocket => "clients",
@@ -91,7 +91,7 @@ pub fn folder(group: &str, id: &str) -> Result<PathBuf> {
     Ok(of_user()?.join(".nym").join(group).join(id))
 }
 
-pub fn of_user() -> Result<PathBuf> {
+pub(crate) fn of_user() -> Result<PathBuf> {
     std::env::home_dir().ok_or(Error::Usage("cannot find the home folder: set HOME"))
 }
 

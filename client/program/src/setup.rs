@@ -161,7 +161,7 @@ impl Setup {
     }
 
     /// The same through the entry of the client that has this file of `registrations`.
-    pub fn route_in(&self, registrations: Option<&Path>) -> Route {
+    pub(crate) fn route_in(&self, registrations: Option<&Path>) -> Route {
         let (folder, client) = (registrations.and_then(Path::parent).map(Path::to_owned), &self.config.client);
         let route = Route::for_client(
             &self.network,
@@ -189,7 +189,7 @@ impl Setup {
     }
 
     /// The identity of a gateway, drawn by stake: among all, or among those that take a connection first.
-    pub async fn choose_gateway(&self, except: &[NodeIdentity], is_near: bool) -> Result<Option<String>> {
+    pub(crate) async fn choose_gateway(&self, except: &[NodeIdentity], is_near: bool) -> Result<Option<String>> {
         let network = self.topology().await?;
         let mut pool = self.gateways(&network, except)?;
         match pool.report().warning() {

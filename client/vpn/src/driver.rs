@@ -134,7 +134,7 @@ impl Vpn {
     ///
     /// # Errors
     /// The new port cannot be used, and nothing has changed.
-    pub async fn reconfigure(&mut self, settings: Settings) -> Result<()> {
+    pub(crate) async fn reconfigure(&mut self, settings: Settings) -> Result<()> {
         let (options, wanted, before) = (self.home.options()?, settings.proxy, self.settings.borrow().clone());
         let rules = Rules::new(&self.home, &options)?;
         if !wanted.enabled {

@@ -35,7 +35,7 @@ impl Meter {
     }
 
     /// The client has lost count, and has to take its word.
-    pub fn believe(&mut self, balance: u64) {
+    pub(crate) fn believe(&mut self, balance: u64) {
         self.owed = self.owed.min(balance);
     }
 

@@ -55,4 +55,4 @@ pub use vpn::{Digest, Kem, LewesDetails, LewesProtocol, Vpn};
 /// The protocol between clients and gateways that this crate speaks (3.2).
 pub const PROTOCOL: u8 = 6;
 /// The oldest one that clients may authenticate with.
-pub const OLDEST_PROTOCOL: u8 = 4;
+pub(crate) const OLDEST_PROTOCOL: u8 = 4;

@@ -66,7 +66,7 @@ impl Tunnel {
     }
 
     /// Whether packets can be sealed.
-    pub fn has_session(&self) -> bool {
+    pub(crate) fn has_session(&self) -> bool {
         self.has_session
     }
 

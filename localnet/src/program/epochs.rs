@@ -48,7 +48,7 @@ pub async fn appoint_rewarders(network: &Localnet, signers: bool) -> Result<(), 
 }
 
 /// With the short waits of a localnet.
-pub fn own_rewarders(group: Option<Addr>) -> Rewarders {
+pub(crate) fn own_rewarders(group: Option<Addr>) -> Rewarders {
     Rewarders { group, stagger_secs: STAGGER, term_secs: TERM }
 }
 
@@ -103,7 +103,7 @@ pub fn rewards(transition: &Transition) -> BTreeMap<NodeId, Decimal> {
 }
 
 /// Ends the current epoch as the account `rewarder`, taking over a transition that has begun. Returns the epoch's number.
-pub async fn advance_as_rewarder(network: &Localnet) -> Result<EpochId, LocalnetError> {
+pub(crate) async fn advance_as_rewarder(network: &Localnet) -> Result<EpochId, LocalnetError> {
     let rewarder = &network.accounts.rewarder.address;
     if network.chain.balance(rewarder).await? < FEES / 2 {
         funds::give(network, rewarder, FEES).await?;

@@ -55,7 +55,7 @@ impl Conversation {
     }
 
     /// Messages go on and arrive while an epoch ends with which the packet keys of all nodes change.
-    pub async fn change_keys(
+    pub(crate) async fn change_keys(
         &mut self,
         network: &Localnet,
         turn: impl Future<Output = Result<Transition, LocalnetError>>,

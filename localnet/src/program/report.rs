@@ -117,7 +117,7 @@ struct ExitReport {
 }
 
 /// Finds out before the walk whether a file can be written.
-pub fn check_writable(file: &Path) -> Result<(), LocalnetError> {
+pub(crate) fn check_writable(file: &Path) -> Result<(), LocalnetError> {
     let failed = |source| LocalnetError::Write { file: file.into(), source };
     let trial = file.with_added_extension(format!("trial-{}", std::process::id()));
     write_private(&trial, b"").map_err(|error| failed(error.source))?;
@@ -172,7 +172,7 @@ pub fn write(
 }
 
 /// Writes who and where the signers are.
-pub fn write_signers(network: &Localnet) -> Result<(), LocalnetError> {
+pub(crate) fn write_signers(network: &Localnet) -> Result<(), LocalnetError> {
     write_json(&signers(network), &network.path(SIGNERS_FILE))
 }
 

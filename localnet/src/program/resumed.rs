@@ -20,7 +20,7 @@ const SETUP_EPOCHS: u32 = 2;
 const SIGNERS_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Whether an earlier run has completed the setup, whose last steps are two epochs and the first keys.
-pub async fn is_set_up(network: &Localnet) -> Result<bool, LocalnetError> {
+pub(crate) async fn is_set_up(network: &Localnet) -> Result<bool, LocalnetError> {
     if network.is_handed_over().await? {
         return Ok(true);
     }
@@ -33,7 +33,7 @@ pub async fn is_set_up(network: &Localnet) -> Result<bool, LocalnetError> {
 }
 
 /// Admits the signers that a higher `--signers` has added. One that was removed has sent transactions, and stays out.
-pub async fn admit_new_signers(network: &Localnet) -> Result<(), LocalnetError> {
+pub(crate) async fn admit_new_signers(network: &Localnet) -> Result<(), LocalnetError> {
     let (group, mut new) = (&network.quorum.group, Vec::new());
     for signer in &network.accounts.signers {
         if network.chain.sent_by(&signer.address).await? == 0 && group.member(&signer.address).await?.is_none() {
@@ -47,7 +47,7 @@ pub async fn admit_new_signers(network: &Localnet) -> Result<(), LocalnetError> 
 }
 
 /// Waits until clients can use the network. What does not come about is a failed step, and the network goes on.
-pub async fn await_service(network: &Localnet) -> Result<(), LocalnetError> {
+pub(crate) async fn await_service(network: &Localnet) -> Result<(), LocalnetError> {
     let has_signers = !network.signers.is_empty();
     if has_signers {
         network.steps.run("keys", signing(network)).await?;

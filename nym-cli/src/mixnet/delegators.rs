@@ -68,7 +68,7 @@ pub async fn undelegate(transactions: &Mixnet<SigningClient>, node_id: NodeId) -
 ///
 /// # Errors
 /// [`CliError::Refused`] when there are none, and what the contract refuses.
-pub async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId) -> Result<Claimed, CliError> {
+pub(crate) async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId) -> Result<Claimed, CliError> {
     ensure_executed(transactions, node_id, VESTING_CLAIM).await?;
     let delegator = transactions.ledger().address();
     let earned = transactions.pending_delegator_reward(delegator, node_id).await?;

@@ -68,7 +68,7 @@ pub async fn bond(mixnet: &Mixnet<SigningClient>, bonding: &Bonding, key_file: &
 /// # Errors
 /// [`CliError::OtherParametersSigned`] when it belongs to other parameters or another nonce, and what the contract
 /// refuses.
-pub async fn bond_signed(
+pub(crate) async fn bond_signed(
     mixnet: &Mixnet<SigningClient>,
     bonding: &Bonding,
     identity: &str,
@@ -140,7 +140,10 @@ pub(crate) async fn warn_of_delegations(mixnet: &Mixnet<impl Ledger>, owner: &Ac
 ///
 /// # Errors
 /// [`CliError::Usage`] when nothing would change, and what the contract refuses.
-pub async fn update_config(transactions: &Mixnet<SigningClient>, update: NodeConfigUpdate) -> Result<Done, CliError> {
+pub(crate) async fn update_config(
+    transactions: &Mixnet<SigningClient>,
+    update: NodeConfigUpdate,
+) -> Result<Done, CliError> {
     if update.host.is_none() && update.custom_http_port.is_none() && !update.restore_default_http_port {
         return Err(CliError::Usage(
             "nothing would change: give --host, --custom-http-port or --restore-default-http-port",
@@ -291,7 +294,7 @@ impl fmt::Display for Claimed {
 ///
 /// # Errors
 /// [`CliError::Refused`] when there are none, and what the contract refuses.
-pub async fn claim_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claimed, CliError> {
+pub(crate) async fn claim_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claimed, CliError> {
     let earned = transactions.pending_operator_reward(transactions.ledger().address()).await?.amount_earned;
     if earned.is_some_and(|earned| earned.amount.is_zero()) {
         return Err(nothing_to_claim(transactions).await);

@@ -234,7 +234,7 @@ fn named(kind: &impl Serialize) -> String {
 ///
 /// # Errors
 /// When the node does not answer.
-pub async fn pending_events(queries: &Mixnet<impl Ledger>) -> Result<PendingEvents, CliError> {
+pub(crate) async fn pending_events(queries: &Mixnet<impl Ledger>) -> Result<PendingEvents, CliError> {
     Ok(PendingEvents {
         epoch_events: queries.pending_epoch_events().try_collect().await?,
         interval_events: queries.pending_interval_events().try_collect().await?,

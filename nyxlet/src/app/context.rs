@@ -68,7 +68,7 @@ impl EventManager {
     }
 
     /// Adds events in order.
-    pub fn emit_all(&self, events: impl IntoIterator<Item = Event>) {
+    pub(crate) fn emit_all(&self, events: impl IntoIterator<Item = Event>) {
         self.0.lock().extend(events);
     }
 
@@ -158,7 +158,7 @@ impl Context {
 
     /// The same context with a fresh collection of events.
     #[must_use]
-    pub fn with_new_events(&self) -> Self {
+    pub(crate) fn with_new_events(&self) -> Self {
         Self { events: EventManager::default(), ..self.clone() }
     }
 

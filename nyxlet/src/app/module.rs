@@ -132,7 +132,7 @@ impl Router {
     }
 
     /// The module that handles a type URL.
-    pub fn module_for(&self, type_url: &str) -> Option<&dyn Module> {
+    pub(crate) fn module_for(&self, type_url: &str) -> Option<&dyn Module> {
         self.modules().find(|module| module.handles(type_url))
     }
 
@@ -148,7 +148,7 @@ impl Router {
     ///
     /// # Errors
     /// Nobody handles the message, or its module refuses it.
-    pub fn validate_basic(&self, msg: &Any) -> Result<(), SdkError> {
+    pub(crate) fn validate_basic(&self, msg: &Any) -> Result<(), SdkError> {
         self.require(msg)?.validate_basic(msg)
     }
 
@@ -157,7 +157,7 @@ impl Router {
     ///
     /// # Errors
     /// Nobody handles the message, or its module refuses it.
-    pub fn handle_msg(&self, ctx: &Context, msg: &Any) -> ExecResult<MsgResult> {
+    pub(crate) fn handle_msg(&self, ctx: &Context, msg: &Any) -> ExecResult<MsgResult> {
         let module = self.require(msg)?;
         let ctx = ctx.with_new_events();
         module.validate_basic(msg)?;

@@ -188,7 +188,7 @@ impl App {
     }
 
     /// Checks a waiting transaction again after a block; anything but code 0 throws it out.
-    pub fn recheck_tx(&self, tx: &[u8]) -> ExecTxResult {
+    pub(crate) fn recheck_tx(&self, tx: &[u8]) -> ExecTxResult {
         let decoded = Tx::decode(tx, &self.router);
         self.check_on_entry(decoded.as_ref().map_err(Clone::clone), ExecMode::Recheck)
     }
@@ -235,7 +235,7 @@ impl App {
     ///
     /// # Errors
     /// No block was begun, or what `work` says.
-    pub fn amend_block(&self, work: impl FnOnce(&Context) -> ExecResult<()>) -> Result<(), AppError> {
+    pub(crate) fn amend_block(&self, work: impl FnOnce(&Context) -> ExecResult<()>) -> Result<(), AppError> {
         let mut deliver = self.deliver.lock();
         let deliver = deliver.as_mut().ok_or(AppError::NoBlock)?;
         let ctx = Context::new(deliver.block.clone(), ExecMode::Deliver, deliver.layers.clone(), self.router.clone());

@@ -11,11 +11,11 @@ use super::validator::Validator;
 use crate::clock::{Nanos, timestamp};
 
 /// The version of the block format.
-pub const BLOCK_PROTOCOL: u64 = 11;
+pub(crate) const BLOCK_PROTOCOL: u64 = 11;
 /// The largest block in bytes, as in the default consensus parameters.
-pub const MAX_BLOCK_BYTES: i64 = 22_020_096;
+pub(crate) const MAX_BLOCK_BYTES: i64 = 22_020_096;
 /// Blocks have no gas limit.
-pub const MAX_BLOCK_GAS: i64 = -1;
+pub(crate) const MAX_BLOCK_GAS: i64 = -1;
 /// Blocks travel in parts of this many bytes.
 const PART_SIZE: usize = 65_536;
 
@@ -93,7 +93,7 @@ pub fn build(chain_id: &str, validator: &Validator, parent: &Parent, time: Nanos
 }
 
 /// The hash of a header: the root over its encoded fields.
-pub fn header_hash(header: &Header) -> merkle::Hash {
+pub(crate) fn header_hash(header: &Header) -> merkle::Hash {
     let bytes = |value: &Vec<u8>| value.encode_to_vec();
     merkle::root(&[
         header.version.unwrap_or_default().encode_to_vec(),
@@ -119,12 +119,12 @@ pub fn data_hash(txs: &[Vec<u8>]) -> merkle::Hash {
 }
 
 /// The hashes of transactions.
-pub fn tx_hashes<T: AsRef<[u8]>>(txs: &[T]) -> Vec<merkle::Hash> {
+pub(crate) fn tx_hashes<T: AsRef<[u8]>>(txs: &[T]) -> Vec<merkle::Hash> {
     txs.iter().map(|tx| Sha256::digest(tx.as_ref()).into()).collect()
 }
 
 /// The hash of the results of a block's transactions: only code, data and gas count.
-pub fn results_hash<'a>(results: impl IntoIterator<Item = &'a ExecTxResult>) -> merkle::Hash {
+pub(crate) fn results_hash<'a>(results: impl IntoIterator<Item = &'a ExecTxResult>) -> merkle::Hash {
     let leaves: Vec<Vec<u8>> = results
         .into_iter()
         .map(|result| {

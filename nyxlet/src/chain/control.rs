@@ -31,7 +31,7 @@ impl Chain {
     ///
     /// # Errors
     /// The clock refuses, or the chain has stopped.
-    pub async fn set_time(&self, moment: Moment) -> Result<Progress, ControlError> {
+    pub(crate) async fn set_time(&self, moment: Moment) -> Result<Progress, ControlError> {
         self.control(|reply| Command::Warp { moment, mine: false, reply }).await
     }
 

@@ -145,7 +145,7 @@ impl Mempool {
     }
 
     /// Whether a transaction waits, or did a short while ago.
-    pub fn has_seen(&self, hash: &TxHash) -> bool {
+    pub(crate) fn has_seen(&self, hash: &TxHash) -> bool {
         self.inner.lock().seen.contains(hash)
     }
 

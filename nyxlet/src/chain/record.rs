@@ -68,7 +68,7 @@ impl BlockRecord {
     }
 
     /// What the next block takes from this one.
-    pub fn as_parent(&self) -> Parent {
+    pub(crate) fn as_parent(&self) -> Parent {
         Parent {
             height: self.height(),
             block_id: self.block_id.clone().unwrap_or_default(),
@@ -161,7 +161,7 @@ pub fn last_block(snapshot: &Snapshot) -> Result<Option<BlockRecord>, StoreError
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn load_block(snapshot: &Snapshot, height: u64) -> Result<Option<BlockRecord>, StoreError> {
+pub(crate) fn load_block(snapshot: &Snapshot, height: u64) -> Result<Option<BlockRecord>, StoreError> {
     snapshot.get(BLOCKS, &height.to_be_bytes())?.map(|value| decode(&value)).transpose()
 }
 
@@ -169,7 +169,7 @@ pub fn load_block(snapshot: &Snapshot, height: u64) -> Result<Option<BlockRecord
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn tx_counts(snapshot: &Snapshot, heights: RangeInclusive<u64>) -> Result<Vec<(u64, u32)>, StoreError> {
+pub(crate) fn tx_counts(snapshot: &Snapshot, heights: RangeInclusive<u64>) -> Result<Vec<(u64, u32)>, StoreError> {
     /// Of a [`BlockRecord`], whose other fields are skipped.
     #[derive(Message)]
     struct Count {
@@ -188,7 +188,7 @@ pub fn tx_counts(snapshot: &Snapshot, heights: RangeInclusive<u64>) -> Result<Ve
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn find_block(snapshot: &Snapshot, hash: &[u8]) -> Result<Option<u64>, StoreError> {
+pub(crate) fn find_block(snapshot: &Snapshot, hash: &[u8]) -> Result<Option<u64>, StoreError> {
     let height = snapshot.get(BLOCK_HASHES, hash)?;
     Ok(height.and_then(|value| value.as_ref().try_into().ok()).map(u64::from_be_bytes))
 }
@@ -197,7 +197,7 @@ pub fn find_block(snapshot: &Snapshot, hash: &[u8]) -> Result<Option<u64>, Store
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn find_tx(snapshot: &Snapshot, hash: &[u8]) -> Result<Option<TxPlace>, StoreError> {
+pub(crate) fn find_tx(snapshot: &Snapshot, hash: &[u8]) -> Result<Option<TxPlace>, StoreError> {
     Ok(snapshot.get(TX_HASHES, hash)?.and_then(|value| TxPlace::from_key(&value)))
 }
 
@@ -205,7 +205,7 @@ pub fn find_tx(snapshot: &Snapshot, hash: &[u8]) -> Result<Option<TxPlace>, Stor
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn load_tx(snapshot: &Snapshot, place: TxPlace) -> Result<Option<TxResult>, StoreError> {
+pub(crate) fn load_tx(snapshot: &Snapshot, place: TxPlace) -> Result<Option<TxResult>, StoreError> {
     snapshot.get(TXS, &place.key())?.map(|value| decode(&value)).transpose()
 }
 
@@ -213,7 +213,7 @@ pub fn load_tx(snapshot: &Snapshot, place: TxPlace) -> Result<Option<TxResult>, 
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn load_txs(snapshot: &Snapshot, height: u64) -> Result<Vec<TxResult>, StoreError> {
+pub(crate) fn load_txs(snapshot: &Snapshot, height: u64) -> Result<Vec<TxResult>, StoreError> {
     snapshot.prefix(TXS, &height.to_be_bytes(), Order::Ascending)?.map(|entry| decode(&entry?.1)).collect()
 }
 
@@ -221,12 +221,12 @@ pub fn load_txs(snapshot: &Snapshot, height: u64) -> Result<Vec<TxResult>, Store
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn load_genesis(snapshot: &Snapshot) -> Result<Option<Bytes>, StoreError> {
+pub(crate) fn load_genesis(snapshot: &Snapshot) -> Result<Option<Bytes>, StoreError> {
     snapshot.get(META, b"genesis")
 }
 
 /// Adds the genesis document to a batch.
-pub fn write_genesis(batch: &mut WriteBatch, document: Vec<u8>) {
+pub(crate) fn write_genesis(batch: &mut WriteBatch, document: Vec<u8>) {
     batch.put(META, &b"genesis"[..], document);
 }
 
@@ -234,13 +234,13 @@ pub fn write_genesis(batch: &mut WriteBatch, document: Vec<u8>) {
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn load_clock_offset(snapshot: &Snapshot) -> Result<i64, StoreError> {
+pub(crate) fn load_clock_offset(snapshot: &Snapshot) -> Result<i64, StoreError> {
     let offset = snapshot.get(META, b"clock_offset")?;
     Ok(offset.and_then(|value| value.as_ref().try_into().ok()).map_or(0, i64::from_be_bytes))
 }
 
 /// Adds the clock's offset to a batch.
-pub fn write_clock_offset(batch: &mut WriteBatch, offset: i64) {
+pub(crate) fn write_clock_offset(batch: &mut WriteBatch, offset: i64) {
     batch.put(META, &b"clock_offset"[..], offset.to_be_bytes().to_vec());
 }
 

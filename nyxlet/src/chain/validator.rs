@@ -21,7 +21,7 @@ use super::merkle;
 use crate::clock::{Nanos, timestamp};
 
 /// The voting power of the validator; any positive number serves, since it is alone.
-pub const VOTING_POWER: i64 = 10;
+pub(crate) const VOTING_POWER: i64 = 10;
 
 /// Why there is no validator key.
 #[derive(Debug, thiserror::Error)]
@@ -65,7 +65,7 @@ impl Validator {
     ///
     /// # Errors
     /// [`ValidatorError`].
-    pub fn of_home(home: &Path) -> Result<Self, ValidatorError> {
+    pub(crate) fn of_home(home: &Path) -> Result<Self, ValidatorError> {
         let path = home.join("validator_key.json");
         if let Some(text) = read(&path)? {
             return Self::parse(&text).ok_or_else(|| ValidatorError::Content { path: path.display().to_string() });
@@ -109,7 +109,7 @@ impl Validator {
     }
 
     /// The hash of the set of validators.
-    pub fn set_hash(&self) -> merkle::Hash {
+    pub(crate) fn set_hash(&self) -> merkle::Hash {
         let member = SimpleValidator {
             pub_key: Some(PublicKey { sum: Some(Sum::Ed25519(self.public_key().to_vec())) }),
             voting_power: VOTING_POWER,

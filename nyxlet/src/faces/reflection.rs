@@ -9,7 +9,7 @@ use crate::faces::table::POOL;
 use crate::faces::{Code, Status};
 
 /// The methods. Each message of a call gets one [`answer`].
-pub const PATHS: [&str; 2] = [
+pub(crate) const PATHS: [&str; 2] = [
     "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
     "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
 ];

@@ -60,7 +60,7 @@ pub fn refusal(status: &Status) -> Response<Vec<u8>> {
 
 /// Whether a path has the form of a module's route, with a version among its segments. Wallets try those of many
 /// chains, and take [`Code::Unimplemented`] for "not here".
-pub fn is_route(path: &str) -> bool {
+pub(crate) fn is_route(path: &str) -> bool {
     let is_version = |segment: &str| matches!(segment.as_bytes(), [b'v', b'0'..=b'9', ..]);
     path.starts_with("/cosmos/") || path.split('/').skip(2).any(is_version)
 }

@@ -37,7 +37,7 @@ pub enum Code {
 
 impl Status {
     /// The status that stands behind the log of a refused `abci_query`.
-    pub fn from_log(log: &str) -> Self {
+    pub(crate) fn from_log(log: &str) -> Self {
         let endings = [": key not found", ": invalid request", ": unknown request", ": unauthorized"];
         let text = endings.iter().find_map(|ending| log.strip_suffix(ending)).unwrap_or(log);
         let named = text.strip_prefix("rpc error: code = ").and_then(|rest| rest.split_once(" desc = "));

@@ -41,7 +41,7 @@ impl GasMeter {
     }
 
     /// A meter without a limit.
-    pub fn infinite() -> Self {
+    pub(crate) fn infinite() -> Self {
         Self { limit: None, consumed: Arc::default() }
     }
 
@@ -51,7 +51,7 @@ impl GasMeter {
     }
 
     /// Gas consumed so far, at most the limit.
-    pub fn consumed_to_limit(&self) -> u64 {
+    pub(crate) fn consumed_to_limit(&self) -> u64 {
         self.limit.map_or(self.consumed(), |limit| self.consumed().min(limit))
     }
 
@@ -66,7 +66,7 @@ impl GasMeter {
     }
 
     /// Whether the meter has no limit.
-    pub fn is_infinite(&self) -> bool {
+    pub(crate) fn is_infinite(&self) -> bool {
         self.limit.is_none()
     }
 

@@ -17,7 +17,7 @@ use crate::store::StoreKey;
 pub const FEE_COLLECTOR: &str = "fee_collector";
 
 /// The accounts of modules with their permissions. None but the governance module's may receive coins by a message.
-pub const MODULE_ACCOUNTS: [(&str, &[&str]); 12] = [
+pub(crate) const MODULE_ACCOUNTS: [(&str, &[&str]); 12] = [
     ("bonded_tokens_pool", &["burner", "staking"]),
     ("distribution", &[]),
     (FEE_COLLECTOR, &[]),
@@ -42,7 +42,7 @@ const NEXT_NUMBER_KEY: u8 = 2;
 const NUMBER_PREFIX: &[u8] = b"accountNumber";
 
 /// The parameters that every chain of this kind starts with.
-pub fn default_params() -> Params {
+pub(crate) fn default_params() -> Params {
     Params {
         max_memo_characters: 256,
         tx_sig_limit: 7,
@@ -82,7 +82,7 @@ pub fn has_account(ctx: &Context, address: &[u8]) -> ExecResult<bool> {
 ///
 /// # Errors
 /// Out of gas; another account has the number.
-pub fn set_account(ctx: &Context, address: &[u8], account: &Account) -> ExecResult<()> {
+pub(crate) fn set_account(ctx: &Context, address: &[u8], account: &Account) -> ExecResult<()> {
     let kv = ctx.kv(StoreKey::Auth);
     let key = account_key(address);
     let number_key = number_key(account.number());
@@ -108,7 +108,7 @@ pub fn new_account(ctx: &Context, address: &[u8]) -> ExecResult<Account> {
 ///
 /// # Errors
 /// Out of gas.
-pub fn create_if_absent(ctx: &Context, address: &[u8]) -> ExecResult<()> {
+pub(crate) fn create_if_absent(ctx: &Context, address: &[u8]) -> ExecResult<()> {
     if has_account(ctx, address)? {
         return Ok(());
     }
@@ -120,7 +120,7 @@ pub fn create_if_absent(ctx: &Context, address: &[u8]) -> ExecResult<()> {
 ///
 /// # Errors
 /// Out of gas; there is no such module account.
-pub fn module_account(ctx: &Context, name: &str) -> ExecResult<Account> {
+pub(crate) fn module_account(ctx: &Context, name: &str) -> ExecResult<Account> {
     let Some((_, permissions)) = MODULE_ACCOUNTS.iter().find(|(known, _)| *known == name) else {
         let error = Root::UnknownAddress.wrap(format!("module account {name} does not exist"));
         return Err(ExecError::Panic(error.log));

@@ -12,7 +12,7 @@ const DISABLED: u8 = 2;
 ///
 /// # Errors
 /// The kind is switched off, or gas runs out.
-pub fn require_allowed(ctx: &Context, type_url: &str) -> ExecResult<()> {
+pub(crate) fn require_allowed(ctx: &Context, type_url: &str) -> ExecResult<()> {
     if is_disabled(ctx, type_url)? {
         return Err(
             SdkError::unregistered(format!("circuit breaker disables execution of this message: {type_url}")).into()
@@ -25,7 +25,7 @@ pub fn require_allowed(ctx: &Context, type_url: &str) -> ExecResult<()> {
 ///
 /// # Errors
 /// The kind is switched off, or gas runs out.
-pub fn require_allowed_in_tx(ctx: &Context, type_url: &str) -> ExecResult<()> {
+pub(crate) fn require_allowed_in_tx(ctx: &Context, type_url: &str) -> ExecResult<()> {
     if is_disabled(ctx, type_url)? {
         return Err(SdkError::unregistered("tx type not allowed").into());
     }

@@ -40,7 +40,7 @@ pub fn text(coins: &[Coin]) -> String {
 }
 
 /// The text of a list of coins as a message carries it, whether valid or not.
-pub fn raw_text(coins: &[ProtoCoin]) -> String {
+pub(crate) fn raw_text(coins: &[ProtoCoin]) -> String {
     join(coins.iter().map(|coin| {
         let written = if coin.amount.is_empty() { "<nil>" } else { &coin.amount };
         let amount = parse_amount(written).map_or_else(|| written.to_owned(), |amount| amount.to_string());
@@ -84,7 +84,7 @@ pub fn is_denom(text: &str) -> bool {
 ///
 /// # Errors
 /// The SDK's text.
-pub fn check_denom(text: &str) -> Result<(), String> {
+pub(crate) fn check_denom(text: &str) -> Result<(), String> {
     if is_denom(text) { Ok(()) } else { Err(format!("invalid denom: {text}")) }
 }
 

@@ -8,14 +8,14 @@ use crate::gas::GasKv;
 use crate::store::{Order, prefix_end};
 
 /// The page length when a request names none.
-pub const DEFAULT_LIMIT: u64 = 100;
+pub(crate) const DEFAULT_LIMIT: u64 = 100;
 
 /// One page of the entries whose keys begin with `prefix`. `convert` gets the key without the prefix, and the value; the
 /// next key that is answered is also without the prefix.
 ///
 /// # Errors
 /// Offset and key are both given, `convert` fails, or gas runs out.
-pub fn paginate<T>(
+pub(crate) fn paginate<T>(
     kv: &GasKv,
     prefix: &[u8],
     request: Option<&PageRequest>,

@@ -41,7 +41,7 @@ pub fn simulate(app: &App, request: &[u8]) -> Result<Vec<u8>, SdkError> {
 ///
 /// # Errors
 /// The transaction fails.
-pub fn simulate_json(app: &App, tx: &[u8]) -> Result<Vec<u8>, SdkError> {
+pub(crate) fn simulate_json(app: &App, tx: &[u8]) -> Result<Vec<u8>, SdkError> {
     let simulation = app.simulate(tx).map_err(|failed| failed.error)?;
     let events: Vec<_> = simulation
         .events

@@ -99,7 +99,7 @@ impl Db {
     ///
     /// # Errors
     /// The database cannot be written.
-    pub fn savepoint(&self) -> Result<Savepoint, StoreError> {
+    pub(crate) fn savepoint(&self) -> Result<Savepoint, StoreError> {
         Ok(Savepoint(match &self.0 {
             Backend::Memory(db) => Saved::Memory(db.snapshot(), db.clone()),
             Backend::Disk(db) => Saved::Disk(db.savepoint()?, db.clone()),

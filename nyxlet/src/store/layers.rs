@@ -124,7 +124,7 @@ impl Layers {
     }
 
     /// All changes above the snapshot, ordered by table and key.
-    pub fn to_batch(&self) -> WriteBatch {
+    pub(crate) fn to_batch(&self) -> WriteBatch {
         let all = self.fork();
         while all.depth() > 1 {
             all.merge();

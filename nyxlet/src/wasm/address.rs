@@ -3,15 +3,15 @@
 use sha2::{Digest, Sha256};
 
 /// Longest salt of a predictable address, in bytes.
-pub const MAX_SALT: usize = 64;
+pub(crate) const MAX_SALT: usize = 64;
 
 /// Address of the `instance_id`-th contract, running code `code_id`.
-pub fn classic(code_id: u64, instance_id: u64) -> Vec<u8> {
+pub(crate) fn classic(code_id: u64, instance_id: u64) -> Vec<u8> {
     module_address(&[&code_id.to_be_bytes(), &instance_id.to_be_bytes()])
 }
 
 /// Address that anyone can compute before the contract exists. `init_msg` is empty unless the creator fixed it.
-pub fn predictable(checksum: &[u8], creator: &[u8], salt: &[u8], init_msg: &[u8]) -> Vec<u8> {
+pub(crate) fn predictable(checksum: &[u8], creator: &[u8], salt: &[u8], init_msg: &[u8]) -> Vec<u8> {
     let lengths = [checksum, creator, salt, init_msg].map(|part| (part.len() as u64).to_be_bytes());
     module_address(&[&lengths[0], checksum, &lengths[1], creator, &lengths[2], salt, &lengths[3], init_msg])
 }

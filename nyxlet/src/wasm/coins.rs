@@ -41,7 +41,7 @@ pub fn validate(coins: &[ProtoCoin]) -> Result<Vec<Coin>, SdkError> {
 ///
 /// # Errors
 /// An amount that is no number, or a malformed denomination.
-pub fn from_contract(coins: &[wire::Coin]) -> Result<Vec<Coin>, SdkError> {
+pub(crate) fn from_contract(coins: &[wire::Coin]) -> Result<Vec<Coin>, SdkError> {
     let mut sums = std::collections::BTreeMap::<String, u128>::new();
     for coin in coins {
         let invalid = || Root::InvalidCoins.wrap(format_args!("{}{}", coin.amount, coin.denom));
@@ -54,7 +54,7 @@ pub fn from_contract(coins: &[wire::Coin]) -> Result<Vec<Coin>, SdkError> {
 }
 
 /// Coins for a protobuf message.
-pub fn to_proto(coins: Vec<Coin>) -> Vec<ProtoCoin> {
+pub(crate) fn to_proto(coins: Vec<Coin>) -> Vec<ProtoCoin> {
     coins.into_iter().map(|coin| ProtoCoin { denom: coin.denom, amount: coin.amount.to_string() }).collect()
 }
 
@@ -64,7 +64,7 @@ pub fn to_wire(coins: &[Coin]) -> Vec<wire::Coin> {
 }
 
 /// A coin for a contract.
-pub fn one_to_wire(coin: &Coin) -> wire::Coin {
+pub(crate) fn one_to_wire(coin: &Coin) -> wire::Coin {
     wire::Coin { denom: coin.denom.clone(), amount: coin.amount.to_string() }
 }
 

@@ -50,7 +50,7 @@ pub enum WasmError {
 }
 
 /// Codespace of the module.
-pub const CODESPACE: &str = "wasm";
+pub(crate) const CODESPACE: &str = "wasm";
 
 impl WasmError {
     const fn entry(self) -> (u32, &'static str) {
@@ -89,7 +89,7 @@ impl WasmError {
     }
 
     /// A contract's own error: its text is the same on every node, so it may be shown to other contracts.
-    pub fn by_contract(self, text: impl Display) -> ExecError {
+    pub(crate) fn by_contract(self, text: impl Display) -> ExecError {
         let mut error = self.wrap(text);
         error.deterministic = true;
         ExecError::Sdk(error)
@@ -102,12 +102,12 @@ impl WasmError {
 }
 
 /// The contract at `address` does not exist.
-pub fn no_such_contract(address: &str) -> SdkError {
+pub(crate) fn no_such_contract(address: &str) -> SdkError {
     WasmError::NoSuchContract.wrap(format_args!("address {address}"))
 }
 
 /// The code does not exist.
-pub fn no_such_code(code_id: u64) -> SdkError {
+pub(crate) fn no_such_code(code_id: u64) -> SdkError {
     WasmError::NoSuchCode.wrap(format_args!("code id {code_id}"))
 }
 
@@ -127,7 +127,7 @@ impl QueryError {
     }
 
     /// There is no contract at `addr`.
-    pub fn no_such_contract(addr: impl Into<String>) -> Self {
+    pub(crate) fn no_such_contract(addr: impl Into<String>) -> Self {
         QueryError::System(SystemError::NoSuchContract { addr: addr.into() })
     }
 }
@@ -139,7 +139,7 @@ impl<E: Into<ExecError>> From<E> for QueryError {
 }
 
 /// What a contract may learn of an error that is not its own: nodes may word the text differently.
-pub fn redact(error: &SdkError) -> String {
+pub(crate) fn redact(error: &SdkError) -> String {
     if error.deterministic {
         error.log.clone()
     } else {

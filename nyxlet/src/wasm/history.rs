@@ -12,7 +12,7 @@ use crate::gas::GasKv;
 use crate::store::Order;
 
 /// The position inside an index key: height, then gas, both big endian.
-pub fn position_bytes(position: &AbsoluteTxPosition) -> [u8; keys::POSITION_LENGTH] {
+pub(crate) fn position_bytes(position: &AbsoluteTxPosition) -> [u8; keys::POSITION_LENGTH] {
     let mut bytes = [0; keys::POSITION_LENGTH];
     bytes[..8].copy_from_slice(&position.block_height.to_be_bytes());
     bytes[8..].copy_from_slice(&position.tx_index.to_be_bytes());
@@ -23,7 +23,7 @@ pub fn position_bytes(position: &AbsoluteTxPosition) -> [u8; keys::POSITION_LENG
 ///
 /// # Errors
 /// Out of gas.
-pub fn append_history(kv: &GasKv, contract: &[u8], entry: &ContractCodeHistoryEntry) -> ExecResult<()> {
+pub(crate) fn append_history(kv: &GasKv, contract: &[u8], entry: &ContractCodeHistoryEntry) -> ExecResult<()> {
     let last = newest_history(kv, contract)?.map_or(0, |(position, _)| position);
     kv.set(keys::history(contract, last + 1), entry.encode_to_vec())
 }
@@ -32,7 +32,7 @@ pub fn append_history(kv: &GasKv, contract: &[u8], entry: &ContractCodeHistoryEn
 ///
 /// # Errors
 /// Out of gas; the contract has no history.
-pub fn last_history(kv: &GasKv, contract: &[u8]) -> ExecResult<ContractCodeHistoryEntry> {
+pub(crate) fn last_history(kv: &GasKv, contract: &[u8]) -> ExecResult<ContractCodeHistoryEntry> {
     match newest_history(kv, contract)? {
         Some((_, stored)) => decode(stored),
         None => Err(ExecError::Panic(format!("no history for {}", address::encode(contract)))),

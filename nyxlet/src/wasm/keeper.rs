@@ -20,7 +20,7 @@ use crate::gas::{GasError, GasKv};
 use crate::store::StoreKey;
 
 /// Largest wasm, in bytes, packed or not, unless the chain has another [`crate::WasmLimit`].
-pub const MAX_WASM: usize = 1600 * 1024;
+pub(crate) const MAX_WASM: usize = 1600 * 1024;
 /// The state of the module behind its messages and queries.
 pub struct Keeper {
     /// The virtual machine.
@@ -91,7 +91,7 @@ impl Keeper {
     ///
     /// # Errors
     /// No such contract, or no permission with `refusal` as context.
-    pub fn contract_to_modify(
+    pub(crate) fn contract_to_modify(
         &self,
         kv: &GasKv,
         contract: &[u8],

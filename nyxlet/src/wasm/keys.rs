@@ -4,7 +4,7 @@
 pub const CONTRACT_ADDRESS_LENGTH: usize = 32;
 
 /// Bytes of a transaction position inside an index key: height and gas position, both big endian.
-pub const POSITION_LENGTH: usize = 16;
+pub(crate) const POSITION_LENGTH: usize = 16;
 
 const CODE: u8 = 0x01;
 const CONTRACT: u8 = 0x02;
@@ -20,19 +20,19 @@ pub const TX_COUNTER: &[u8] = &[0x08];
 /// Module parameters.
 pub const PARAMS: &[u8] = &[0x10];
 /// Prefix of all code infos.
-pub const CODE_PREFIX: &[u8] = &[CODE];
+pub(crate) const CODE_PREFIX: &[u8] = &[CODE];
 /// Prefix of the pinned code ids.
-pub const PINNED_PREFIX: &[u8] = &[PINNED];
+pub(crate) const PINNED_PREFIX: &[u8] = &[PINNED];
 /// Prefix of all contract infos.
-pub const CONTRACT_PREFIX: &[u8] = &[CONTRACT];
+pub(crate) const CONTRACT_PREFIX: &[u8] = &[CONTRACT];
 
 /// Key of the next code id.
-pub fn last_code_id() -> Vec<u8> {
+pub(crate) fn last_code_id() -> Vec<u8> {
     join(SEQUENCE, &[b"lastCodeId"])
 }
 
 /// Key of the next instance id.
-pub fn last_contract_id() -> Vec<u8> {
+pub(crate) fn last_contract_id() -> Vec<u8> {
     join(SEQUENCE, &[b"lastContractId"])
 }
 
@@ -47,12 +47,12 @@ pub fn contract(address: &[u8]) -> Vec<u8> {
 }
 
 /// Prefix of a contract's own state.
-pub fn contract_store(address: &[u8]) -> Vec<u8> {
+pub(crate) fn contract_store(address: &[u8]) -> Vec<u8> {
     join(CONTRACT_STORE, &[address])
 }
 
 /// Prefix of a contract's history entries.
-pub fn history_prefix(address: &[u8]) -> Vec<u8> {
+pub(crate) fn history_prefix(address: &[u8]) -> Vec<u8> {
     join(HISTORY, &[address])
 }
 
@@ -62,22 +62,22 @@ pub fn history(address: &[u8], position: u64) -> Vec<u8> {
 }
 
 /// Prefix of the index of contracts by code id.
-pub fn by_code_prefix(code_id: u64) -> Vec<u8> {
+pub(crate) fn by_code_prefix(code_id: u64) -> Vec<u8> {
     join(BY_CODE, &[&code_id.to_be_bytes()])
 }
 
 /// Entry of the index of contracts by code id.
-pub fn by_code(code_id: u64, position: &[u8; POSITION_LENGTH], address: &[u8]) -> Vec<u8> {
+pub(crate) fn by_code(code_id: u64, position: &[u8; POSITION_LENGTH], address: &[u8]) -> Vec<u8> {
     join(BY_CODE, &[&code_id.to_be_bytes(), position, address])
 }
 
 /// Prefix of the index of contracts by creator. The creator is length-prefixed: addresses differ in length.
-pub fn by_creator_prefix(creator: &[u8]) -> Vec<u8> {
+pub(crate) fn by_creator_prefix(creator: &[u8]) -> Vec<u8> {
     join(BY_CREATOR, &[&[length_byte(creator)], creator])
 }
 
 /// Entry of the index of contracts by creator.
-pub fn by_creator(creator: &[u8], position: &[u8; POSITION_LENGTH], address: &[u8]) -> Vec<u8> {
+pub(crate) fn by_creator(creator: &[u8], position: &[u8; POSITION_LENGTH], address: &[u8]) -> Vec<u8> {
     join(BY_CREATOR, &[&[length_byte(creator)], creator, position, address])
 }
 

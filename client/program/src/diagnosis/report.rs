@@ -52,7 +52,7 @@ impl Report {
         }
     }
 
-    pub fn unless_failed<T>(&mut self, stage: Stage, result: Result<T, String>) -> Option<T> {
+    pub(crate) fn unless_failed<T>(&mut self, stage: Stage, result: Result<T, String>) -> Option<T> {
         result.map_err(|reason| self.tried(stage, vec![Err(reason)])).ok()
     }
 

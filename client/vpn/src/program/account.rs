@@ -97,7 +97,7 @@ impl Command {
         Ok(Some(Secret::new(read_words(words.clone())?.as_str())))
     }
 
-    pub fn changes_account(&self) -> bool {
+    pub(crate) fn changes_account(&self) -> bool {
         matches!(self, Self::Set { .. } | Self::Forget { .. } | Self::Proxy { .. })
     }
 

@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 use super::context::Daemon;
 use crate::{Error, Home, Result, Settings, State, Status};
 
-pub const SOCKET: &str = "control.sock";
+pub(crate) const SOCKET: &str = "control.sock";
 /// For the other side.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 pub const LONGEST_LINE: u64 = 1 << 20;
@@ -88,7 +88,7 @@ impl Running {
     }
 
     /// The same in the daemon's process.
-    pub async fn ask_daemon(daemon: &Daemon, request: Request) -> Result<Option<Self>> {
+    pub(crate) async fn ask_daemon(daemon: &Daemon, request: Request) -> Result<Option<Self>> {
         let (answer, answered) = oneshot::channel();
         daemon.requests.send((request, answer)).await.map_err(|_| stopping())?;
         answered.await.map_err(|_| stopping())??;
@@ -96,7 +96,7 @@ impl Running {
     }
 
     /// Follows a daemon, also while it is disconnected.
-    pub fn of_daemon(daemon: &Daemon) -> Self {
+    pub(crate) fn of_daemon(daemon: &Daemon) -> Self {
         let mut news = daemon.status.clone();
         let status = news.borrow_and_update().clone();
         Self { news: News::Daemon(news), status }

@@ -36,7 +36,7 @@ pub enum MaintenanceError {
 
 impl Maintenance {
     /// The longest.
-    pub const MOST_MINUTES: u8 = 30;
+    pub(crate) const MOST_MINUTES: u8 = 30;
 
     /// Adds it to those `granted` to its node, under whatever identity, and forgets those of more than a week ago.
     /// One that ends within the longest time of the one before only lengthens that.

@@ -70,22 +70,22 @@ impl Account {
     }
 
     /// The base account inside.
-    pub fn as_base(&self) -> &BaseAccount {
+    pub(crate) fn as_base(&self) -> &BaseAccount {
         &self.base
     }
 
     /// Name of the module and its permissions, for the account of a module.
-    pub fn as_module(&self) -> Option<(&str, &[String])> {
+    pub(crate) fn as_module(&self) -> Option<(&str, &[String])> {
         self.module.as_ref().map(|(name, permissions)| (name.as_str(), permissions.as_slice()))
     }
 
     /// Sets the public key.
-    pub fn set_public_key(&mut self, key: Any) {
+    pub(crate) fn set_public_key(&mut self, key: Any) {
         self.base.pub_key = Some(key);
     }
 
     /// Moves to the next sequence.
-    pub fn increment_sequence(&mut self) {
+    pub(crate) fn increment_sequence(&mut self) {
         self.base.sequence += 1;
     }
 

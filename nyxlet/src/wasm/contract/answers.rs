@@ -26,7 +26,7 @@ impl Keeper {
     ///
     /// # Errors
     /// The chain does not answer such questions, the question failed, out of gas.
-    pub fn answer_contract(self: &Arc<Self>, ctx: &Context, caller: &[u8], request: QueryRequest) -> Answer {
+    pub(crate) fn answer_contract(self: &Arc<Self>, ctx: &Context, caller: &[u8], request: QueryRequest) -> Answer {
         if let Some(bank) = request.bank {
             return answer_bank(ctx, &bank);
         }

@@ -14,7 +14,7 @@ pub const CONTRACT_ADDRESS: &str = "_contract_address";
 ///
 /// # Errors
 /// An empty or reserved attribute key.
-pub fn wasm_event(attributes: &[Attribute], contract: &str) -> Result<ChainEvent, SdkError> {
+pub(crate) fn wasm_event(attributes: &[Attribute], contract: &str) -> Result<ChainEvent, SdkError> {
     chain_event("wasm".to_owned(), attributes, contract)
 }
 
@@ -22,7 +22,7 @@ pub fn wasm_event(attributes: &[Attribute], contract: &str) -> Result<ChainEvent
 ///
 /// # Errors
 /// A type of two characters or less, an empty or reserved attribute key.
-pub fn custom_events(events: &[Event], contract: &str) -> Result<Vec<ChainEvent>, SdkError> {
+pub(crate) fn custom_events(events: &[Event], contract: &str) -> Result<Vec<ChainEvent>, SdkError> {
     events
         .iter()
         .map(|event| {

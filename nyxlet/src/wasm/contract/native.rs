@@ -19,7 +19,7 @@ use crate::wasm::error::{CODESPACE, WasmError};
 ///
 /// # Errors
 /// The account has a key or has sent transactions, or gas runs out.
-pub fn claim_account(ctx: &Context, contract: &[u8]) -> ExecResult<()> {
+pub(crate) fn claim_account(ctx: &Context, contract: &[u8]) -> ExecResult<()> {
     match auth::account(ctx, contract)? {
         None => {
             let account = auth::new_account(ctx, contract)?;
@@ -53,7 +53,7 @@ pub fn transfer(ctx: &Context, from: &[u8], to: &[u8], amount: &[Coin]) -> ExecR
 ///
 /// # Errors
 /// Missing coins, out of gas.
-pub fn burn(ctx: &Context, contract: &[u8], amount: &[Coin]) -> ExecResult<()> {
+pub(crate) fn burn(ctx: &Context, contract: &[u8], amount: &[Coin]) -> ExecResult<()> {
     bank::send_to_module(ctx, contract, CODESPACE, amount).map_err(|error| error.wrap("transfer to module"))?;
     bank::burn_coins(ctx, CODESPACE, amount).map_err(|error| error.wrap("burn coins"))
 }
@@ -99,7 +99,7 @@ pub fn denom_metadata(ctx: &Context, denom: &str) -> ExecResult<Option<DenomMeta
 ///
 /// # Errors
 /// A malformed page, out of gas.
-pub fn all_denom_metadata(
+pub(crate) fn all_denom_metadata(
     ctx: &Context,
     key: Vec<u8>,
     limit: u32,

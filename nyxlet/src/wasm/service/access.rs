@@ -15,7 +15,7 @@ impl AccessConfig {
     }
 
     /// The configuration of `access` for code that `creator` uploads.
-    pub fn for_creator(access: AccessType, creator: &str) -> Self {
+    pub(crate) fn for_creator(access: AccessType, creator: &str) -> Self {
         let addresses = match access {
             AccessType::AnyOfAddresses => vec![creator.to_owned()],
             AccessType::Unspecified | AccessType::Nobody | AccessType::Everybody => Vec::new(),
@@ -33,7 +33,7 @@ impl AccessConfig {
     }
 
     /// Whether everyone whom this allows is also allowed by `superset`.
-    pub fn is_subset_of(&self, superset: &AccessConfig) -> bool {
+    pub(crate) fn is_subset_of(&self, superset: &AccessConfig) -> bool {
         match AccessType::try_from(superset.permission) {
             Ok(AccessType::AnyOfAddresses) => match AccessType::try_from(self.permission) {
                 Ok(AccessType::Nobody) => true,
@@ -51,7 +51,7 @@ impl AccessConfig {
     ///
     /// # Errors
     /// No or an unknown permission, or a list of addresses that is empty, too long, repeated or malformed.
-    pub fn validate_basic(&self) -> Result<(), SdkError> {
+    pub(crate) fn validate_basic(&self) -> Result<(), SdkError> {
         match AccessType::try_from(self.permission) {
             Ok(AccessType::Unspecified) => Err(WasmError::Empty.wrap("type")),
             Ok(AccessType::Nobody | AccessType::Everybody) => Ok(()),
@@ -63,7 +63,7 @@ impl AccessConfig {
     }
 
     /// The name of the permission, as events and clients show it.
-    pub fn permission_name(&self) -> &'static str {
+    pub(crate) fn permission_name(&self) -> &'static str {
         match AccessType::try_from(self.permission) {
             Ok(AccessType::Nobody) => "Nobody",
             Ok(AccessType::Everybody) => "Everybody",
@@ -74,7 +74,7 @@ impl AccessConfig {
 }
 
 /// Whether permission `access` allows no more than `superset`.
-pub fn is_type_subset(access: i32, superset: AccessType) -> bool {
+pub(crate) fn is_type_subset(access: i32, superset: AccessType) -> bool {
     let access = AccessType::try_from(access);
     match superset {
         AccessType::Everybody => access != Ok(AccessType::Unspecified),
@@ -90,7 +90,7 @@ pub fn is_type_subset(access: i32, superset: AccessType) -> bool {
 ///
 /// # Errors
 /// The list is empty or too long, or has a malformed or repeated address.
-pub fn validate_addresses(addresses: &[String]) -> Result<(), SdkError> {
+pub(crate) fn validate_addresses(addresses: &[String]) -> Result<(), SdkError> {
     if addresses.is_empty() {
         return Err(WasmError::Empty.wrap("addresses"));
     }

@@ -30,7 +30,7 @@ const MAX_PAGE: u64 = 100;
 /// Gas of computing an address.
 const BUILD_ADDRESS_COST: u64 = 10;
 /// Path of the service.
-pub const SERVICE: &str = "/cosmwasm.wasm.v1.Query/";
+pub(crate) const SERVICE: &str = "/cosmwasm.wasm.v1.Query/";
 
 /// Answers a method of the service; `None` for an unknown method.
 pub fn answer(keeper: &Arc<Keeper>, ctx: &Context, method: &str, request: &[u8]) -> Option<ExecResult<Vec<u8>>> {

@@ -39,7 +39,7 @@ impl Keeper {
     /// # Errors
     /// Malformed events, calls nested too deep, a message that fails without its sender wanting to hear of it, out of
     /// gas.
-    pub fn handle_response(
+    pub(crate) fn handle_response(
         self: &Arc<Self>,
         ctx: &Context,
         contract: &[u8],

@@ -183,7 +183,7 @@ impl Engine {
     ///
     /// # Errors
     /// The file is missing or does not have this checksum.
-    pub fn analyze(&self, checksum: &Checksum) -> Result<Arc<Analysis>, String> {
+    pub(crate) fn analyze(&self, checksum: &Checksum) -> Result<Arc<Analysis>, String> {
         if let Some(known) = self.codes.analyses.lock().get(checksum) {
             return Ok(known.clone());
         }

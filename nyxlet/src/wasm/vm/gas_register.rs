@@ -3,7 +3,7 @@
 use crate::wasm::contract::wire::{Attribute, Event, Reply};
 
 /// CosmWasm gas per unit of SDK gas.
-pub const GAS_MULTIPLIER: u64 = 140_000;
+pub(crate) const GAS_MULTIPLIER: u64 = 140_000;
 /// Loading a code for a call.
 const INSTANCE_COST: u64 = 60_000;
 /// Loading a code that this transaction has loaded before, or that is pinned.
@@ -16,31 +16,31 @@ const ATTRIBUTE_BYTE_COST: u64 = 1;
 const ATTRIBUTE_FREE_BYTES: u64 = 100;
 const CUSTOM_EVENT_COST: u64 = 20;
 /// Turning bytes into a human readable address, in CosmWasm gas.
-pub const HUMANIZE_COST: u64 = 5 * GAS_MULTIPLIER;
+pub(crate) const HUMANIZE_COST: u64 = 5 * GAS_MULTIPLIER;
 /// Decoding a human readable address, in CosmWasm gas.
-pub const CANONICALIZE_COST: u64 = 4 * GAS_MULTIPLIER;
+pub(crate) const CANONICALIZE_COST: u64 = 4 * GAS_MULTIPLIER;
 /// Checking that an address is valid and normalised, in CosmWasm gas.
-pub const VALIDATE_COST: u64 = HUMANIZE_COST + CANONICALIZE_COST;
+pub(crate) const VALIDATE_COST: u64 = HUMANIZE_COST + CANONICALIZE_COST;
 /// Parsing one byte of a contract's answer, in CosmWasm gas.
-pub const DESERIALIZE_COST_PER_BYTE: u64 = GAS_MULTIPLIER;
+pub(crate) const DESERIALIZE_COST_PER_BYTE: u64 = GAS_MULTIPLIER;
 
 /// Cost of unpacking a gzip archive of this many bytes: 15 per 100 bytes, rounded down.
-pub fn uncompress_cost(archive_length: usize) -> u64 {
+pub(crate) fn uncompress_cost(archive_length: usize) -> u64 {
     (archive_length as u64).saturating_mul(15) / 100
 }
 
 /// Cost of loading a code for a call.
-pub fn setup_cost(discount: bool) -> u64 {
+pub(crate) fn setup_cost(discount: bool) -> u64 {
     if discount { INSTANCE_COST_DISCOUNT } else { INSTANCE_COST }
 }
 
 /// Cost of compiling wasm, in CosmWasm gas.
-pub fn compile_cost(wasm_length: usize) -> u64 {
+pub(crate) fn compile_cost(wasm_length: usize) -> u64 {
     (wasm_length as u64).saturating_mul(COMPILE_COST_PER_BYTE * GAS_MULTIPLIER)
 }
 
 /// Cost of handing a reply to a contract; its code was loaded by the call that sent the submessage.
-pub fn reply_cost(reply: &Reply) -> u64 {
+pub(crate) fn reply_cost(reply: &Reply) -> u64 {
     let Some(response) = &reply.result.ok else {
         return setup_cost(true);
     };
@@ -51,7 +51,7 @@ pub fn reply_cost(reply: &Reply) -> u64 {
 }
 
 /// Cost of a response's attributes and events. The free bytes are shared by all attributes; event types get none.
-pub fn event_cost(attributes: &[Attribute], events: &[Event]) -> u64 {
+pub(crate) fn event_cost(attributes: &[Attribute], events: &[Event]) -> u64 {
     let (mut cost, mut free) = attribute_cost(attributes, ATTRIBUTE_FREE_BYTES);
     for event in events {
         let (attributes_cost, left) = attribute_cost(&event.attributes, free);

@@ -142,7 +142,7 @@ impl Storage for ContractStorage {
 }
 
 /// How a failed access looks to the machine. Running out of gas is the only failure that is not the node's own.
-pub fn backend_error(error: ExecError) -> BackendError {
+pub(crate) fn backend_error(error: ExecError) -> BackendError {
     match error {
         ExecError::Gas(crate::gas::GasError::OutOfGas { .. }) => BackendError::out_of_gas(),
         ExecError::Sdk(error) => BackendError::unknown(error.log),
