@@ -1,6 +1,7 @@
 //! A custodian: somebody whose tokens are vesting, and who delegates some of them meanwhile.
 
 use futures::{TryStreamExt, future};
+use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::types::PendingEpochEventKind;
 use nyxd_client::vesting::Vesting;
 use nyxd_client::vesting::contract::types::{PledgeCap, VestingSpecification};
@@ -8,7 +9,6 @@ use nyxd_client::vesting::contract::types::{PledgeCap, VestingSpecification};
 use crate::chain::{DENOM, coin};
 use crate::error::LocalnetError;
 use crate::network::Localnet;
-use crate::parameters::NYM;
 use crate::steps::Outcome;
 use crate::words::nym;
 

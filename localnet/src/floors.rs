@@ -1,5 +1,6 @@
 //! Floors that the localnet's own nodes hold in every epoch.
 
+use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::stake_table;
@@ -8,7 +9,6 @@ use nyxd_client::Ledger as _;
 
 use crate::error::LocalnetError;
 use crate::network::Localnet;
-use crate::parameters::NYM;
 use crate::steps::Outcome;
 
 /// Sets them from the stakes of this epoch, so the delegations must have taken effect. `--contracts` can name a contract

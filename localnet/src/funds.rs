@@ -1,12 +1,13 @@
 //! Who has how much when the network begins.
 
+use nym_mixnet_contract::constants::NYM;
 use nyxd_client::AccountId;
 
 use crate::accounts::Account;
 use crate::chain::{DENOM, coin};
 use crate::error::LocalnetError;
 use crate::network::Localnet;
-use crate::parameters::{NYM, delegation, pledge};
+use crate::parameters::{delegation, pledge};
 use crate::steps::Outcome;
 use crate::words::nym;
 

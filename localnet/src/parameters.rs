@@ -1,13 +1,11 @@
 //! What the mixnet contract is instantiated with, and who has how much.
 
 use nym_governance::founding::LEAST_NODES;
+use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::types::RewardedSetParams;
 
 use crate::error::LocalnetError;
 use crate::setup::{Parameters, Setup};
-
-/// A NYM in base units.
-pub const NYM: u128 = 1_000_000;
 
 /// How many nodes get each role: all that there are, or the live network's set sizes.
 pub fn rewarded_set(parameters: Parameters, nodes: u32) -> Result<RewardedSetParams, LocalnetError> {

@@ -9,6 +9,7 @@ use futures::future::join_all;
 use nym_api_requests::directory::{NodeRole, RefreshRequest};
 use nym_api_requests::{ClientError, ErrorCode, NymApiClient};
 use nym_io::runtime::is_simulated;
+use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::types::{NymNode, NymNodeDetails};
 use nym_server::health::{Cause, Fact};
 use tokio::sync::watch;
@@ -19,8 +20,6 @@ use crate::health::Health;
 const REST: Duration = Duration::from_secs(10);
 /// Between two questions about all nodes, while this one is not among them.
 const LONG_REST: Duration = Duration::from_secs(30);
-/// Base units of a NYM.
-const NYM: u128 = 1_000_000;
 
 /// What the network makes of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -11,6 +11,7 @@ use nyxd_client::ecash::contract::msg as ecash;
 use nyxd_client::group::Group;
 use nyxd_client::group::contract::msg as group;
 use nyxd_client::mixnet::Mixnet;
+use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::directory::STAKES_KEY;
 use nyxd_client::mixnet::contract::msg::ExecuteMsg;
 use nyxd_client::mixnet::contract::stake_table;
@@ -25,8 +26,6 @@ use crate::founding::{EPOCH_SECS, MAX_PLACES, advice, migrate_message, shortest_
 use crate::json::parsed;
 use crate::{ContractKind, Governance, Message, Result};
 
-/// Base units in the unit of the mixnet contract's table of stakes.
-pub const TOKEN: u128 = 1_000_000;
 /// A change by this factor is doubtful.
 const LARGE_FACTOR: u128 = 10;
 /// A change by this factor confuses whole tokens with base units.
@@ -207,24 +206,24 @@ impl Effects<'_> {
             return Ok(());
         };
         let tokens = |units: u128| coin(units, mixnet.ledger().mix_denom());
-        let bonded = u128::from(stakes.values().sum::<u64>()) * TOKEN;
+        let bonded = u128::from(stakes.values().sum::<u64>()) * NYM;
         let roles = mixnet.rewarded_set().await?;
         let held = |nodes: &Vec<NodeId>| nodes.iter().filter_map(|node_id| stakes.get(node_id)).sum::<u64>();
         let weakest = [&roles.layer1, &roles.layer2, &roles.layer3].map(held).into_iter().min().unwrap_or(0);
-        let weakest = u128::from(weakest) * TOKEN;
+        let weakest = u128::from(weakest) * NYM;
         // The three layers have different nodes.
         for (name, new, now, hops) in [
             ("the floor of a layer", layer.u128(), now[0], 3),
             ("the floor of the entries", entry.u128(), now[1], 1),
             ("the floor of the exits", exit.u128(), now[2], 1),
         ] {
-            let now = u128::from(now) * TOKEN;
+            let now = u128::from(now) * NYM;
             let shown = self.shown(&tokens(new));
             match now {
                 0 => self.change(name, &shown, "none"),
                 _ => self.amount(name, &tokens(new), &tokens(now)),
             }
-            if (1..TOKEN).contains(&new) {
+            if (1..NYM).contains(&new) {
                 self.harms.push(format!("{name} would be only {shown}: check the amount's unit"));
             } else if new > bonded / hops {
                 let bonded = self.shown(&tokens(bonded));
@@ -357,7 +356,7 @@ impl Effects<'_> {
         let change = format!("{name} would go from {} to {}", self.shown(now), self.shown(new));
         match high.checked_div(low) {
             // Less than a token was itself a mistake, and its repair must be possible.
-            Some(UNIT_FACTOR..) if now.amount.u128() >= TOKEN => {
+            Some(UNIT_FACTOR..) if now.amount.u128() >= NYM => {
                 self.harms.push(format!("{change}: check the amount's unit"))
             }
             Some(LARGE_FACTOR..) | None if high > 0 => self.doubts.push(change),

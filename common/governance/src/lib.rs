@@ -20,7 +20,7 @@ mod quorum;
 mod units;
 mod validators;
 
-pub use effects::{Effects, Scheduled, TOKEN};
+pub use effects::{Effects, Scheduled};
 pub use explanation::{Explanation, standing};
 pub use json::check_unique_keys;
 pub use members::{Member, Members, Tally, host_name};

@@ -8,6 +8,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use nym_api_requests::{ClientError, NymApiClient};
 use nym_client_core::{Floors, NodeStake, Stakes};
+use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::directory::Hash;
 use nyxd_client::mixnet::contract::stake_table;
 use nyxd_client::mixnet::contract::types::{NymNodeDetails, RewardingParams};
@@ -21,8 +22,6 @@ use crate::descriptions::Descriptions;
 
 /// Bytes of a table, and of what it is downloaded as. It has two numbers of at most five bytes for each node.
 pub(crate) const MAX_TABLE_LENGTH: usize = 10 * MOST_NODES + 1024;
-/// Base units in a NYM.
-const TOKEN: u128 = 1_000_000;
 
 /// An epoch's table, as the mixnet contract stores it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +102,7 @@ pub async fn reported_stakes(api: &NymApiClient) -> Result<Stakes, ClientError> 
     let stake = |NymNodeDetails { bond_information: bond, rewarding_details: node, .. }: NymNodeDetails| {
         let amount = node.operator.saturating_add(node.delegates);
         let amount = params.map_or(amount, |params| amount.min(params.interval.stake_saturation_point));
-        Some((identity(&bond.node.identity_key)?, (amount.to_uint_floor().u128() / TOKEN).try_into().ok()?))
+        Some((identity(&bond.node.identity_key)?, (amount.to_uint_floor().u128() / NYM).try_into().ok()?))
     };
     Ok(Stakes::reported(api.bonded_nodes().await?.into_iter().filter_map(stake)))
 }

@@ -9,6 +9,8 @@ pub const PACKAGE_NAME: &str = env!("CARGO_PKG_NAME");
 /// Version of the contract and of its package.
 pub const CONTRACT_VERSION: &str = env!("CARGO_PKG_VERSION");
 
+/// One NYM, in base units.
+pub const NYM: u128 = 1_000_000;
 /// The least pledge of a new contract, in base units.
 pub const INITIAL_MINIMUM_PLEDGE: u128 = 100_000_000;
 /// The imagined delegation that `total_unit_reward` counts for (U₀), in base units.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use cosmwasm_std::{DepsMut, MessageInfo, Order, Response, StdResult, Storage, Uint128};
 use cw_storage_plus::Bound;
 
+use crate::constants::NYM;
 use crate::directory;
 use crate::error::ContractError;
 use crate::state::{ADMIN, REWARDING, REWARDING_PARAMS};
@@ -14,8 +15,6 @@ use crate::types::NodeId;
 const FLOORS_KEY: &[u8] = b"stake_floors";
 /// The next epoch's table, while its roles are awaited.
 const NEXT_KEY: &[u8] = b"next_stakes";
-/// Base units in the table's unit.
-const TOKEN: u128 = 1_000_000;
 
 /// Sets the floors of a layer, of entries and of exits, from the next table on.
 #[inline(never)]
@@ -27,7 +26,7 @@ pub(crate) fn update_floors(
     ADMIN.assert_admin(deps.as_ref(), &info.sender)?;
     let mut encoded = Vec::new();
     for floor in floors {
-        push(&mut encoded, floor.u128().div_ceil(TOKEN));
+        push(&mut encoded, floor.u128().div_ceil(NYM));
     }
     deps.storage.set(FLOORS_KEY, &encoded);
     Ok(Response::new())
@@ -65,7 +64,7 @@ pub(crate) fn build(storage: &dyn Storage) -> StdResult<Vec<u8>> {
             }
             let stake = node.operator.saturating_add(node.delegates).min(saturation);
             push(&mut table, (node_id - previous).into());
-            push(&mut table, stake.to_uint_floor().u128() / TOKEN);
+            push(&mut table, stake.to_uint_floor().u128() / NYM);
             previous = node_id;
         }
     }
@@ -158,7 +157,7 @@ mod tests {
         let mut storage = Counting(MockStorage::new(), Cell::new(0));
         set_params(&mut storage);
         let costs = NodeCostParams { profit_margin_percent: Percent::zero(), interval_operating_cost: coin(0, "unym") };
-        let node = NodeRewarding::bonded(costs, &coin(100 * TOKEN, "unym"), 0).unwrap();
+        let node = NodeRewarding::bonded(costs, &coin(100 * NYM, "unym"), 0).unwrap();
         for node_id in 1..=nodes {
             let operator = if is_bonded(node_id) { node.operator } else { Decimal::zero() };
             REWARDING.save(&mut storage, node_id, &NodeRewarding { operator, ..node.clone() }).unwrap();

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use cw4::Member;
 use futures::TryStreamExt;
+use nym_mixnet_contract::constants::NYM;
 use tokio::time::Instant;
 
 use super::{directory, next_epoch};
 use crate::error::LocalnetError;
 use crate::network::{Localnet, until};
-use crate::parameters::NYM;
 use crate::steps::Outcome;
 use crate::words;
 

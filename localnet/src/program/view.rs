@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
 use cosmwasm_std::Decimal;
+use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails, Role};
 use serde_json::{Value, json};
 
@@ -12,7 +13,6 @@ use super::epochs::Roles;
 use super::layout::shortened;
 use super::quorum::Standing;
 use super::traffic::Traffic;
-use crate::parameters::NYM;
 use crate::words::{nym, signers};
 
 /// How the network stands at the begin of an epoch.

@@ -8,6 +8,7 @@ use cw_utils::{Duration, Threshold};
 use nyxd_client::dkg::contract::msg as dkg;
 use nyxd_client::ecash::contract::msg as ecash;
 use nyxd_client::group::contract::msg as group;
+use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::msg as mixnet;
 use nyxd_client::mixnet::contract::types::{ContractStateParamsUpdate, DelegationsParams, Rewarders};
 use nyxd_client::multisig::contract::msg::{self as multisig, AnyExecuteMsg};
@@ -18,7 +19,7 @@ use serde_json::{Value, json};
 
 use crate::founding::contracts::{Addresses, deployed, stored};
 use crate::founding::messages::{ContractKind, Message, sparse_json};
-use crate::founding::parameters::{DENOM, Parameters, SCALARS_OF_A_KEY, TOKEN};
+use crate::founding::parameters::{DENOM, Parameters, SCALARS_OF_A_KEY};
 
 type Result<T> = std::result::Result<T, ClientError>;
 
@@ -136,7 +137,7 @@ impl Deployment {
         let stagger_secs = stagger_secs.min(self.parameters.epoch.as_secs() / 12).max(1);
         let group = Some(Addr::unchecked(self.address(ContractKind::Group).as_ref()));
         // Without a minimum, many accounts could cheaply lengthen every epoch's transition.
-        let delegations_params = Some(DelegationsParams { minimum_delegation: Some(coin(TOKEN, DENOM)) });
+        let delegations_params = Some(DelegationsParams { minimum_delegation: Some(coin(NYM, DENOM)) });
         let update = ContractStateParamsUpdate { delegations_params, ..Default::default() };
         let (voting_period_secs, delay_secs) = (Some(*voting_period_secs), Some(*delay_secs));
         let mut sent: Vec<Message> = vec![
@@ -196,7 +197,7 @@ impl Deployment {
                 json!(monitors::InstantiateMsg { orchestrator_address: self.owner(kind).to_string() })
             }
             ContractKind::Names | ContractKind::Services => {
-                json!(leases::common::InstantiateMsg { deposit_required: coin(100 * TOKEN, DENOM), term_days: None })
+                json!(leases::common::InstantiateMsg { deposit_required: coin(100 * NYM, DENOM), term_days: None })
             }
             ContractKind::Group => json!(group::InstantiateMsg {
                 admin: Some(creator.to_string()),

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use cosmwasm_std::Decimal;
+use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::types::RewardedSetParams;
 
 /// The fewest nodes that fill every role.
 pub const LEAST_NODES: u32 = 5;
 /// Scalars of an e-cash signing key, which is the number of dealings per signer.
 pub const SCALARS_OF_A_KEY: u32 = 5;
-/// A whole token in base units.
-pub(crate) const TOKEN: u128 = 1_000_000;
 pub(crate) const DENOM: &str = "unym";
 pub(crate) const STAKE_DENOM: &str = "unyx";
 /// The prefix of a founded network's addresses.
@@ -48,13 +47,13 @@ impl Default for Parameters {
             epoch: Duration::from_secs(3600),
             key_validity: 24,
             places: places(LEAST_NODES),
-            reward_pool: whole(250_000_000 * TOKEN),
-            staking_supply: whole(100_000_000 * TOKEN),
+            reward_pool: whole(250_000_000 * NYM),
+            staking_supply: whole(100_000_000 * NYM),
             staking_supply_growth: Decimal::percent(50),
             node_version: "1.31.0".to_owned(),
             // Just under two thirds, because the votes that are needed are rounded up.
             threshold: Decimal::from_ratio(666_666_666_u32, 1_000_000_000_u32),
-            ticketbook_price: 75 * TOKEN,
+            ticketbook_price: 75 * NYM,
             ceremony_phase: Duration::from_secs(600),
         }
     }

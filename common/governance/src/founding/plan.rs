@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use cosmwasm_std::Decimal;
+use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::types::RewardedSetParams;
 use nyxd_client::multisig::contract::state::Rules;
 use nyxd_client::{AccountId, parse_address};
@@ -17,7 +18,7 @@ use url::Url;
 
 use crate::founding::contracts::{CONTRACTS, Wasm};
 use crate::founding::error::{FoundingError, Result, invalid};
-use crate::founding::parameters::{LEAST_NODES, PREFIX, Parameters, TOKEN, objection_to_threshold, places, whole};
+use crate::founding::parameters::{LEAST_NODES, PREFIX, Parameters, objection_to_threshold, places, whole};
 use crate::founding::values::{self, EPOCH_SECS, MAX_PLACES, Reach, weakness_of_threshold};
 
 /// Of plans, join files and the genesis that follows from them. Whatever changes a byte of that genesis needs a new one.
@@ -405,7 +406,7 @@ pub(crate) fn canonical(value: &impl Serialize) -> Vec<u8> {
 }
 
 pub(crate) fn base_units(tokens: u64) -> u128 {
-    u128::from(tokens) * TOKEN
+    u128::from(tokens) * NYM
 }
 
 pub(crate) fn is_name(text: &str) -> bool {

@@ -8,6 +8,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesOrdered;
 use nym_api_requests::NymApiClient;
 use nym_epochs::scores::{GOOD_SCORE, ScoresApi as _};
+use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::types::NymNodeBond;
 use nym_net::Route;
 use nym_node::standing::{Standing, be_asked};
@@ -24,8 +25,6 @@ use crate::commands::settings::USUAL_HTTP_PORT;
 
 /// Nodes' requests are refused when clocks differ by more.
 const CLOCK_TOLERANCE: i64 = 30;
-/// Base units of a NYM.
-const NYM: u128 = 1_000_000;
 
 /// The first nym-api that answers. The others say the same, sooner or later.
 pub(super) struct Api {

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use cosmwasm_std::coin;
 use nym_files::{format_date, shell_word};
-use nym_governance::TOKEN;
 use nym_governance::founding::addresses_of;
 use nym_history::{LOWEST_STAKE_DAYS, LowestStakes};
+use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::directory::STAKES_KEY;
 use nym_network::{ListedGateway, Network, variable};
 use nym_program::Check;
@@ -97,7 +97,7 @@ async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport,
     let figures = json!({"layer": advised.layer, "entry": advised.entry, "exit": advised.exit, "basis": basis});
     let denom = &network.details.chain_details.mix_denom.base;
     let [layer, entry, exit] = [advised.layer, advised.entry, advised.exit]
-        .map(|floor| for_people(&coin(u128::from(floor) * TOKEN, denom)).replace(' ', ""));
+        .map(|floor| for_people(&coin(u128::from(floor) * NYM, denom)).replace(' ', ""));
     let options = format!("--layer {layer} --entry {entry} --exit {exit}");
     let row = if problems.is_empty() {
         Check::good("floors", format!("every hop holds its floor; advised by {basis}: {options}"))
@@ -120,7 +120,7 @@ async fn advise(network: &Network, staked: &Topology, report: &HopsReport) -> (F
         Err(_) => "no nym-api gives a history".to_owned(),
         Ok(history) if history.since == format_date(history.coverage.time) => "the history began today".to_owned(),
         Ok(LowestStakes { since, nodes, .. }) => {
-            let whole = |units: i128| u64::try_from(units / TOKEN.cast_signed()).unwrap_or(0);
+            let whole = |units: i128| u64::try_from(units / NYM.cast_signed()).unwrap_or(0);
             let lowest: BTreeMap<NodeId, u64> = nodes.iter().map(|node| (node.node_id, whole(node.stake))).collect();
             let advised = two_thirds(staked, report, |node_id| lowest.get(&node_id).copied().unwrap_or(0));
             if advised != Floors::default() {

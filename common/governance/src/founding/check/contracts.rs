@@ -14,6 +14,7 @@ use nyxd_client::ecash::Ecash;
 use nyxd_client::ecash::contract::types::ProposalKind;
 use nyxd_client::group::Group;
 use nyxd_client::mixnet::Mixnet;
+use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::types::{PendingIntervalEventKind, Role};
 use nyxd_client::multisig::Multisig;
 use nyxd_client::{AccountId, ClientError, Code, Contract, Hash, display_amount, innermost, redacted};
@@ -24,11 +25,11 @@ use url::Url;
 use super::{Checked, Checker, Report};
 use crate::founding::contracts::{CONTRACTS, can_govern, deployed, stored, version};
 use crate::founding::deployment::{Deployment, broken_links};
-use crate::founding::parameters::{DENOM, TOKEN, shares_needed, votes_needed};
+use crate::founding::parameters::{DENOM, shares_needed, votes_needed};
 use crate::founding::values::weakness_of_votes;
 
 const OPTIONAL: [&str; 3] = ["monitors", "names", "services"];
-const LEAST_SIGNER_BALANCE: u128 = 10 * TOKEN;
+const LEAST_SIGNER_BALANCE: u128 = 10 * NYM;
 const MAX_LISTED_PAYOUTS: usize = 20;
 
 impl Checker<'_> {
@@ -196,7 +197,7 @@ impl Checker<'_> {
             missing > 0,
             format!("the mixnet contract lacks {}: send them to {}", self.amount(missing), mixnet.address()),
         );
-        report.or(format!("{} NYM and all stakes are covered", solvency.reward_pool.amount.u128() / TOKEN))
+        report.or(format!("{} NYM and all stakes are covered", solvency.reward_pool.amount.u128() / NYM))
     }
 
     pub(super) async fn payouts(&self) -> Checked {
