@@ -41,9 +41,6 @@ pub fn check_host(text: &str) -> Result<(), HostError> {
 }
 
 /// Who can reach an address that an operator publishes.
-///
-/// For this project's programs alone. It may change in any release.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
     /// It is on the public internet.
@@ -75,9 +72,6 @@ impl Reach {
 }
 
 /// Loopback, private networks, and those that VPNs and providers use inside.
-///
-/// For this project's programs alone. It may change in any release.
-#[doc(hidden)]
 pub fn is_private(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(address) => {
@@ -85,6 +79,15 @@ pub fn is_private(address: IpAddr) -> bool {
             address.is_loopback() || address.is_private() || address.is_link_local() || is_shared
         }
         IpAddr::V6(address) => address.is_loopback() || address.is_unique_local() || address.is_unicast_link_local(),
+    }
+}
+
+/// Whether a URL's host is `localhost` or a private address. Unlike [`Reach`], it trusts no other name.
+pub fn is_private_host(host: &url::Host<impl AsRef<str>>) -> bool {
+    match host {
+        url::Host::Domain(name) => name.as_ref() == "localhost",
+        url::Host::Ipv4(address) => is_private((*address).into()),
+        url::Host::Ipv6(address) => is_private((*address).into()),
     }
 }
 

@@ -12,10 +12,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use failover::{Cause, Choice, Failure, Paths};
 use known::Known;
+use nym_files::is_private_host;
 use nym_network::{ListedGateway, NymNetworkDetails};
 use rand::seq::SliceRandom as _;
 use tokio::net::TcpSocket;
-use url::{Host, Url};
+use url::Url;
 
 use crate::transport::host_and_port;
 
@@ -137,14 +138,6 @@ pub fn listed_servers(network: &NymNetworkDetails) -> impl Iterator<Item = &Url>
 /// Whether a network with these gateways for a first start is one for tests, whose servers may be private and lack TLS.
 pub fn is_local_network(listed: &[ListedGateway]) -> bool {
     !listed.is_empty() && listed.iter().all(|gateway| is_private_host(&gateway.host))
-}
-
-pub(crate) fn is_private_host(host: &Host<impl AsRef<str>>) -> bool {
-    match host {
-        Host::Domain(name) => name.as_ref() == "localhost",
-        Host::Ipv4(address) => nym_files::is_private((*address).into()),
-        Host::Ipv6(address) => nym_files::is_private((*address).into()),
-    }
 }
 
 /// This machine's time, in Unix seconds.

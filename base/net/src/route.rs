@@ -6,11 +6,12 @@ use std::path::Path;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
+use nym_files::is_private_host;
 use nym_network::{ListedGateway, NymNetworkDetails};
 use reqwest::ClientBuilder;
 use url::Url;
 
-use crate::relay::{Relay, RelayOptions, connector, is_private_host, known, listed_servers, lock, now};
+use crate::relay::{Relay, RelayOptions, connector, known, listed_servers, lock, now};
 use crate::transport::{self, WebSocket, host_and_port};
 
 /// Any value but an empty one, `0` or `false` makes a client's requests go direct.

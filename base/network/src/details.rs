@@ -1,6 +1,6 @@
 //! The JSON description of a network (`docs/protocol/clients-and-exit.md §0.1`), as nym-api serves it and SDKs take it.
 
-use nym_files::Reach;
+use nym_files::is_private_host;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
@@ -89,7 +89,7 @@ impl NymNetworkDetails {
     #[doc(hidden)]
     pub fn is_development(&self) -> bool {
         let mut endpoints = self.endpoints.iter().map(|endpoint| &endpoint.nyxd_url);
-        endpoints.clone().chain(self.nym_apis()).all(|url| Reach::of_url(url) == Reach::Local)
+        endpoints.clone().chain(self.nym_apis()).all(|url| url.host().is_some_and(|host| is_private_host(&host)))
             && endpoints.all(|url| TrustAnchor::of(url) == Ok(None))
     }
 

@@ -1,9 +1,9 @@
 //! Whom to ask.
 
-use nym_files::is_private;
+use nym_files::is_private_host;
 use nym_network::{NymNetworkDetails, TrustAnchor};
 use nyxd_client::{AccountId, parse_address};
-use url::{Host, Url};
+use url::Url;
 
 use crate::TopologyError;
 
@@ -64,12 +64,7 @@ impl Sources {
     /// Whether all of it is on this machine or in its network: then so are the nodes.
     pub fn are_local(&self) -> bool {
         let endpoints = self.chain.iter().flat_map(|chain| &chain.endpoints);
-        self.nym_apis.iter().chain(endpoints).all(|url| match url.host() {
-            Some(Host::Ipv4(address)) => is_private(address.into()),
-            Some(Host::Ipv6(address)) => is_private(address.into()),
-            Some(Host::Domain(name)) => name == "localhost",
-            None => false,
-        })
+        self.nym_apis.iter().chain(endpoints).all(|url| url.host().is_some_and(|host| is_private_host(&host)))
     }
 }
 
