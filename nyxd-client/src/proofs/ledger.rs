@@ -47,8 +47,8 @@ pub struct Proven {
 
 #[derive(Debug)]
 struct Contracts {
-    /// By address: the query code, and its version.
-    code: HashMap<String, (QueryCode, &'static str)>,
+    /// By address: the query code, and its version. The second version has the same storage and answers, so its proofs bind too.
+    code: HashMap<String, (QueryCode, [&'static str; 2])>,
     prefix: &'static str,
 }
 
@@ -70,11 +70,12 @@ impl Proven {
             (group.address(), |deps, env, query| run(nym_group_contract::contract::query, deps, env, query)),
             (multisig.address(), |deps, env, query| run(nym_multisig_contract::contract::query, deps, env, query)),
         ];
+        // When a contract's storage or answers change, its own version stands twice.
         let versions = [
-            nym_ecash_contract::constants::CONTRACT_VERSION,
-            nym_dkg_contract::constants::CONTRACT_VERSION,
-            nym_group_contract::constants::CONTRACT_VERSION,
-            nym_multisig_contract::constants::CONTRACT_VERSION,
+            [nym_ecash_contract::constants::CONTRACT_VERSION, "0.1.5"],
+            [nym_dkg_contract::constants::CONTRACT_VERSION, "0.1.3"],
+            [nym_group_contract::constants::CONTRACT_VERSION, "2.0.0+nym.0.1.2"],
+            [nym_multisig_contract::constants::CONTRACT_VERSION, "2.0.0+nym.0.2.3"],
         ];
         let code = code
             .into_iter()
@@ -166,16 +167,20 @@ impl Proven {
         Ok(proved)
     }
 
-    /// The error to give if the proved version of a contract is not that of the code here.
+    /// The error to give if the proved version of a contract may store or answer otherwise than the code here.
     async fn version_mismatch(
         &self,
         state: &ProvedState,
         contract: &AccountId,
     ) -> Result<Option<ProofError>, ProofError> {
-        let Some(&(_, own)) = self.contracts.code.get(contract.as_ref()) else { return Ok(None) };
+        let Some(&(_, [own, alike])) = self.contracts.code.get(contract.as_ref()) else { return Ok(None) };
         let info: Value = serde_json::from_slice(&state.stored(contract, b"contract_info").await?).unwrap_or_default();
         let found = info["version"].as_str().unwrap_or("unknown").to_owned();
-        Ok((found != own).then(|| ProofError::OtherVersion { contract: contract.to_string(), found, own }))
+        Ok((found != own && found != alike).then(|| ProofError::OtherVersion {
+            contract: contract.to_string(),
+            found,
+            own,
+        }))
     }
 
     /// The inner error is the contract's refusal.
