@@ -257,13 +257,10 @@ async fn a_proposal_shows_what_it_replaces_and_slips_are_refused() {
     for words in ["exit gateways becomes 1 (now 1, queued 20)", "a queued change replaces these places"] {
         founders.on_chain(SIGNERS[0], "quorum propose places --mixnodes 30 --immediately --dry-run", 0, words);
     }
-    let hidden = r#"{"update_rules":{"delay_secs":60,"x":{"$serde_json::private::RawValue":"!"}}}"#;
-    founders.on_chain(
-        SIGNERS[0],
-        &format!("quorum propose message multisig {hidden} --dry-run"),
-        0,
-        "its effect is not shown",
-    );
+    for (name, code, words) in [("Number", 0, "its effect is not shown"), ("RawValue", 9, "cannot be used")] {
+        let hidden = format!(r#"{{"update_rules":{{"delay_secs":60,"x":{{"$serde_json::private::{name}":"!"}}}}}}"#);
+        founders.on_chain(SIGNERS[0], &format!("quorum propose message multisig {hidden} --dry-run"), code, words);
+    }
 }
 
 #[tokio::test]

@@ -75,17 +75,21 @@ async fn a_transfer_is_generated_signed_offline_and_takes_effect_once() {
         fs::write(world.path("changed"), unsigned.replace(from, to)).unwrap();
         world.types(2, "tx sign changed", 9, complaint);
     }
-    let execute = json!({
-        "@type": "/cosmwasm.wasm.v1.MsgExecuteContract",
-        "sender": world.account(2),
-        "contract": world.account(1),
-        "msg": {"$serde_json::private::RawValue": "{}"},
-    });
+    let with_key = |name: &str| {
+        let execute = json!({
+            "@type": "/cosmwasm.wasm.v1.MsgExecuteContract",
+            "sender": world.account(2),
+            "contract": world.account(1),
+            "msg": {format!("$serde_json::private::{name}"): "{}"},
+        });
+        json!({"body": {"messages": [execute]}, "auth_info": {"fee": {}}}).to_string()
+    };
     for (content, complaint) in [
         (String::new(), "it is empty"),
         (unsigned.repeat(2), "several transactions"),
         (json!({"signatures": [{"data": {"single": {}}, "sequence": "0"}]}).to_string(), "nyxd tx multisign"),
-        (json!({"body": {"messages": [execute]}, "auth_info": {"fee": {}}}).to_string(), "cannot be reviewed"),
+        (with_key("Number"), "cannot be reviewed"),
+        (with_key("RawValue"), "cannot be used"),
     ] {
         fs::write(world.path("changed"), content).unwrap();
         world.types(2, "tx sign changed", 9, complaint);
