@@ -22,7 +22,7 @@ pub struct Config {
     pub mnemonic: String,
     /// How many accounts of the mnemonic are funded: at least 1, unless a state is loaded.
     pub accounts: u32,
-    /// What each of them gets, in base units of each of [`DENOMS`].
+    /// What each of them gets, in base units of `unym` and `unyx`.
     pub balance: u128,
     /// When blocks are produced.
     pub mining: Mining,

@@ -1,7 +1,7 @@
 //! The wasm module: contract code, contracts, their messages and queries, as wasmd v0.61 runs them.
 //!
 //! [`Wasm`] is the module for the application's router. Behind it are three rooms: [`service`] is what clients send and
-//! ask, [`contract`] what contracts say and ask, [`vm`] what runs them. The [`keeper`] between them stores codes, and
+//! ask, `contract` what contracts say and ask, [`vm`] what runs them. The [`keeper`] between them stores codes, and
 //! what belongs to a contract.
 //!
 //! It is not a full wasmd: there are no channels to other chains and no governance, so messages and queries for those
