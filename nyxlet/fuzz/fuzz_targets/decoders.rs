@@ -1,19 +1,10 @@
 //! `cargo +nightly fuzz run decoders`: the first byte chooses the decoder, the second a method, the rest is the input.
 #![no_main]
-#![allow(dead_code, reason = "of nyxlet's files only the query language is used")]
-
-// As files, since the crate would bring a whole wasm engine to be instrumented.
-#[path = "../../src/clock.rs"]
-mod clock;
-#[path = "../../src/index/number.rs"]
-mod number;
-#[path = "../../src/index/query.rs"]
-mod query;
 
 mod properties;
 
 use http::Request;
-use query::Query;
+use nyxlet::index::query::Query;
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let [decoder, method, bytes @ ..] = input else { return };
