@@ -26,13 +26,27 @@ impl FileLock {
         }
     }
 
-    /// Goes on without the lock if the file system has none, or if some other program keeps the folder locked.
+    /// Takes turns with others that read and then replace this file. It makes the folder, and `FILE.lock` in it.
+    ///
+    /// # Errors
+    /// Those cannot be made.
+    pub fn wait_beside(path: &Path) -> Result<Self, FileError> {
+        let (folder, lock) = (crate::folder_of(path), path.with_added_extension("lock"));
+        std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
+        Ok(Self::wait(owner_only().create(true).append(true).open(&lock).map_err(failed("open", &lock))?))
+    }
+
     pub(crate) fn wait_for_folder(path: &Path) -> io::Result<Self> {
-        let (folder, deadline) = (File::open(path)?, Instant::now() + Duration::from_secs(10));
-        while matches!(folder.try_lock(), Err(TryLockError::WouldBlock)) && Instant::now() < deadline {
+        File::open(path).map(Self::wait)
+    }
+
+    /// Goes on without the lock if the file system has none, or if some other program keeps the file locked.
+    fn wait(file: File) -> Self {
+        let deadline = Instant::now() + Duration::from_secs(10);
+        while matches!(file.try_lock(), Err(TryLockError::WouldBlock)) && Instant::now() < deadline {
             std::thread::sleep(Duration::from_millis(1));
         }
-        Ok(Self(folder))
+        Self(file)
     }
 }
 

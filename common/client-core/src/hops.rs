@@ -97,6 +97,8 @@ struct Member<T> {
     weight: u64,
     /// The weight, or 0 if it does not count towards the floor.
     counted: u64,
+    /// Among the excluded ones, those with the lowest come first.
+    rank: u8,
 }
 
 impl Stakes {
@@ -123,6 +125,11 @@ impl Stakes {
         self.nodes.get(identity).map(|stake| stake.amount)
     }
 
+    /// Whether the chain's table has the node, and it has signed its ports for clients.
+    pub fn has_signed_entry(&self, identity: &[u8; 32]) -> bool {
+        matches!(self.source, Source::Chain(_)) && self.nodes.get(identity).is_some_and(|stake| stake.counts_as_entry)
+    }
+
     /// The choice among all nodes that can serve as this hop, each given with its identity and its score. A score below `minimum`
     /// excludes a node only while the rest holds the floor, or two thirds of the nodes if there is no floor.
     pub fn pool<T, P: Copy + Ord>(
@@ -143,7 +150,7 @@ impl Stakes {
             let counted = if stake.counts_for(hop) { stake.amount } else { 0 };
             // The signers could name their own client as the exit of a node that has not signed its exits.
             let is_doubtful = floor > 0 && hop == HopKind::Exit && !stake.counts_as_exit;
-            (Member { node, weight: stake.amount, counted }, (!is_doubtful).then_some(score))
+            (Member { node, weight: stake.amount, counted, rank: 0 }, (!is_doubtful).then_some(score))
         };
         let mut scored: Vec<(Member<T>, Option<P>)> = nodes.into_iter().map(member).collect();
         let count = match floor {
@@ -196,10 +203,31 @@ impl<T> Pool<T> {
         Self::new(used, reserve, report)
     }
 
+    /// Leaves out nodes that the client must not use. If scores exclude all others, those are used anyway.
+    #[must_use]
+    pub fn without(self, is_barred: impl Fn(&T) -> bool) -> Self {
+        let report = self.report;
+        Self { report, ..self.narrowed(|node| !is_barred(node)) }
+    }
+
+    /// Puts these nodes first among the excluded ones, unless no others are in use.
+    #[must_use]
+    pub fn deferring(self, is_deferred: impl Fn(&T) -> bool) -> Self {
+        if self.used.iter().all(|member| is_deferred(&member.node)) {
+            return self;
+        }
+        let (deferred, used): (Vec<_>, Vec<_>) = self.used.into_iter().partition(|member| is_deferred(&member.node));
+        let ranks = |members: Vec<Member<T>>, rank: u8| {
+            members.into_iter().map(move |member| Member { rank: member.rank.saturating_add(rank), ..member })
+        };
+        Self::new(used, ranks(deferred, 0).chain(ranks(self.reserve, 1)).collect(), self.report)
+    }
+
     /// The same choice among other forms of the nodes. One that has no such form is left out, as if it were down.
     pub fn filter_map<U>(self, convert: impl Fn(T) -> Option<U>) -> Pool<U> {
-        let member =
-            |Member { node, weight, counted }: Member<T>| Some(Member { node: convert(node)?, weight, counted });
+        let member = |Member { node, weight, counted, rank }: Member<T>| {
+            Some(Member { node: convert(node)?, weight, counted, rank })
+        };
         let [used, reserve] = [self.used, self.reserve].map(|group| group.into_iter().filter_map(member).collect());
         Pool::new(used, reserve, self.report)
     }
@@ -222,8 +250,10 @@ impl<T> Pool<T> {
         let mut order = Vec::with_capacity(self.used.len() + self.reserve.len());
         for group in [&self.used, &self.reserve] {
             // Of exponential waiting times, each is the shortest in proportion to its rate (Efraimidis and Spirakis).
-            let mut wait = |weight: u64| (weight == 0, -(1.0 - rng.r#gen::<f64>()).ln() / weight.max(1) as f64);
-            let mut drawn: Vec<((bool, f64), &T)> = group.iter().map(|one| (wait(one.weight), &one.node)).collect();
+            let mut wait = |one: &Member<T>| {
+                ((one.rank, one.weight == 0), -(1.0 - rng.r#gen::<f64>()).ln() / one.weight.max(1) as f64)
+            };
+            let mut drawn: Vec<_> = group.iter().map(|one| (wait(one), &one.node)).collect();
             drawn.sort_by(|(one, _), (other, _)| one.0.cmp(&other.0).then(one.1.total_cmp(&other.1)));
             order.extend(drawn.into_iter().map(|(_, node)| node));
         }

@@ -9,6 +9,7 @@ pub mod config;
 mod derived;
 pub mod ed25519;
 pub mod engine;
+pub mod entries;
 mod error;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod gateways;

@@ -1,6 +1,6 @@
 //! HTTP requests of a client to its own gateway, on the port for clients (`docs/protocol/topology.md` §7).
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use nym_api_requests::client::USER_AGENT;
@@ -9,6 +9,7 @@ use nym_network::ListedGateway;
 use url::{Host, Url};
 
 use crate::mirror::Mirror;
+use crate::{Node, Topology};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -24,13 +25,7 @@ pub struct EntryGateway {
 impl EntryGateway {
     /// At the addresses of its `ws://` port.
     pub fn plain(identity: [u8; 32], addresses: &[SocketAddr]) -> Option<Self> {
-        let listed = |address: &SocketAddr| {
-            let host = match address {
-                SocketAddr::V4(address) => Host::Ipv4(*address.ip()),
-                SocketAddr::V6(address) => Host::Ipv6(*address.ip()),
-            };
-            ListedGateway::new(identity, host, address.port(), false)
-        };
+        let listed = |address: &SocketAddr| ListedGateway::new(identity, host(address.ip()), address.port(), false);
         Self::new(identity, addresses.iter().map(listed).collect())
     }
 
@@ -66,5 +61,35 @@ impl EntryGateway {
         // A gateway closes a connection that was idle for ten seconds.
         let http = Mirror::client(TIMEOUT, USER_AGENT, &Route::direct()).pool_idle_timeout(TIMEOUT);
         Some(Self { identity, addresses, http: http.http1_only().build().ok()? })
+    }
+}
+
+impl Topology {
+    /// The host and port of `wss://`, if the node has signed them. Clients reach it nowhere else, because `ws://` shows their identity
+    /// keys to the line, and whoever can block a port could force a fallback.
+    pub fn required_tls(&self, node: &Node) -> Option<(String, u16)> {
+        let entry = node.entry.as_ref().filter(|_| self.stakes.has_signed_entry(&node.identity))?;
+        entry.hostname.clone().zip(entry.wss_port)
+    }
+
+    /// Where the node relays requests. Only the nodes that sign whole descriptions on our contracts are known to.
+    pub fn relay_addresses(&self, node: &Node) -> Vec<ListedGateway> {
+        let Some(entry) = node.entry.as_ref().filter(|_| self.stakes.has_signed_entry(&node.identity)) else {
+            return Vec::new();
+        };
+        let plain = |address: &IpAddr| ListedGateway::new(node.identity, host(*address), entry.ws_port, false);
+        match self.required_tls(node) {
+            Some((name, port)) => {
+                Vec::from_iter(Host::parse(&name).map(|name| ListedGateway::new(node.identity, name, port, true)))
+            }
+            None => node.ip_addresses.iter().map(plain).collect(),
+        }
+    }
+}
+
+fn host(address: IpAddr) -> Host {
+    match address.to_canonical() {
+        IpAddr::V4(address) => Host::Ipv4(address),
+        IpAddr::V6(address) => Host::Ipv6(address),
     }
 }
