@@ -91,6 +91,11 @@ pub fn is_private_host(host: &url::Host<impl AsRef<str>>) -> bool {
     }
 }
 
+/// Whether a name belongs to Tor's onion services (RFC 7686). Nobody looks such a name up or passes it on.
+pub fn is_onion(name: &str) -> bool {
+    name.trim_end_matches('.').rsplit('.').next().is_some_and(|zone| zone.eq_ignore_ascii_case("onion"))
+}
+
 fn is_host(text: &str) -> bool {
     let is_label = |label: &str| {
         (1..=LONGEST_LABEL).contains(&label.len())

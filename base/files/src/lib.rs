@@ -40,7 +40,7 @@ pub use files::{
     write_private, write_public,
 };
 pub use format::FolderFormat;
-pub use host::{HostError, Reach, check_host, is_private, is_private_host};
+pub use host::{HostError, Reach, check_host, is_onion, is_private, is_private_host};
 pub use kind::{Kind, line_at, lines};
 pub use lock::FileLock;
 pub use mnemonic::{MnemonicError, mnemonic};
