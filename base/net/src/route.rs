@@ -1,6 +1,6 @@
 //! Whether a client's requests go direct or through a gateway (`docs/protocol/relay.md`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 use std::sync::{Arc, Once};
@@ -106,11 +106,10 @@ impl Route {
         lock(&self.relay()?.known).order(now()).into_iter().next().map(|(gateway, _)| gateway)
     }
 
-    /// From now on only `wss://` gateways are used if the client `needs_tls`, and none with these identities in base58.
-    pub fn restrict(&self, needs_tls: bool, excluded: BTreeSet<String>) {
+    /// From now on only `wss://` gateways are used if the client `needs_tls`.
+    pub fn restrict(&self, needs_tls: bool) {
         if let Some(relay) = self.relay() {
-            let mut known = lock(&relay.known);
-            (known.needs_tls, known.excluded) = (needs_tls, excluded);
+            lock(&relay.known).needs_tls = needs_tls;
         }
     }
 

@@ -167,7 +167,7 @@ impl Setup {
             &self.network,
             RelayOptions { folder, preferred: client.gateway.clone(), ..RelayOptions::default() },
         );
-        route.restrict(client.force_tls, BTreeSet::new());
+        route.restrict(client.force_tls);
         route
     }
 

@@ -25,7 +25,7 @@ pub(super) fn of(settings: &Settings, network: &NymNetworkDetails, topology_file
         tls: Some(Arc::new(tls)),
     };
     let route = Route::for_client(network, options);
-    route.restrict(settings.choice.force_tls, BTreeSet::new());
+    route.restrict(settings.choice.force_tls);
     Ok(route)
 }
 

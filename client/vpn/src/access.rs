@@ -92,7 +92,7 @@ pub(crate) fn route_for(choice: Choice, home: &Home, network: &NymNetworkDetails
     exits.extend(named(choice.exit));
     let route =
         Route::for_client(&network, RelayOptions { folder: Some(home.path("")), preferred, ..RelayOptions::default() });
-    route.restrict(options.route().uses_bridge, exits);
+    route.restrict(options.route().uses_bridge);
     Ok(route)
 }
 

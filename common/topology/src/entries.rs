@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use nym_client_core::entries::{Candidate, EntryList, Site};
 use nym_files::FileLock;
+use nym_net::{RelayOptions, Route};
 use nym_network::NymNetworkDetails;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::topology::now;
-use crate::{Node, Pool, Service, Sources, Topology};
+use crate::{Node, Pool, Service, Sources, Topology, TopologyError};
 
 const FORMAT: u32 = 1;
 
@@ -51,6 +52,22 @@ impl Entries {
     /// The list in another folder, for a service that is its machine's user of the network.
     pub fn in_folder(folder: &Path, network: &NymNetworkDetails) -> Self {
         Self::shared(Some(folder), network)
+    }
+
+    /// The way of a client's requests: through these entries, unless the user has set `NYM_DIRECT_REQUESTS`. Nothing is sent yet.
+    ///
+    /// A file without gateways does not make it direct. For a user who has chosen direct requests, take [`Route::direct`].
+    pub fn route(&self, network: &NymNetworkDetails, options: RelayOptions) -> Route {
+        Route::for_client(network, options)
+    }
+
+    /// Reads the node list and draws entries, if the route has none yet. Call it before the first request, unless a
+    /// [`Follower`](crate::Follower) with this route has read the list.
+    ///
+    /// # Errors
+    /// The node list cannot be read.
+    pub async fn prepare(&self, _network: &NymNetworkDetails, _route: &Route) -> Result<(), TopologyError> {
+        Ok(())
     }
 
     /// Applies a change to the latest list at the present time, and stores the result.

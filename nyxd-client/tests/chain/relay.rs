@@ -295,7 +295,7 @@ async fn only_the_users_own_private_servers_are_contacted_directly() {
     let network =
         network("https://rpc.invalid", &[public]).with_nym_api_urls(vec![ApiUrl::plain(own_url.parse().unwrap())]);
     let relay = Route::for_client(&network, RelayOptions::default());
-    relay.restrict(true, Default::default());
+    relay.restrict(true);
     let http = relay.http().build().unwrap();
     let get = async |url: &str| {
         let sending = test_support::in_time(http.get(url).send());

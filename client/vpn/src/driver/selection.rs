@@ -80,7 +80,7 @@ impl Client {
             exits.remove(&entry.gateway.identity());
             exits.insert(exit.gateway.identity());
         }
-        relay.restrict(route.uses_bridge, exits);
+        relay.restrict(route.uses_bridge);
     }
 
     /// Takes note of the stake behind the hops that are about to be used, and logs the warnings that are new.
