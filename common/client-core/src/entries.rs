@@ -21,6 +21,8 @@ const MAX_ENTRIES: usize = 3;
 const MAX_SPARES: usize = 8;
 /// Spares for all choices, such as countries, that a user has made.
 const MAX_STORED_SPARES: usize = 4 * MAX_SPARES;
+/// As many as a client tries behind one entry.
+const MAX_STANDBY_EXITS: usize = 2;
 /// For which a gateway that has failed comes last.
 const FAILURE_LIFETIME: u64 = 600;
 const HOUR: u64 = 3600;
@@ -43,6 +45,8 @@ pub struct EntryList {
     contacts: Records,
     /// Gateways that have seen the user's traffic.
     exits: Records,
+    /// They come first while the first entry is down. With a new exit in each outage, the second entry would soon meet an accomplice.
+    standby_exits: Vec<Key>,
 }
 
 /// A gateway that can be an entry.
@@ -117,6 +121,7 @@ impl EntryList {
         }
         let is_current = |spare: &Member| spare.is_listed && spare.tried_at.is_none_or(|at| now.abs_diff(at) < DAY);
         self.spares.retain_mut(|spare| stays(spare) && is_current(spare));
+        self.standby_exits.retain(|exit| find(&exit.0).is_some());
     }
 
     /// The gateways of `pool` to try, in this order: the entries, then the spares, and those that have just failed last. It draws
@@ -140,7 +145,7 @@ impl EntryList {
             let key = Key(candidate.site.identity);
             if spares >= MAX_SPARES {
                 break;
-            } else if self.is_member(key) || self.exits.has(key, now) {
+            } else if self.is_member(key) || self.exits.has(key, now) || self.standby_exits.contains(&key) {
                 continue;
             }
             if leaves_exits(candidate, exits, |exit| self.is_member(exit) || self.former.has(exit, now)) {
@@ -244,6 +249,9 @@ impl EntryList {
         }
         self.spares.retain(|spare| spare.identity != key);
         self.exits.note(key, DAY, now);
+        if self.is_first_down() && self.standby_exits.len() < MAX_STANDBY_EXITS && !self.standby_exits.contains(&key) {
+            self.standby_exits.push(key);
+        }
     }
 
     /// Whether a gateway has been an exit of the user within a day.
@@ -267,8 +275,8 @@ impl EntryList {
         }
     }
 
-    /// The exits of `pool` that a client may use behind `entry`, by their [`ExitStanding`]. Only if it `allows_related` ones may
-    /// they share the entry's operator or subnet.
+    /// The exits of `pool` that a client may use behind `entry`, to be tried in their [`Pool::order`]. Only if it `allows_related`
+    /// ones may they share the entry's operator or subnet.
     pub fn exits<T>(
         &self,
         pool: Pool<T>,
@@ -282,6 +290,16 @@ impl EntryList {
         pool.without(|exit| is_related(exit) || standing(exit) == ExitStanding::Entry)
             .deferring(|exit| standing(exit) == ExitStanding::Contacted)
             .deferring(|exit| standing(exit) == ExitStanding::Spare)
+            .preferring(|exit| self.is_standby_exit(&site(exit).identity))
+    }
+
+    /// Whether a gateway comes before the other free exits, because it has served in an earlier outage of the first entry.
+    pub fn is_standby_exit(&self, identity: &[u8; 32]) -> bool {
+        self.is_first_down() && self.standby_exits.contains(&Key(*identity))
+    }
+
+    fn is_first_down(&self) -> bool {
+        self.entries.iter().find(|entry| entry.is_listed).is_some_and(|first| first.is_down)
     }
 
     /// A full list takes one spare in a day, unless no entry serves the client at all.

@@ -97,7 +97,7 @@ struct Member<T> {
     weight: u64,
     /// The weight, or 0 if it does not count towards the floor.
     counted: u64,
-    /// Among the excluded ones, those with the lowest come first.
+    /// In its group, those with the lowest come first.
     rank: u8,
 }
 
@@ -221,6 +221,15 @@ impl<T> Pool<T> {
             members.into_iter().map(move |member| Member { rank: member.rank.saturating_add(rank), ..member })
         };
         Self::new(used, ranks(deferred, 0).chain(ranks(self.reserve, 1)).collect(), self.report)
+    }
+
+    /// Puts these nodes first in [`Self::order`], as far as they are in use.
+    #[must_use]
+    pub fn preferring(mut self, is_preferred: impl Fn(&T) -> bool) -> Self {
+        for member in self.used.iter_mut().filter(|member| !is_preferred(&member.node)) {
+            member.rank = member.rank.saturating_add(1);
+        }
+        self
     }
 
     /// The same choice among other forms of the nodes. One that has no such form is left out, as if it were down.

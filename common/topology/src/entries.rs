@@ -106,7 +106,7 @@ impl Entries {
         let (pool, exits) = (pool.filter_map(|node| Some(network.candidate(node))), network.exit_sites());
         let find = |identity: &[u8; 32]| {
             let node = network.node(identity).filter(|node| node.entry.is_some() || node.vpn.is_some())?;
-            Some(network.candidate(node))
+            node.packet_key.map(|_| network.candidate(node))
         };
         let order = self.change(|list, now| {
             list.update(find, now);
@@ -184,4 +184,45 @@ fn file_name(network: &NymNetworkDetails) -> String {
     let contract = network.contracts.mixnet_contract_address.as_deref();
     let key = [Some(network.network_name.as_str()), contract, endpoint].map(Option::unwrap_or_default).join("\n");
     format!("{}.json", hex::encode(&Sha256::digest(key)[..8]))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use super::*;
+
+    /// As another process has it.
+    fn at(file: &Path) -> Entries {
+        Entries { file: Some(file.to_owned()), ..Entries::default() }
+    }
+
+    fn exits(entries: &Entries) -> usize {
+        let (list, now) = entries.read();
+        (0..=255).filter(|number| list.was_exit(&[*number; 32], now)).count()
+    }
+
+    #[test]
+    fn processes_lose_none_of_each_others_changes() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = &folder.path().join("entries/list.json");
+        std::thread::scope(|scope| {
+            for number in 0..8 {
+                scope.spawn(move || at(file).change(|list, now| list.note_exit(&[number; 32], now)));
+            }
+        });
+        assert_eq!(exits(&at(file)), 8);
+    }
+
+    #[test]
+    fn a_damaged_file_is_replaced_and_a_newer_one_is_left_alone() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = &folder.path().join("list.json");
+        for (text, stored) in [("{", 2), (r#"{"format":2,"list":[]}"#, 0)] {
+            std::fs::write(file, text).unwrap();
+            let entries = at(file);
+            (0..2).for_each(|number| entries.change(|list, now| list.note_exit(&[number; 32], now)));
+            assert_eq!([exits(&entries), exits(&at(file))], [2, stored]);
+        }
+    }
 }

@@ -1,6 +1,7 @@
 //! Networks in virtual time.
 
 mod day;
+mod entries;
 mod hops;
 mod model;
 mod quorum;
