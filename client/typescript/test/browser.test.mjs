@@ -2,6 +2,7 @@
 import { after, describe } from "node:test";
 
 import { applications } from "./applications.mjs";
+import { entries } from "./entries.mjs";
 import { messages } from "./messages.mjs";
 import { playground } from "./playground.mjs";
 import { published } from "./published.mjs";
@@ -12,6 +13,6 @@ import { tunnel } from "./tunnel.mjs";
 
 describe("in a browser", () => {
   after(stop);
-  for (const suite of [messages, stakes, tunnel, applications, playground, published, socks])
+  for (const suite of [messages, stakes, entries, tunnel, applications, playground, published, socks])
     describe(suite.name, { timeout: 400_000 }, suite);
 });

@@ -14,7 +14,7 @@ const { outputFiles } = await build({
   format: "esm",
   write: false,
 });
-const { openStore } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
+const { accountAt, openStore } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
 
 // No other tab holds a client's name.
 Object.defineProperty(globalThis, "navigator", { value: { locks: { request: async (_name, _options, hold) => hold() } } });
@@ -28,5 +28,9 @@ for (const client of releasedClients) {
     assert.deepEqual(store.account, client.account);
     await store.save();
     assert.deepEqual((await open()).account, client.account);
+
+    const { secret, gateway } = client.account;
+    assert.deepEqual(accountAt(store.account, gateway), client.account);
+    assert.deepEqual(accountAt(accountAt(store.account, "another"), gateway), { secret, gateway, firstGateway: gateway });
   });
 }

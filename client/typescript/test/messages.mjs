@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
+import { createPrivateKey, createPublicKey, hkdfSync } from "node:crypto";
 import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
+
+import { decodeBase58, encodeBase58, getBytes, toBeHex } from "ethers";
 
 import { putReleased, releasedClients } from "./released.mjs";
 import { network, newPage, site, watchSockets } from "./support.mjs";
@@ -38,6 +41,23 @@ function changeStored(page, change) {
     await done(clients.put({ ...stored, ...change }, "nym-mixnet-client"));
     return stored;
   }, change);
+}
+
+async function anotherGateway(gateway) {
+  const { nodes } = await (await fetch(new URL("v2/unstable/nym-nodes/skimmed", network.nymApiUrl[0]))).json();
+  return nodes.data.find((node) => node.entry && node.ed25519_identity_pubkey !== gateway).ed25519_identity_pubkey;
+}
+
+/** The address at a gateway that is not the client's first (docs/protocol/clients-and-exit.md 2.3). */
+function derivedAddress(secret, gateway) {
+  const publicKey = (purpose, algorithm, start) => {
+    const stored = Uint8Array.from(secret.slice(start, start + 32));
+    const derived = hkdfSync("sha512", stored, `nym gateway ${purpose} 1`, getBytes(toBeHex(decodeBase58(gateway), 32)), 32);
+    const pkcs8 = Buffer.concat([Buffer.from(`302e020100300506032b65${algorithm}04220420`, "hex"), Buffer.from(derived)]);
+    const { x } = createPublicKey(createPrivateKey({ key: pkcs8, format: "der", type: "pkcs8" })).export({ format: "jwk" });
+    return encodeBase58(Buffer.from(x, "base64url"));
+  };
+  return `${publicKey("identity", "70", 0)}.${publicKey("encryption", "6e", 32)}@${gateway}`;
 }
 
 export function messages() {
@@ -109,19 +129,34 @@ export function messages() {
     assert.equal(await roundTrip(), address);
     assert.deepEqual((await changeStored(page, { sessionKey: Array(32).fill(7) })).sessionKey, sessionKey);
     assert.equal(await roundTrip(), address);
-    await changeStored(page, { gateway: "one that has left" });
-    assert.equal((await roundTrip()).split("@")[0], address.split("@")[0]);
     await changeStored(page, { secret: "rubbish" });
     assert.notEqual(await roundTrip(), address);
   });
 
+  test("a client shows another gateway other keys, and has its address again at the first", async (t) => {
+    const [page, roundTrip] = await pageWithClient(t);
+    const address = await roundTrip();
+    const { secret, gateway } = await changeStored(page, {});
+    const other = await anotherGateway(gateway);
+    assert.equal(await roundTrip({ preferredGateway: other }), derivedAddress(secret, other));
+    assert.equal(await roundTrip(), derivedAddress(secret, other));
+    assert.equal(await roundTrip({ preferredGateway: gateway }), address);
+
+    await changeStored(page, { gateway: "one that has left", firstGateway: undefined });
+    const moved = await roundTrip();
+    assert.equal(moved, derivedAddress(secret, moved.split("@")[1]));
+  });
+
   for (const client of releasedClients) {
-    test(`the released client ${client.clientId} keeps its address`, async (t) => {
+    test(`the released client ${client.clientId} keeps its address at its gateway, and derives one elsewhere`, async (t) => {
       const [page, roundTrip] = await pageWithClient(t);
+      const options = { clientId: client.clientId, storagePassphrase: client.storagePassphrase };
       await page.evaluate(putReleased, client);
-      const address = await roundTrip({ clientId: client.clientId, storagePassphrase: client.storagePassphrase });
-      // Its gateway is of another network.
-      assert.equal(address.split("@")[0], client.address.split("@")[0]);
+      // Every localnet has its gateway.
+      assert.equal(await roundTrip(options), client.address);
+      const other = await anotherGateway(client.account.gateway);
+      assert.equal(await roundTrip({ ...options, preferredGateway: other }), derivedAddress(client.account.secret, other));
+      assert.equal(await roundTrip({ ...options, preferredGateway: client.account.gateway }), client.address);
     });
   }
 

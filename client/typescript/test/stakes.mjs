@@ -155,7 +155,8 @@ export function stakes() {
 
     for (const id of exits.slice(0, 3)) {
       const { page } = await pageWithChain(t, committed([0, 0, 0], { [id]: MAX_STAKE }));
-      await setUpTunnel(page);
+      // Or the rich gateway would be the entry.
+      await setUpTunnel(page, { preferredGateway: nodes.find((node) => node.id !== id && node.isExit).identity });
       const { route } = await page.evaluate(() => window.traces.find(({ kind }) => kind === "sent"));
       assert.equal(route.at(-1).address, nodes.find((node) => node.id === id).address);
       await page.close();

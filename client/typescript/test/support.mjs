@@ -21,9 +21,9 @@ export async function stop() {
   localnet?.stop();
 }
 
-/** A page with storage of its own, in which the packages' exports are globals. */
-export async function newPage(t, names) {
-  const page = await browser.newPage();
+/** A page with storage of its own, or with that of a context, in which the packages' exports are globals. */
+export async function newPage(t, names, context = browser) {
+  const page = await context.newPage();
   t.after(() => page.close());
   await page.goto(`${site}hello`);
   const imports = { "@nymproject/mix-tunnel": "/packages/mix-tunnel/index.js" };

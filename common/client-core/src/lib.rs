@@ -5,7 +5,6 @@
 
 mod address;
 pub mod config;
-#[cfg(not(target_arch = "wasm32"))]
 mod derived;
 pub mod ed25519;
 pub mod engine;
@@ -26,7 +25,6 @@ pub mod x25519;
 
 pub use address::{AnonymousSenderTag, ClientIdentity, NodeIdentity, Recipient, RecipientFormattingError};
 pub use config::DebugConfig;
-#[cfg(not(target_arch = "wasm32"))]
 pub use derived::{encryption_at, identity_at};
 pub use error::{Error, Result};
 pub use hops::{Floors, NodeStake, Pool, Stakes};

@@ -14,7 +14,7 @@ export interface NetworkOptions {
 
 /** What every client takes. Defaults come from `globalThis.nymNetwork`, so that a page can aim programs that know no such option. */
 export interface CommonOptions extends NetworkOptions {
-  /** The name under which keys and registration are stored. */
+  /** The name under which a message client's keys and registration are stored. The tunnel stores none. */
   clientId?: string;
   /** Encrypts them. */
   storagePassphrase?: string;
@@ -55,8 +55,10 @@ export interface ClientOpts extends CommonOptions {
 
 /** For `setupMixTunnel`. */
 export interface SetupMixTunnelOpts extends CommonOptions {
-  /** The address of an IP packet router. Default: one drawn by stake, and another when it falls silent. */
+  /** The address of an IP packet router. Default: one drawn by stake, and up to two others when it falls silent. */
   preferredIpr?: string;
+  /** Lets the entry and the exit share an operator or a subnet. Default: false. */
+  allowRelatedGateways?: boolean;
   /** Packets leave as soon as they are made: faster, and visible. */
   disablePoissonTraffic?: boolean;
   /** No second stream of packets that carry nothing. */

@@ -9,6 +9,8 @@ interface Exports {
   call(jsonLength: number): number;
 }
 
+type Method = `${string}.${string}`;
+
 let compiled: Promise<WebAssembly.Module> | undefined;
 
 export class Core {
@@ -28,12 +30,12 @@ export class Core {
   }
 
   /** Calls `part.name`: a variant of `Call` in `wasm/src/<part>.rs`. */
-  call<T = void>(
-    method: `${string}.${string}`,
-    args: object = {},
-    bytes: ArrayLike<number> = [],
-  ): { value: T; bytes: Bytes } {
+  call<T = void>(method: Method, args: object = {}, bytes: ArrayLike<number> = []): { value: T; bytes: Bytes } {
     this.ending.signal.throwIfAborted();
+    return this.callEvenIfEnded(method, args, bytes);
+  }
+
+  callEvenIfEnded<T>(method: Method, args: object, bytes: ArrayLike<number>): { value: T; bytes: Bytes } {
     const [part, name] = method.split(".");
     const json = encode(JSON.stringify({ [part]: { [name]: args } }));
     const { memory, room, call } = this.exports;

@@ -4,7 +4,7 @@ import type { HopStake, NetworkOptions } from "../page/options.js";
 import { ask, askList, download } from "./asking.js";
 import { readRegistry } from "./chain.js";
 import type { Core } from "./core.js";
-import { type NodeStake, type StakeReports, type Stakes, reportedStakes } from "./stakes.js";
+import { type NodeStake, type Stakes, reportedStakes } from "./stakes.js";
 import { firstOf } from "./waiting.js";
 
 export interface Node {
@@ -13,13 +13,21 @@ export interface Node {
   layer?: number;
   /** Where it takes packets. */
   address: string;
+  /** All that it has, in the order of `websockets`. */
+  ips: string[];
   packetKey: string;
   /** In percent. */
   performance: number;
   /** Where it takes clients. */
   websockets: string[];
-  /** The address of its packet router, if it has signed one. */
+  /** Whether it has a packet router. */
+  isExit: boolean;
+  /** The address of that, if it has signed one. */
   router?: string;
+  /** As it has signed. */
+  operator?: string;
+  /** Whether it is also a gateway of the VPN. */
+  offersAll: boolean;
 }
 
 export interface Listing {
@@ -46,7 +54,6 @@ export class Directory {
   constructor(
     { nymApiUrl = [], nyxdUrl = [], mixnetContract }: NetworkOptions,
     private readonly core: Core,
-    private readonly reports: StakeReports,
   ) {
     this.apis = [nymApiUrl].flat().map((url) => url.replace(/\/$/, ""));
     this.endpoints = [...new Set([nyxdUrl].flat())];
@@ -63,25 +70,12 @@ export class Directory {
     });
   }
 
-  /** Addresses of packet routers at listed gateways, in the order to try them. */
-  async routers({ nodes }: Listing, signal: AbortSignal): Promise<string[]> {
-    const addresses = this.contract
-      ? new Map(nodes.map((node) => [node.id, node.router]))
-      : await firstOf(this.apis, NO_NETWORK, async (api) => {
-          const { items } = await askList(`${api}/v2/nym-nodes/described`, signal);
-          return new Map<number, string>(items.map((node) => [node.node_id, node.description.ip_packet_router?.address]));
-        });
-    const exits = nodes.filter((node) => addresses.get(node.id)?.endsWith(`@${node.identity}`));
-    return this.order("exit", exits, () => true).map((node) => addresses.get(node.id)!);
-  }
-
-  /** The allowed gateways among these nodes, drawn one after another by stake. Throws if the hop's stake is not admitted. */
-  order(hop: "entry" | "exit", nodes: Node[], isAllowed: (node: Node) => boolean): Node[] {
-    const gateways = nodes.filter((node) => node.websockets.length > 0);
-    const candidates = gateways.map((node) => ({ ...node, isAllowed: isAllowed(node) }));
-    const { value } = this.core.call<{ order: number[]; report: HopStake }>("client.order", { hop, candidates });
-    if (value.order.length > 0) this.reports.admit([value.report]);
-    return value.order.map((index) => gateways[index]);
+  /** The listed nodes, with the addresses of their packet routers. */
+  async withRouters({ nodes }: Listing, signal: AbortSignal): Promise<Node[]> {
+    if (this.contract) return nodes;
+    const { items } = await firstOf(this.apis, NO_NETWORK, (api) => askList(`${api}/v2/nym-nodes/described`, signal));
+    const routers = new Map<number, string>(items.map((node) => [node.node_id, node.description.ip_packet_router?.address]));
+    return nodes.map((node) => ({ ...node, ...routerOf(node.identity, routers.get(node.id)) }));
   }
 
   private async checked(api: string, contract: string, signal: AbortSignal): Promise<Listing> {
@@ -111,7 +105,8 @@ export class Directory {
         countsAsEntry: signed.roles.gateway_enabled,
         countsAsExit: Boolean(router),
       };
-      return usable({ id, identity, layer, packetKey, performance, router }, ip_address, signed.mix_port, entry);
+      const offers = { ...routerOf(identity, router), operator: signed.vpn?.operator, offersAll: Boolean(signed.vpn) };
+      return usable({ id, identity, layer, packetKey, performance, ...offers, ips: ip_address }, signed.mix_port, entry);
     });
     // Otherwise a nym-api could choose the route by leaving out all nodes but its friends.
     for (const role of [...layers, gateways]) {
@@ -153,7 +148,9 @@ export class Directory {
     const nodes = items.flatMap((node) => {
       const { node_id: id, ed25519_identity_pubkey: identity, x25519_sphinx_pubkey: packetKey, performance } = node;
       const layer = (node.role ?? node.epoch_role).Mixnode?.layer;
-      return usable({ id, identity, layer, packetKey, performance }, node.ip_addresses, node.mix_port, node.entry);
+      const offers = { isExit: Boolean(node.supported_roles?.exit_ipr), offersAll: false };
+      const listed = { id, identity, layer, packetKey, performance, ...offers, ips: node.ip_addresses };
+      return usable(listed, node.mix_port, node.entry);
     });
     const stakes = await this.unverifiedStakes(api, epoch_duration.secs, signal);
     return { nodes, stakes, rotation, epochSeconds: epoch_duration.secs, checkedBy: "nobody" };
@@ -172,17 +169,18 @@ export class Directory {
 
 type Entry = { hostname: string | null; ws_port: number; wss_port: number | null };
 
+/** A node is an exit only with a router of its own. */
+function routerOf(identity: string, router: string | undefined): Pick<Node, "router" | "isExit"> {
+  return { router, isExit: Boolean(router?.endsWith(`@${identity}`)) };
+}
+
 /** The node, if it has an address and a key. Its performance comes as a fraction. */
-function usable(
-  node: Omit<Node, "address" | "websockets">,
-  ips: string[],
-  mixPort: number,
-  entry: Entry | null,
-): Node[] {
+function usable(node: Omit<Node, "address" | "websockets">, mixPort: number, entry: Entry | null): Node[] {
+  const { ips } = node;
   if (ips.length === 0 || !node.packetKey) return [];
-  const websockets = entry ? ips.slice(0, 2).map((ip) => `ws://${socketAddress(ip, entry.ws_port)}`) : [];
-  if (entry?.wss_port && /^[\w.-]+$/.test(entry.hostname ?? ""))
-    websockets.push(`wss://${entry.hostname}:${entry.wss_port}`);
+  let websockets = entry ? ips.slice(0, 2).map((ip) => `ws://${socketAddress(ip, entry.ws_port)}`) : [];
+  // `ws://` shows the client's identity key to the line, and whoever can block a port could force a fallback.
+  if (entry?.wss_port && /^[\w.-]+$/.test(entry.hostname ?? "")) websockets = [`wss://${entry.hostname}:${entry.wss_port}`];
   return [
     { ...node, address: socketAddress(ips[0], mixPort), performance: Math.round(100 * node.performance), websockets },
   ];

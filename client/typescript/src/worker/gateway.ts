@@ -10,10 +10,14 @@ export const CLAIM = { type: "claimFreeTestnetBandwidth" };
 /** Of frames that wait to be read: twice the largest mailbox. */
 const MOST_WAITING = 32 << 20;
 
-class Refusal extends Error {}
+/** The gateway has answered, and does not take the client. */
+export class Refusal extends Error {}
+class Unpaid extends Refusal {}
 
 /** Authenticates. A client that the gateway does not know, or not any more, registers first; `account` then has a new key. */
 export async function enter(url: string, account: Account, core: Core, signal: AbortSignal): Promise<Link> {
+  const isDerived = account.firstGateway !== undefined && account.firstGateway !== account.gateway;
+  core.call("client.keys", { derivedFor: isDerived ? account.gateway : null }, account.secret);
   const converse = async (introduce: (link: Link) => Promise<number>) => {
     const link = new Link(url);
     try {
@@ -50,7 +54,7 @@ export async function enter(url: string, account: Account, core: Core, signal: A
   try {
     return await converse(authenticate);
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof Refusal) || error instanceof Unpaid) throw error;
   }
   // One that was here before gets its messages only when it authenticates.
   (await converse((link) => register(link).then(() => Infinity))).close();
@@ -60,7 +64,7 @@ export async function enter(url: string, account: Account, core: Core, signal: A
 async function claim(link: Link, signal: AbortSignal) {
   link.say(CLAIM);
   await link.answer("bandwidth", signal).catch((error) => {
-    throw error instanceof Refusal ? new Error(`${error.message} (browsers cannot pay with tickets yet)`) : error;
+    throw error instanceof Refusal ? new Unpaid(`${error.message} (browsers cannot pay with tickets yet)`) : error;
   });
 }
 

@@ -51,7 +51,7 @@ async function connect(settings: Settings, ending: AbortController, signal: Abor
   if (store.isTaken && clientId)
     throw new Error(`the client '${clientId}' is already running, maybe in another tab: stop it, or give another clientId`);
   const mixnet = new Mixnet(core, store, settings, ending);
-  const address = await mixnet.start(signal, (bytes, { senderTag }) => {
+  const address = await mixnet.start(store.isKept ? "storedIdentity" : "messages", signal, (bytes, { senderTag }) => {
     postMessage({ topic: "message", data: { bytes, senderTag: senderTag ?? undefined } });
   });
   postMessage({ topic: "connected", data: address });

@@ -4,9 +4,10 @@ import type { CommonOptions, Trace } from "../page/options.js";
 import type { Subscriptions } from "../page/remote.js";
 import type { Core } from "./core.js";
 import { Directory, type Node, type UsedListing } from "./directory.js";
-import { CLAIM, LOW_BANDWIDTH, enter, type Link } from "./gateway.js";
+import { Entries, type Purpose } from "./entries.js";
+import { CLAIM, LOW_BANDWIDTH, Refusal, enter, type Link } from "./gateway.js";
 import { StakeReports } from "./stakes.js";
-import type { Account, Store } from "./storage.js";
+import { accountAt, type Store } from "./storage.js";
 import { Changes, firstOf, pause, reasonOf, within } from "./waiting.js";
 
 export type Settings = CommonOptions & Subscriptions;
@@ -16,7 +17,6 @@ type OnMessage = (bytes: Bytes, origin: Origin) => void;
 
 export const CONNECT_MS = 60_000;
 
-const GATEWAYS_TRIED = 4;
 const ENTERING_MS = 12_000;
 /** After so long without a word the gateway is asked whether it is there, and after as long again it is not. */
 const SILENCE_MS = 20_000;
@@ -26,13 +26,20 @@ const CLAIM_PAUSE_MS = 10_000;
 const MOST_UNANSWERED = 32;
 /** Packets that are made before anything else gets its turn. */
 const BURST = 2;
+const NO_ENTRY =
+  "every gateway was an exit today, or leaves no unrelated exit: see preferredGateway and allowRelatedGateways";
 
 export class Mixnet {
   readonly directory: Directory;
+  readonly entries: Entries;
   readonly stakes: StakeReports;
   /** After every turn of the engine. */
   readonly changes = new Changes();
   listing!: UsedListing;
+  /** With only the address at which the client has reached it. */
+  entry!: Node;
+  /** When the entry has last said something, by `performance.now`. */
+  heardAt = 0;
   private readonly refreshMs: number;
   private link?: Link;
   private timer?: number;
@@ -49,11 +56,12 @@ export class Mixnet {
     readonly ending: AbortController,
   ) {
     const config = engineSettings(settings.clientOverride ?? {});
-    this.refreshMs = core.call<number>("new.client", { config, trace: settings.trace }, store.account.secret).value;
+    this.refreshMs = core.call<number>("new.client", { config, trace: settings.trace }).value;
     this.stakes = new StakeReports(Boolean(settings.requireStakeFloors), (data) => {
       if (settings.hopStakes) postMessage({ topic: "hopStakes", data });
     });
-    this.directory = new Directory(settings, core, this.stakes);
+    this.directory = new Directory(settings, core);
+    this.entries = new Entries(settings, core, this.stakes, ending);
     this.waking.port1.onmessage = () => {
       this.isWoken = false;
       try {
@@ -70,12 +78,10 @@ export class Mixnet {
   }
 
   /** Returns the client's address. Messages come after that. */
-  async start(signal: AbortSignal, onMessage: OnMessage): Promise<string> {
+  async start(purpose: Purpose, signal: AbortSignal, onMessage: OnMessage): Promise<string> {
     this.listing = await this.directory.read(signal);
     this.stakes.admit(this.listing.layers);
-    const { preferredGateway, forceTls } = this.settings;
-    const none = `the network lists no gateway ${preferredGateway ?? "for clients"}${forceTls ? " that offers TLS: see forceTls" : ""}`;
-    await firstOf(this.gateways().slice(0, GATEWAYS_TRIED), none, (node) => this.connect(node, signal));
+    await this.findEntry(purpose, signal);
     const address = this.core.call<string>("client.start", { gateway: this.store.account.gateway }).value;
     setTimeout(() =>
       Promise.all([this.stayConnected(onMessage), this.followNetwork()]).catch((error) => this.ending.abort(error)),
@@ -112,20 +118,41 @@ export class Mixnet {
     this.changes.notify();
   }
 
-  /** In the order to try them: the named one alone, or the stored one and then others by stake. */
-  private gateways(): Node[] {
-    const [{ nodes }, { preferredGateway }] = [this.listing, this.settings];
-    const isAllowed = (node: Node): boolean => this.urls(node).length > 0;
-    const wanted = preferredGateway ?? this.store.account.gateway;
-    const own = nodes.filter((node) => node.identity === wanted && isAllowed(node));
-    if (preferredGateway) return own;
-    try {
-      return [...new Set([...own, ...this.directory.order("entry", nodes, isAllowed)])];
-    } catch (error) {
-      // `requireStakeFloors` forbids a new choice, not the gateway that the client has.
-      if (own.length === 0) throw error;
-      return own;
+  /** The named gateway alone, or a stored identity's own, or else the first on the user's list that answers. */
+  private async findEntry(purpose: Purpose, signal: AbortSignal) {
+    const { preferredGateway, forceTls } = this.settings;
+    const { nodes } = this.listing;
+    const isAllowed = (node: Node) => this.urls(node).length > 0 && node.identity === (preferredGateway ?? node.identity);
+    if (!nodes.some(isAllowed)) {
+      const withTls = forceTls ? " that offers TLS: see forceTls" : "";
+      throw new Error(`the network lists no gateway ${preferredGateway ?? "for clients"}${withTls}`);
     }
+    if (purpose === "anyExit" && !nodes.some((node) => node.isExit))
+      throw new Error("the network lists no IP packet router: specify one with preferredIpr");
+
+    const tryUnlisted = async (node: Node) => {
+      await this.entries.note("contact", node.identity);
+      await this.connect(node, signal);
+      return true;
+    };
+    const tryListed = async (node: Node) => {
+      await this.connect(node, signal).catch(async (error) => {
+        await this.entries.note(error instanceof Refusal ? "fault" : "silence", node.identity);
+        throw error;
+      });
+      return this.entries.note("answer", node.identity);
+    };
+    const isStored = purpose === "storedIdentity";
+    const own = isStored ? this.store.account.gateway : undefined;
+    for (let isFound = false; !isFound; ) {
+      this.link?.close();
+      const order = preferredGateway ? nodes.filter(isAllowed) : await this.entries.order(nodes, isAllowed, purpose, own);
+      isFound = await firstOf(order, NO_ENTRY, (node) => {
+        signal.throwIfAborted();
+        return preferredGateway || isStored ? tryUnlisted(node) : tryListed(node);
+      });
+    }
+    await this.entries.noteUse(isStored ? "ownEntry" : "contact", this.entry.identity);
   }
 
   private urls(node: Node): string[] {
@@ -135,11 +162,13 @@ export class Mixnet {
   private async connect(node: Node, outer: AbortSignal) {
     const known = this.store.account;
     // What is stored stays until another gateway has taken the client.
-    const account: Account = known.gateway === node.identity ? known : { secret: known.secret, gateway: node.identity };
+    const account = accountAt(known, node.identity);
     const patience = Number(this.settings.clientOverride?.gatewayConnection?.gatewayResponseTimeoutMs ?? ENTERING_MS);
-    this.link = await firstOf(this.urls(node), "the gateway no longer accepts clients", (url) =>
-      within(patience, `connecting to ${url}`, outer, (signal) => enter(url, account, this.core, signal)),
-    );
+    await firstOf(this.urls(node), "the gateway no longer accepts clients", async (url) => {
+      this.link = await within(patience, `connecting to ${url}`, outer, (signal) => enter(url, account, this.core, signal));
+      // A page cannot see what a name resolves to. For `wss://` the address counts at which the gateway takes packets.
+      this.entry = { ...node, ips: [node.ips[node.websockets.indexOf(url)]] };
+    });
     Object.assign(known, account);
     await this.store.save();
   }
@@ -171,6 +200,7 @@ export class Mixnet {
     try {
       for (this.wake(); ; silences = 0) {
         const frame = await link.next(this.ending.signal);
+        this.heardAt = performance.now();
         if (frame instanceof Uint8Array) {
           const { value, bytes } = this.core.call<Origin | undefined>("client.deliver", {}, frame);
           if (value) onMessage(bytes, value);

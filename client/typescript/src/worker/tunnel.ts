@@ -3,11 +3,10 @@ import type { SetupMixTunnelOpts } from "../page/options.js";
 import type { Subscriptions } from "../page/remote.js";
 import { Core } from "./core.js";
 import { CONNECT_MS, Mixnet } from "./mixnet.js";
-import { openStore } from "./storage.js";
+import { temporaryStore } from "./storage.js";
 import { firstOf, within } from "./waiting.js";
 
 const DEFAULTS = {
-  clientId: "smolmix-wasm",
   forceTls: true,
   connectTimeoutMs: CONNECT_MS,
   dnsTimeoutMs: 30_000,
@@ -22,6 +21,14 @@ const DEFAULTS = {
 const JOINING_MS = 12_000;
 const LEAVING_MS = 2000;
 const MOST_NAMES = 1024;
+/** Routers that a page asks behind one entry in a day. An entry could otherwise drop answers until its own exit is drawn. */
+const MAX_ROUTERS = 3;
+const DAY_MS = 86_400_000;
+const NO_ROUTER = "no packet router is left that is unrelated to the entry: see preferredIpr and allowRelatedGateways";
+
+/** By entry, when each router was first asked. It outlasts a set-up that fails. */
+const askedRouters = new Map<string, Map<string, number>>();
+const gatewayOf = (address: string) => address.split("@")[1];
 
 export class Tunnel {
   readonly ended: AbortSignal;
@@ -52,14 +59,13 @@ export class Tunnel {
     const settings = { ...DEFAULTS, ...options, clientOverride };
     let stage = "loading the client";
     return within(settings.connectTimeoutMs, "setting the tunnel up", ending.signal, async (signal) => {
-      const [core, store] = await Promise.all([
-        Core.load(ending),
-        openStore(settings.clientId, settings.storagePassphrase, ending.signal),
-      ]);
+      const core = await Core.load(ending);
       core.call("new.tunnel", settings);
-      const tunnel = new Tunnel(new Mixnet(core, store, settings, ending), settings);
+      const tunnel = new Tunnel(new Mixnet(core, temporaryStore(), settings, ending), settings);
       stage = "connecting to the mixnet";
-      await tunnel.mixnet.start(signal, (message, { answeredBy }) => {
+      const namedExit = settings.preferredIpr && gatewayOf(settings.preferredIpr);
+      if (namedExit) await tunnel.noteNamedExit(namedExit);
+      await tunnel.mixnet.start(namedExit ? { namedExit } : "anyExit", signal, (message, { answeredBy }) => {
         // Not what comes to the address: a router could try whether one that it guesses leads into this tunnel.
         if (answeredBy && answeredBy === tunnel.router) core.call("tunnel.receive", {}, message);
       });
@@ -116,19 +122,47 @@ export class Tunnel {
     if (!this.ended.aborted) this.act("close", { id });
   }
 
+  /** Naming an exit is the user's consent, so an entry is only warned of. */
+  private async noteNamedExit(gateway: string) {
+    const isUnused = await this.mixnet.entries.noteUse("namedExit", gateway);
+    if (!isUnused || gateway === this.settings.preferredGateway)
+      console.warn("mixnet: preferredIpr is at an entry gateway, which could link your IP address to your traffic");
+  }
+
   private async join(outer: AbortSignal) {
-    const { directory, listing, changes, core } = this.mixnet;
-    const { preferredIpr } = this.settings;
-    const routers = preferredIpr ? [preferredIpr] : await directory.routers(listing, outer);
-    // The one that was lost comes last, and what it has said of names goes with it.
-    routers.sort((one, other) => Number(one === this.router) - Number(other === this.router));
+    // What the lost router has said of names goes with it.
     this.names.clear();
-    await firstOf(routers, "the network lists no IP packet router: specify one with preferredIpr", (router) =>
-      within(routers.length > 1 ? JOINING_MS : Infinity, `the packet router ${router}`, outer, (signal) => {
-        this.act("join", { router: (this.router = router) });
-        return changes.until(signal, () => core.call<boolean>("tunnel.isJoined").value);
-      }),
-    );
+    if (this.settings.preferredIpr) return this.ask(this.settings.preferredIpr, outer);
+    const { directory, entries, entry, listing } = this.mixnet;
+    const exits = await entries.exits(await directory.withRouters(listing, outer), entry);
+    const asked = askedRouters.get(entry.identity) ?? new Map<string, number>();
+    askedRouters.set(entry.identity, asked);
+    for (const [router, at] of asked) if (Math.abs(Date.now() - at) > DAY_MS) asked.delete(router);
+    const order = exits.map((exit) => exit.router!);
+    const unasked = order.filter((router) => !asked.has(router)).slice(0, MAX_ROUTERS - asked.size);
+    const routers = [...unasked, ...order.filter((router) => asked.has(router))];
+    // The one that was lost comes last.
+    routers.sort((one, other) => Number(one === this.router) - Number(other === this.router));
+
+    await firstOf(routers, NO_ROUTER, async (router) => {
+      outer.throwIfAborted();
+      if (!(await entries.noteUse("exit", gatewayOf(router)))) throw new Error(NO_ROUTER);
+      asked.set(router, asked.get(router) ?? Date.now());
+      await within(routers.length > 1 ? JOINING_MS : Infinity, `the packet router ${router}`, outer, (signal) =>
+        this.ask(router, signal),
+      );
+    }).catch(async (error) => {
+      // The line works, and several routers have failed. The next client begins with another entry.
+      const isOnline = performance.now() - this.mixnet.heardAt < JOINING_MS;
+      if (isOnline && routers.length > 1 && !outer.aborted) await entries.note("fault", entry.identity);
+      throw error;
+    });
+  }
+
+  private async ask(router: string, signal: AbortSignal) {
+    const { changes, core } = this.mixnet;
+    this.act("join", { router: (this.router = router) });
+    await changes.until(signal, () => core.call<boolean>("tunnel.isJoined").value);
   }
 
   private isJoined(): boolean {

@@ -4,9 +4,10 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use nym_client_core::engine::{Engine, Received, Sphinx};
-use nym_client_core::topology::{self, Topology};
+use nym_client_core::topology::{self, HopKind, Topology};
 use nym_client_core::{
-    AnonymousSenderTag, ClientKeys, DebugConfig, InputMessage, NodeIdentity, Stakes, TransmissionLane, ed25519, x25519,
+    AnonymousSenderTag, ClientKeys, DebugConfig, InputMessage, NodeIdentity, Pool, Stakes, TransmissionLane, ed25519,
+    encryption_at, identity_at, x25519,
 };
 use nym_node_requests::{
     Authentication, ClientMessage, ClientRegistration, HandshakePayload, PROTOCOL, SignedDescription,
@@ -17,7 +18,7 @@ use rand_chacha::ChaCha20Rng;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::stakes::{self, Candidate, GatewayHop, ReadStakes};
+use crate::stakes::{self, ReadStakes};
 use crate::trace::{Traced, Traces};
 use crate::{Answer, Result, milliseconds, parse, value};
 
@@ -49,10 +50,9 @@ pub enum Call {
         identity: String,
         said: Value,
     },
-    /// See [`stakes::order`].
-    Order {
-        hop: GatewayHop,
-        candidates: Vec<Candidate>,
+    /// The keys for the next gateway: the secret ones in the bytes, or those that are derived from them.
+    Keys {
+        derived_for: Option<NodeIdentity>,
     },
     /// The stake of each layer.
     Network {
@@ -105,17 +105,12 @@ pub struct Node {
 }
 
 impl Client {
-    pub fn new(secret: &[u8], config: DebugConfig, trace: bool) -> Result<Self> {
-        let ([identity, encryption], ack) = secret.as_chunks() else { return Err("the keys are malformed".into()) };
-        let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*encryption));
-        Ok(Self {
-            keys: ClientKeys::new(
-                ed25519::KeyPair::from_private(identity),
-                encryption,
-                AckKey::from_bytes(ack.try_into()?),
-            ),
+    pub fn new(config: DebugConfig, trace: bool) -> Self {
+        let mut rng = ChaCha20Rng::from_entropy();
+        Self {
+            keys: ClientKeys::generate_new(&mut rng),
             config,
-            rng: ChaCha20Rng::from_entropy(),
+            rng,
             started: Instant::now(),
             traces: Traces::new(trace),
             registration: None,
@@ -123,7 +118,7 @@ impl Client {
             stakes: Stakes::default(),
             topology: None,
             engine: None,
-        })
+        }
     }
 
     pub fn answer(&mut self, call: Call, bytes: &[u8]) -> Answer {
@@ -134,9 +129,9 @@ impl Client {
                 let both = SignedDescription::deserialize(said).ok().zip(identity.parse::<NodeIdentity>().ok());
                 value(both.and_then(|(said, identity)| said.verified(&identity.to_bytes())))
             }
-            Call::Order { hop, candidates } => {
-                let minimum = self.config.topology.minimum_gateway_performance;
-                value(stakes::order(&self.stakes, hop, &candidates, minimum, &mut self.rng))
+            Call::Keys { derived_for } => {
+                self.keys = keys(bytes, derived_for)?;
+                value(())
             }
             Call::Network { nodes, stakes, rotation, epoch_seconds } => {
                 self.set_network(&nodes, stakes.into(), rotation, Duration::from_secs(epoch_seconds.into()))
@@ -181,6 +176,15 @@ impl Client {
 
     pub fn now(&self) -> Duration {
         self.started.elapsed()
+    }
+
+    pub fn stake_of(&self, identity: &[u8; 32]) -> Option<u64> {
+        self.stakes.of(identity)
+    }
+
+    /// The choice among gateways, each with its identity and its performance.
+    pub fn pool<T>(&self, hop: HopKind, gateways: impl Iterator<Item = (T, [u8; 32], u8)>) -> Pool<T> {
+        self.stakes.pool(hop, gateways, self.config.topology.minimum_gateway_performance)
     }
 
     pub fn engine(&mut self) -> Result<&mut Engine<Traced>> {
@@ -239,6 +243,17 @@ impl Node {
             performance: self.performance,
         })
     }
+}
+
+fn keys(secret: &[u8], derived_for: Option<NodeIdentity>) -> Result<ClientKeys> {
+    let ([identity, encryption], ack) = secret.as_chunks() else { return Err("the keys are malformed".into()) };
+    let identity = ed25519::KeyPair::from_private(identity);
+    let encryption = x25519::KeyPair::from_private(SecretKey::from_bytes(*encryption));
+    let ack = AckKey::from_bytes(ack.try_into()?);
+    Ok(match derived_for {
+        Some(gateway) => ClientKeys::new(identity_at(&identity, gateway), encryption_at(&encryption, gateway), ack),
+        None => ClientKeys::new(identity, encryption, ack),
+    })
 }
 
 fn handshake(data: Vec<u8>) -> ClientMessage {

@@ -4,6 +4,7 @@
 //! outside. Errors are sentences for the page.
 
 mod client;
+mod entries;
 mod http;
 mod socket;
 mod stakes;
@@ -38,6 +39,7 @@ struct State {
 enum Call {
     New(Box<New>),
     Client(client::Call),
+    Entries(entries::Call),
     Tunnel(tunnel::Call),
     Http(http::Call),
     Websocket(websocket::Call),
@@ -46,7 +48,7 @@ enum Call {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 enum New {
-    /// The bytes are its secret keys. Answers how often the network is to be read, in milliseconds.
+    /// Answers how often the network is to be read, in milliseconds.
     Client {
         config: Box<DebugConfig>,
         trace: bool,
@@ -81,7 +83,7 @@ impl State {
         match (call, &mut self.client, &mut self.tunnel) {
             (Call::New(new), client, tunnel) => match *new {
                 New::Client { config, trace } => {
-                    *client = Some(Client::new(bytes, *config, trace)?);
+                    *client = Some(Client::new(*config, trace));
                     value(milliseconds(config.topology.topology_refresh_rate))
                 }
                 New::Tunnel(options) => {
@@ -92,6 +94,7 @@ impl State {
             (Call::Http(call), ..) => http::answer(call, bytes),
             (Call::Websocket(call), ..) => websocket::answer(call, bytes),
             (Call::Client(call), Some(client), _) => client.answer(call, bytes),
+            (Call::Entries(call), Some(client), _) => entries::answer(call, bytes, client),
             (Call::Tunnel(call), Some(client), Some(tunnel)) => tunnel.answer(call, bytes, client),
             (Call::Tunnel(tunnel::Call::Turn {}), ..) => value(()),
             _ => Err("there is no client yet".into()),

@@ -1,10 +1,9 @@
-//! The stakes that the worker has read, and the choice of gateways by them (`docs/protocol/hops.md` §2).
+//! The stakes that the worker has read (`docs/protocol/hops.md` §2).
 
 use std::collections::HashMap;
 
 use nym_client_core::topology::{HopKind, HopStake};
 use nym_client_core::{Floors, NodeIdentity, NodeStake, Stakes};
-use rand::Rng;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -26,23 +25,6 @@ pub struct CommittedStake {
     counts_as_exit: bool,
 }
 
-#[derive(Clone, Copy, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum GatewayHop {
-    Entry,
-    Exit,
-}
-
-/// A gateway that can serve as a hop.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Candidate {
-    identity: String,
-    performance: u8,
-    /// By the user's settings.
-    is_allowed: bool,
-}
-
 impl From<ReadStakes> for Stakes {
     fn from(read: ReadStakes) -> Self {
         match read {
@@ -61,18 +43,6 @@ impl From<ReadStakes> for Stakes {
     }
 }
 
-/// The indices of the allowed candidates in the order in which to try them, and the hop's stake.
-pub fn order(stakes: &Stakes, hop: GatewayHop, candidates: &[Candidate], minimum: u8, rng: &mut impl Rng) -> Value {
-    let hop = match hop {
-        GatewayHop::Entry => HopKind::Entry,
-        GatewayHop::Exit => HopKind::Exit,
-    };
-    let nodes = candidates.iter().enumerate();
-    let nodes = nodes.filter_map(|(index, node)| Some((index, identity(&node.identity)?, node.performance)));
-    let pool = stakes.pool(hop, nodes, minimum).narrowed(|index| candidates[*index].is_allowed);
-    json!({ "order": pool.order(rng), "report": report(pool.report()) })
-}
-
 /// `HopStake` in `../src/page/options.ts`.
 pub fn report(stake: HopStake) -> Value {
     let hop = match stake.hop {
@@ -84,6 +54,6 @@ pub fn report(stake: HopStake) -> Value {
     json!({ "hop": hop, "stake": stake.stake, "floor": stake.floor, "narrowed": stake.narrowed, "warning": stake.warning() })
 }
 
-fn identity(text: &str) -> Option<[u8; 32]> {
+pub fn identity(text: &str) -> Option<[u8; 32]> {
     Some(text.parse::<NodeIdentity>().ok()?.to_bytes())
 }
