@@ -3,7 +3,7 @@
 # shellcheck disable=SC2154 # hosts.sh and stages.sh set the variables
 
 # Operators who watch only their own service.
-declare -A watched=([s1]=nym-api [v1]=nyxd [n1]=nym-node)
+declare -A watched=([s1]=nym-api [v1]=nyxd [n4]=nym-node)
 
 contract() { sed -n "s/^$1_CONTRACT_ADDRESS=//p" "$(home coordinator)/network.env"; }
 ask() { nym user cosmwasm query "$(contract "$1")" "$2"; }
@@ -38,12 +38,6 @@ start_prometheus() {
     done
 }
 
-# from_genesis HOST TITLE: runs a block that needs the published genesis.
-from_genesis() {
-    type_block "$@" GENESIS_URL=http://r1.test/.well-known/acme-challenge/genesis.json \
-        HASH="$(sed -n 's/^genesis hash //p' "$lab/coordinator/typed.log" | head -n 1)"
-}
-
 has_anchor() {
     grep -qE '^NYXD_TRUST_ANCHOR=[0-9]+:' "$(home user)/network.env" || fail "the user has no recent anchor: $(tail "$lab/user/typed.log")"
 }
@@ -51,14 +45,13 @@ has_anchor() {
 # start_client [OPTION…]
 start_client() {
     supply >"$lab/supply"
-    on r1 install -D -m 644 -t /var/www/html/.well-known/acme-challenge /etc/nym/genesis.json
     from_genesis user "newcomer: env"
     new_client "$@"
 }
 
 # new_client [OPTION…]
 new_client() {
-    on $client nym-client -c network.env websocket init --id drill --force-tls-gateway --enabled-credentials-mode --no-cover "$@" >/dev/null
+    on $client nym-client -c network.env websocket init --id drill --enabled-credentials-mode --no-cover "$@" >/dev/null
     buy_ticketbook
     start_sending
 }
@@ -239,13 +232,13 @@ drill() {
     stage "a credential proxy beside a node" proxy_beside_node
     stage "the proxy is backed up and restored" restore_proxy
     stage "the proxy sells credit for NYM" sell_credit
-    stage "a second start of nym-client" second_client_start
-    stage "a second start of nym-vpnc" second_vpn_start
+    stage "the VPN pays with the proxy's tickets" spend_proxy_tickets
     stage "the VPN daemon, with an exit in user space" vpn_in_user_space
     stage "the VPN daemon, with an exit in the kernel" vpn_in_the_kernel
     stage "files for wallets" wallet_files
     stage "the chain is upgraded" upgrade_chain
     stage "nothing is lost" nothing_is_lost
+    default_clients
     move_servers
     print_stages
 }

@@ -59,7 +59,7 @@ name_hosts() {
         for host in "${hosts[@]}"; do echo "$(address_of "$host") $host.test $host"; done
         echo "$(address_of n2) proxy.test"
     } | on "$1" tee /etc/hosts >/dev/null
-    on "$1" sh -c 'rm -f /etc/resolv.conf && echo nameserver 127.0.0.1 >/etc/resolv.conf'
+    on "$1" sh -c "rm -f /etc/resolv.conf && echo nameserver $(address_of web) >/etc/resolv.conf"
 }
 
 # Pebble, Let's Encrypt's test server, validates requests and issues certificates as the real one does.
@@ -97,6 +97,7 @@ make_hosts() {
         create "$host" "$lab/image/disk:$base"
         boot "$host"
     done
+    start_web
 }
 
 # serve_tls HOST PACKAGE EXAMPLE [NAME=VALUE…]
@@ -106,7 +107,7 @@ certificates() {
     local host
     for host in "${rpcs[@]}"; do serve_tls "$host" nyxd rpc.conf; done
     for host in "${signers[@]}" s5; do serve_tls "$host" nym-api nym-api.conf; done
-    for host in "${nodes[@]}"; do serve_tls "$host" nym-node gateway.conf; done
+    for host in "${gateways[@]}"; do serve_tls "$host" nym-node gateway.conf; done
     on s1 certbot renew --quiet --force-renewal --no-random-sleep-on-renew
 }
 
@@ -149,19 +150,20 @@ plan_and_join() {
 
 serve_lies() { on "$(liar)" sh -c 'sed -i s/127.0.0.1:26657/127.0.0.1:26659/ /etc/nginx/conf.d/nyxd.conf && systemctl reload nginx'; }
 
+# role_of HOST: the commands that precede the start of its node.
+role_of() {
+    if [[ " ${gateways[*]} " = *" $1 "* ]]; then block "gateway server: role"; else block "mixnode server: role"; fi
+    [[ " ${exits[*]} " != *" $1 "* ]] || block "exit server: role"
+}
+
 # Nodes first and the chain last: the page allows any order.
 start_services() {
-    local host options
+    local host
     type_on "coordinator and node owner: genesis" coordinator "${owners[@]}"
     for host in "${nodes[@]}"; do
         on "$host" install -m 644 "$(home "o${host#n}")/network.env" /etc/nym/
-        options="--http-access-token testnet"
-        if [ "$host" = n6 ]; then
-            # `*` does not cover the testnet's range.
-            echo "ExitPolicy accept $subnet.0/24:*" | on n6 tee /etc/nym/policy.txt >/dev/null
-            options+=" --mode exit-gateway --wireguard-enabled --exit-policy /etc/nym/policy.txt"
-        fi
-        preamble="ulimit -n 1024" type_block "$host" "node server: start" OWNER="$(account_of "o${host#n}")" OPTIONS="$options" </dev/null
+        preamble="ulimit -n 1024; $(role_of "$host")" type_block "$host" "node server: start" \
+            OWNER="$(account_of "o${host#n}")" OPTIONS="--http-access-token testnet" </dev/null
     done
     [ "$(on n1 curl -sS -o /dev/null -w '%{http_code}' http://n1.test:8080/api/v1/health)" = 503 ] ||
         fail "a node that waits for its chain does not say so"
@@ -174,7 +176,8 @@ start_services() {
     background "$(liar)" liar "$(command -v node)" "$repo/tests/testnet/liar.mjs"
     serve_lies
     type_on "validator and RPC operator: start" "${validators[@]}" "${rpcs[@]}"
-    [ "$(grep -h '^genesis hash' "$lab"/*/typed.log | uniq -c | awk '{ print $1 }')" = 18 ] || fail "the genesis hashes differ"
+    [ "$(grep -h '^genesis hash' "$lab"/*/typed.log | uniq -c | awk '{ print $1 }')" = $((12 + ${#owners[@]})) ] ||
+        fail "the genesis hashes differ"
 }
 
 height() { nym user block current-height | jq -e .data; }
@@ -196,6 +199,14 @@ check_network() {
     eventually 600 "the checks to pass" on coordinator nym-cli network check genesis.json
     type_on "anybody: check" coordinator
     grep -E '^(ok|warning) ' "$lab/coordinator/typed.log" >&2
+}
+
+publish_genesis() { on r1 install -D -m 644 -t /var/www/html/.well-known/acme-challenge /etc/nym/genesis.json; }
+
+# from_genesis HOST TITLE: runs a block that needs the published genesis.
+from_genesis() {
+    type_block "$@" GENESIS_URL=http://r1.test/.well-known/acme-challenge/genesis.json \
+        HASH="$(sed -n 's/^genesis hash //p' "$lab/coordinator/typed.log" | head -n 1)"
 }
 
 # fund_nodes HOST…: for the fees of their payouts.
@@ -223,7 +234,8 @@ up() {
     stage "WebSockets" serve_websockets
     stage "deploy and bond" deploy_and_bond
     stage "check" check_network
-    stage "fee accounts" fund_nodes "${nodes[@]}"
+    stage "fee accounts" fund_nodes "${gateways[@]}"
+    publish_genesis
     grep -q "contradict this one.*$(liar).test" "$lab/coordinator/typed.log" || fail "the lying endpoint was not named"
     say "the testnet runs; its env file is $(home coordinator)/network.env"
 }

@@ -3,9 +3,12 @@
 # shellcheck disable=SC2154 # stages.sh sets last_output
 : "${lab:?}" "${repo:?}"
 
-validators=(v1 v2 v3 v4) rpcs=(r1 r2 r3) signers=(s1 s2 s3 s4) nodes=(n1 n2 n3 n4 n5 n6) owners=(o1 o2 o3 o4 o5 o6)
+validators=(v1 v2 v3 v4) rpcs=(r1 r2 r3) signers=(s1 s2 s3 s4) nodes=(n1 n2 n3 n4 n5 n6 n7) owners=(o1 o2 o3 o4 o5 o6 o7)
+# The other nodes mix.
+# shellcheck disable=SC2034 # founding.sh reads them
+gateways=(n4 n5 n6) exits=(n5 n6)
 # In the drill, s5 replaces a signer, and servers move to spare. Computers run no services, and so no systemd.
-servers=("${validators[@]}" "${rpcs[@]}" "${signers[@]}" s5 "${nodes[@]}" web laptop spare) computers=(coordinator user "${owners[@]}")
+servers=("${validators[@]}" "${rpcs[@]}" "${signers[@]}" s5 "${nodes[@]}" web desktop laptop spare) computers=(coordinator user "${owners[@]}")
 # The operator of v1 keeps its account keys on pv1.
 computers+=("${validators[@]/#/p}" "${signers[@]/#/p}")
 hosts=(ca "${computers[@]}" "${servers[@]}")
@@ -15,15 +18,16 @@ cgroup=$(findmnt --types cgroup2 --first-only --noheadings --output TARGET || tr
 
 home() { echo "$shared/$1"; }
 
-# Programs take this documentation range for public addresses, so none needs --local.
-subnet=203.0.113
+# Each host has a public /16, because clients avoid two hops in one, and gateways refuse private and documentation ranges.
+# The switch routes between them, and has no link to this machine's networks.
 address_of() {
     local index
     for index in "${!hosts[@]}"; do
-        [ "${hosts[index]}" != "$1" ] || { echo "$subnet.$((index + 10))" && return; }
+        [ "${hosts[index]}" != "$1" ] || { echo "11.$((index + 10)).0.2" && return; }
     done
     fail "there is no host $1"
 }
+router_of() { address_of "$1" | sed 's/2$/1/'; }
 
 # The switch's first process, if that still is the one that was started. All hosts run inside its namespaces, and end with it.
 switch_pid() {
@@ -48,7 +52,8 @@ start_switch() {
         mount -t proc proc /proc
         mount -t tmpfs tmpfs /sys/fs/cgroup
         mount -t cgroup2 none /sys/fs/cgroup
-        ip link add bridge up type bridge
+        sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.{all,default}.send_redirects=0
+        ip link add bridge address 02:00:00:00:00:01 up type bridge
         echo "$pid" >"$0/pid"
         while true; do sleep 3600 || true; done' "$lab/switch" </dev/null >"$lab/switch/boot.log" 2>&1
     eventually 20 "the switch to start ($lab/switch/boot.log)" switch_pid
@@ -72,10 +77,10 @@ create() {
     on_switch ip -n "$1" link set lo up
     [ "$1" != image ] || return 0
     on_switch ip link add "$1" master bridge up type veth peer name eth0 netns "$1"
-    on_switch ip -n "$1" address add "$(address_of "$1")/24" dev eth0
+    on_switch ip -n "$1" address add "$(address_of "$1")/16" dev eth0
     on_switch ip -n "$1" link set eth0 up
-    # Through a router that does not exist, so that programs find their own address as on a server.
-    on_switch ip -n "$1" route add default via $subnet.1
+    on_switch ip address add "$(router_of "$1")/16" dev bridge
+    on_switch ip -n "$1" route add default via "$(router_of "$1")"
 }
 
 # Without bpf, systemd would silently ignore the units' device policies.
@@ -121,6 +126,19 @@ set_link() {
     [ "$delay$loss" = 00 ] || { need vde_switch vde-switch && need wirefilter vde-wirefilter; }
     on "$host" ip link set eth0 mtu "$mtu"
     on_switch bash "$repo/tests/testnet/filter" "$host" "$delay" "$loss" "$mtu"
+}
+
+# start_capture HOST [FILTER [OPTION…]]: by default, all that it sends.
+start_capture() {
+    # shellcheck disable=SC2016 # the inner shell expands it
+    on_switch setsid --fork sh -c 'echo $$ >"$0" && exec tcpdump -Z root -nlqt --immediate-mode "$@"' \
+        "$lab/$1/capture.pid" -i "$1" "${@:3}" "${2:-ip and src host $(address_of "$1")}" </dev/null >"$lab/$1/capture" 2>&1
+    eventually 30 "the capture" grep -q listening "$lab/$1/capture"
+}
+
+stop_capture() {
+    on_switch kill "$(cat "$lab/$1/capture.pid")"
+    eventually 30 "the capture's end" grep -q 'dropped by kernel' "$lab/$1/capture"
 }
 
 stop_hosts() {

@@ -25,7 +25,7 @@ spend_at() {
     local taken
     taken=$(node_earnings "$1" | jq -e .taken)
     eventually 300 "a client of the node on $1" on o4 nym-client -c network.env websocket init --id "$2" \
-        --gateway "$(identity_of "$1")" --force-tls-gateway --enabled-credentials-mode
+        --gateway "$(identity_of "$1")" --enabled-credentials-mode
     eventually 300 "a ticketbook" \
         nym user ecash issue-ticket-book --client-config "$(find "$(home o4)/.nym" -path "*/$2/*" -name config.toml)"
     # shellcheck disable=SC2016 # the inner shell expands it

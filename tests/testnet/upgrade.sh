@@ -125,8 +125,6 @@ upgrade_proxy() {
 list_gateways() {
     local host listed=()
     for host in "${relays[@]}"; do
-        on "$host" sed -i 's|^NYM_VPN_APIS=.*|NYM_VPN_APIS=[{"url":"https://proxy.test/"}]|' /etc/nym/network.env
-        on "$host" systemctl restart nym-node
         listed+=("wss://$(identity_of "$host")@$host.test:9001")
     done
     (IFS=, && echo "NYM_GATEWAYS=${listed[*]}") >>"$(home coordinator)/network.env"
@@ -195,8 +193,6 @@ roll_gateway_back() {
 
 connect_released_daemon() {
     bridge_on_443
-    start_web
-    prepare_exit
     eventually 300 "the VPN gateway n5" on laptop sh -c \
         "rm -rf list; nym-vpnc --folder list -c $(home user)/network.env gateway list | grep $(identity_of n5)"
     connect_laptop "$shared/released/daemon" "$(home user)/network.env"
@@ -246,10 +242,19 @@ upgrade_client() {
     [ "$(messages | jq .recipient)" = "$address" ] || fail "the client has another address"
 }
 
+# The release's manual has six nodes, which all mix and are gateways, and one exit.
+# shellcheck disable=SC2034,SC2317 # founding.sh uses them
+found_as_released() {
+    unset 'nodes[6]' 'owners[6]'
+    gateways=("${nodes[@]}")
+    role_of() {
+        [ "$1" != n6 ] || echo 'echo "ExitPolicy accept *:*" >/etc/nym/policy.txt
+            OPTIONS+=" --mode exit-gateway --wireguard-enabled --exit-policy /etc/nym/policy.txt"'
+    }
+}
+
 upgrade_from_release() {
-    # Gateways do not relay to the ranges for documentation, so the hosts take one of AS112.
-    # shellcheck disable=SC2034 # address_of reads it
-    subnet=192.175.48
+    found_as_released
     need tcpdump tcpdump
     prepare_lab
     stage "packages of $release" release_packages
@@ -262,6 +267,7 @@ upgrade_from_release() {
     stage "check" as_released check_network
     # A gateway waits a day after its first payout, so n2 and n4 cannot request theirs until the upgrade is done.
     stage "fee accounts" fund_nodes n1 n3 n5 n6
+    publish_genesis
     stage "a paying client" start_released_client
     stage "a credential proxy" as_released proxy_beside_node
     stage "gateways are listed" list_gateways

@@ -82,7 +82,11 @@ pay_proxy() {
 }
 
 proxy_beside_node() {
-    local code
+    local code host
+    for host in "${gateways[@]}"; do
+        on "$host" sed -i 's|^NYM_VPN_APIS=.*|NYM_VPN_APIS=[{"url":"https://proxy.test/"}]|' /etc/nym/network.env
+        on "$host" systemctl restart nym-node
+    done
     on n2 nym-cli keys add n2 >>"$lab/n2/typed.log" 2>&1
     nym user account send "$(account_of n2)" 5000nym >/dev/null
     serve_tls n2 nym-credential-proxy credential-proxy.conf HOST=proxy.test
@@ -125,6 +129,12 @@ sell_credit() {
     eventually 90 "the credit for a transfer" holds ".credit == $credit + 1" on user nym-vpnc -o json account transfer "$hash"
     [[ $(on user nym-vpnc account transfer "$(cat "$lab/early-transfer")" 2>&1) = *"records begin after"* ]] ||
         fail "the proxy does not refuse a transfer from before its start height"
+}
+
+spend_proxy_tickets() {
+    on user nym-vpnc connect --wait >&2
+    holds '[.sessions[].tickets] == [1, 1]' cat "$(home user)/.nym/vpnc/sessions.json" >/dev/null || fail "the VPN has not paid both hops"
+    on user nym-vpnc disconnect >/dev/null
 }
 
 wallet_files() {
