@@ -106,3 +106,18 @@ fn is_host(text: &str) -> bool {
     let ends_with_number = text.rsplit('.').next().is_some_and(is_digits);
     text.parse::<IpAddr>().is_ok() || (text.len() <= LONGEST_NAME && !ends_with_number && text.split('.').all(is_label))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::is_onion;
+
+    #[test]
+    fn onion_names_are_known_in_every_spelling() {
+        for name in ["hidden.onion", "www.Hidden.ONION", "hidden.onion.", "onion", "Onion."] {
+            assert!(is_onion(name), "{name}");
+        }
+        for name in ["", ".", "onion.example", "hidden.onion.example.", "redonion", "hidden.onions"] {
+            assert!(!is_onion(name), "{name}");
+        }
+    }
+}

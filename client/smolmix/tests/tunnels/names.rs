@@ -29,6 +29,17 @@ async fn names_are_resolved_and_wrong_answers_are_not_believed() {
         let found = resolver.resolve(&stack, name).await.map(|found| found.addresses[0].to_string());
         assert_eq!(found.as_deref().map_err(|error| error.kind()), expected, "{name}");
     }
+    // This server refuses whatever it is asked.
+    let resolver = Resolver { servers: vec![refusing], timeout: LONG };
+    for (name, expected) in [
+        ("hidden.onion", NotFound),
+        ("www.Hidden.ONION.", NotFound),
+        ("onion", NotFound),
+        ("onion.test", InvalidData),
+        ("redonion", InvalidData),
+    ] {
+        assert_eq!(resolver.resolve(&stack, name).await.unwrap_err().kind(), expected, "{name}");
+    }
 }
 
 #[test]

@@ -34,6 +34,9 @@ async fn applications_speak_socks_or_http() {
         assert!(says("socks5h", target).await.contains(socks), "{target}");
         assert!(says("http", &format!("-i {target}")).await.starts_with(&format!("HTTP/1.1 {http}")), "{target}");
     }
+    // Newer releases of curl refuse such a URL themselves.
+    let onion = says("http", "--request-target http://hidden.onion/ localhost").await;
+    assert!(onion.starts_with("onion names are not looked up"), "{onion}");
     assert!(says("http", "--request-target / localhost").await.starts_with("this is a proxy"));
 
     let (mut control, answer) = socks(status.proxy.unwrap(), 3, 0).await;

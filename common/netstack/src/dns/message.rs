@@ -36,7 +36,7 @@ impl Question {
     /// With this id, which should be random.
     ///
     /// # Errors
-    /// `InvalidInput` for what is no host name.
+    /// `InvalidInput` for what is no host name. `NotFound` for an onion name, which no name server is told (RFC 7686).
     pub fn new(id: u16, text: &str, family: Family) -> io::Result<Self> {
         let labels = text.strip_suffix('.').unwrap_or(text).split('.');
         let name =
@@ -46,6 +46,12 @@ impl Question {
                     format!("{text:?} is not a valid host name: use ASCII, as in example.org"),
                 )
             })?;
+        if name.ends_with(b"\x05onion\0") {
+            return Err(io::Error::new(
+                io::ErrorKind::NotFound,
+                "onion names are not looked up: only Tor reaches them",
+            ));
+        }
         Ok(Self { id, name, kind: if family == Family::V4 { DnsQueryType::A } else { DnsQueryType::Aaaa } })
     }
 

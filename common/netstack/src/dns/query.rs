@@ -17,8 +17,8 @@ const DNSSEC_OK: u8 = 0x80;
 /// Datagrams to an asker: without EDNS, and the most that passes both tunnels on the narrowest path.
 const PLAIN_LEN: u16 = 512;
 const LONGEST_DATAGRAM: u16 = 1024;
-/// Zones that exist only in local networks.
-const LOCAL_ZONES: [&str; 6] = ["local", "localhost", "localdomain", "internal", "lan", "home.arpa"];
+/// Zones that public name servers do not have: those of local networks, and that of Tor.
+const LOCAL_ZONES: [&str; 7] = ["local", "localhost", "localdomain", "internal", "lan", "home.arpa", "onion"];
 
 /// A question that somebody has asked.
 #[derive(Clone, Debug)]

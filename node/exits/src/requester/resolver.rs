@@ -24,8 +24,11 @@ pub trait Resolver: std::fmt::Debug + Send + Sync {
     /// waits for it keeps it, or one client could fill the resolver by asking and giving up.
     async fn resolve(&self, name: &str, place: OwnedSemaphorePermit) -> Vec<IpAddr>;
 
-    /// The same, once one of the asker's places is free.
+    /// The same, once one of the asker's places is free. An onion name has no address, and is not looked up.
     async fn resolve_in_turn(&self, name: &str, places: Arc<Semaphore>) -> Vec<IpAddr> {
+        if nym_files::is_onion(name) {
+            return Vec::new();
+        }
         let Ok(place) = places.acquire_owned().await else { return Vec::new() };
         self.resolve(name, place).await
     }

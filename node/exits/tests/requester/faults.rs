@@ -124,7 +124,8 @@ async fn a_name_that_changes_its_address_leads_only_to_the_one_that_was_checked(
     let client = Rig::start(Settings { resolver: resolver.clone(), ..Settings::default() }).client();
     let target = format!("fickle.invalid:{}", echo().port());
     client.open(1, &target).await;
-    assert_eq!(resolver.0.lock().len(), 2);
+    assert_eq!(client.refusal("hidden.Onion.:80").await, Failure::Unreachable);
+    assert_eq!(resolver.0.lock().len(), 2, "an onion name is not looked up");
     assert_eq!(client.refusal(&target).await, Failure::Forbidden);
     client.open(2, &target).await;
 }

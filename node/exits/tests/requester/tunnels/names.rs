@@ -125,6 +125,8 @@ async fn every_type_is_answered_with_its_true_code_and_nothing_local_is_told() {
             ("hint.example", HTTPS, 3, false),
             ("cname.example", MX, 3, false),
             ("alias.example", TXT, 3, false),
+            ("hidden.onion", A, 3, false),
+            ("hidden.Onion", HTTPS, 3, false),
             ("database.Internal", TXT, 3, false),
             ("1.0.0.10.in-addr.arpa", PTR, 3, false),
             ("1.0.0.d.f.ip6.arpa", PTR, 3, false),
