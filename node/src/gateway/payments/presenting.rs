@@ -126,8 +126,7 @@ impl Payments {
             tracing::warn!("double-spent ticket: revoking the VPN peer's bandwidth");
             self.peers.iter().for_each(|peers| peers.take_back(sale.client, sale.bytes.unsigned_abs()));
         } else {
-            let client = bs58::encode(sale.client).into_string();
-            tracing::warn!(client, "double-spent ticket: revoking the client's bandwidth");
+            tracing::warn!("double-spent ticket: revoking the client's bandwidth");
             self.clients.take_back(sale.client, sale.bytes.saturating_mul(PENALTY));
             self.store.write(vec![Item::Client(sale.client)]).await;
         }
