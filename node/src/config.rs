@@ -125,7 +125,7 @@ pub struct About {
     pub wss_port: Option<u16>,
     /// What everybody may know of the machine.
     pub shown: Shown,
-    /// Who has it may read the metrics; without one, nobody.
+    /// Who has it may read the live metrics; without one, nobody.
     pub access_token: Option<Secret>,
 }
 

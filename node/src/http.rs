@@ -5,6 +5,7 @@
 
 mod about;
 mod answer;
+pub(crate) mod days;
 mod landing;
 mod machine;
 mod metrics;
@@ -13,17 +14,18 @@ mod services;
 pub(crate) mod topology;
 
 use std::path::PathBuf;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use axum::Router;
-use axum::http::{Method, StatusCode};
+use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::response::Redirect;
 use axum::routing::get;
 use nym_files::Secret;
 use nym_io::accept::Listener;
 use nym_io::http::Limits;
 use nym_io::net::TcpStream;
+use nym_node_requests::SystemInfo;
 use nym_topology::{Cache, Topology};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
@@ -38,6 +40,7 @@ use crate::counters::Counters;
 use crate::data_plane::DataPlane;
 use crate::description::Description;
 use crate::gateway::ledger::SharedLedger;
+use crate::keys::is_same;
 use crate::standing::Standing;
 use crate::verloc;
 
@@ -79,15 +82,26 @@ pub(crate) struct Told {
     pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
     /// Empty in a node without clients.
     pub(crate) cache: Arc<Cache>,
-    /// Who has it may read the metrics.
+    /// Who has it may read the live metrics.
     pub(crate) access_token: Option<Secret>,
     pub(crate) started: Instant,
-    pub(crate) mixing: metrics::MixingClock,
+    pub(crate) days: parking_lot::Mutex<days::Days>,
+    /// Read once, because the processors' frequencies follow the load.
+    pub(crate) system: OnceLock<SystemInfo>,
     pub(crate) rates: prometheus::Rates,
     pub(crate) data_plane: Weak<DataPlane>,
     pub(crate) distances: Arc<parking_lot::Mutex<verloc::Distances>>,
     /// The attestation URL and the attester's key.
     pub(crate) upgrade_mode: Option<(String, String)>,
+}
+
+impl Told {
+    fn has_token(&self, headers: &HeaderMap) -> bool {
+        let given = headers.get(header::AUTHORIZATION).and_then(|given| given.to_str().ok()?.strip_prefix("Bearer "));
+        given
+            .zip(self.access_token.as_ref())
+            .is_some_and(|(given, token)| is_same(given.as_bytes(), token.expose().as_bytes()))
+    }
 }
 
 type State = axum::extract::State<Arc<Told>>;
@@ -115,9 +129,9 @@ pub(crate) fn unavailable(reason: &'static str) -> Router {
 }
 
 /// All routes.
-pub(crate) fn router(told: Told, landing_page: Option<PathBuf>) -> Router {
+pub(crate) fn router(told: Arc<Told>, landing_page: Option<PathBuf>) -> Router {
     let mut router = landing::routes(&told.description, landing_page);
-    let (api, document) = api().with_state(Arc::new(told)).split_for_parts();
+    let (api, document) = api().with_state(told).split_for_parts();
     for (old, new) in OLD_ROUTES {
         router = router.route(old, get(async move || Redirect::to(new)));
     }

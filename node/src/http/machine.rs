@@ -3,17 +3,21 @@
 use std::fs::read_to_string;
 use std::thread::available_parallelism;
 
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use nym_node_requests::{Cpu, CryptoHardware, Hardware, LoadLevel, NodeLoad, SystemInfo};
 
 use super::State;
 use super::answer::{Output, OutputQuery, Reason, refuse};
 
-/// Machine and network load.
+/// Machine and network load. Without the access token: the mean of the previous UTC day.
 #[utoipa::path(get, path = "/load", tag = "node", params(OutputQuery), responses((status = 200, body = NodeLoad)))]
-pub(super) async fn load(output: Output) -> Response {
-    let machine = busy_share().map_or(LoadLevel::Unknown, LoadLevel::of);
+pub(super) async fn load(told: State, headers: HeaderMap, output: Output) -> Response {
+    let machine = if told.has_token(&headers) {
+        busy_share().map_or(LoadLevel::Unknown, LoadLevel::of)
+    } else {
+        told.days.lock().load()
+    };
     output.write(&NodeLoad { total: machine, machine, network: LoadLevel::Unknown })
 }
 
@@ -25,11 +29,11 @@ pub(super) async fn system_info(told: State, output: Output) -> Response {
     if !shown.system {
         return refuse(StatusCode::FORBIDDEN, "the operator has disabled system information");
     }
-    output.write(&read(shown.hardware, shown.crypto))
+    output.write(told.system.get_or_init(|| read(shown.hardware, shown.crypto)))
 }
 
 /// Of the processors, over the last minute.
-fn busy_share() -> Option<f64> {
+pub(super) fn busy_share() -> Option<f64> {
     let load: f64 = read_to_string("/proc/loadavg").ok()?.split(' ').next()?.parse().ok()?;
     let processors = u32::try_from(available_parallelism().ok()?.get()).ok()?;
     Some(load / f64::from(processors))

@@ -15,7 +15,6 @@ use super::metrics::packets;
 use super::{State, Told};
 use crate::Earnings;
 use crate::counters::DropReason;
-use crate::keys::is_same;
 use crate::score_factors::Factor;
 use crate::standing::Standing;
 
@@ -50,11 +49,10 @@ impl Rates {
 #[utoipa::path(get, path = "/metrics/prometheus", tag = "metrics", responses(
     (status = 200, body = String), (status = 401, description = "The token is missing or wrong", body = Reason), Missing))]
 pub(super) async fn prometheus(told: State, headers: HeaderMap) -> Response {
-    let Some(expected) = &told.access_token else {
+    if told.access_token.is_none() {
         return missing("Prometheus metrics are disabled: set http.access_token or --http-access-token");
-    };
-    let given = headers.get(header::AUTHORIZATION).and_then(|given| given.to_str().ok()?.strip_prefix("Bearer "));
-    if !given.is_some_and(|given| is_same(given.as_bytes(), expected.expose().as_bytes())) {
+    }
+    if !told.has_token(&headers) {
         return refuse(StatusCode::UNAUTHORIZED, "send the access token: Authorization: Bearer TOKEN");
     }
     match render(&told) {
@@ -260,6 +258,7 @@ impl Scrape {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::keys::is_same;
 
     #[test]
     fn a_rate_is_the_growth_since_the_last_sample_of_a_whole_window() {

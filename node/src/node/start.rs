@@ -133,7 +133,7 @@ pub(super) async fn start(config: Config, keys: NodeKeys) -> Result<Node, NodeEr
     if let Some(port) = ports.clients {
         tasks.serve_clients(&parts, port, parts.payments().await?, vpn).await;
     }
-    tasks.serve_http(ports.http.0, parts.router());
+    tasks.serve_http(ports.http.0, parts.told(), parts.config.landing_page.clone());
 
     let Parts { config, identity, network, records, data_plane, .. } = parts;
     Ok(Node {
@@ -207,8 +207,8 @@ impl Parts {
         Ok(Some(Arc::new(payments.await)))
     }
 
-    fn router(&self) -> axum::Router {
-        let state = http::Told {
+    fn told(&self) -> Arc<http::Told> {
+        Arc::new(http::Told {
             description: self.description.clone(),
             release: self.release.clone(),
             counters: self.counters(),
@@ -219,13 +219,13 @@ impl Parts {
             cache: self.network.cache.clone(),
             access_token: self.config.about.access_token.clone(),
             started: clock::now(),
-            mixing: Default::default(),
+            days: Mutex::new(http::days::Days::starting_at(clock::now_utc())),
+            system: Default::default(),
             rates: Default::default(),
             data_plane: Arc::downgrade(&self.data_plane),
             distances: self.distances.clone(),
             upgrade_mode: self.config.upgrade_mode.clone(),
-        };
-        http::router(state, self.config.landing_page.clone())
+        })
     }
 }
 

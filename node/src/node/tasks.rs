@@ -1,6 +1,7 @@
 //! All lasting tasks of a node, by name. One that only serves what arrives is wrapped in [`idle`], since nothing may arrive.
 
 use std::num::NonZero;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::Duration;
@@ -188,8 +189,9 @@ impl Tasks {
         self.sources.spawn("client port", idle(serving));
     }
 
-    pub(super) fn serve_http(&mut self, listener: TcpListener, router: axum::Router) {
-        self.background.spawn("HTTP port", idle(http::listen(listener, router)));
+    pub(super) fn serve_http(&mut self, listener: TcpListener, told: Arc<http::Told>, landing_page: Option<PathBuf>) {
+        self.background.spawn("daily figures", http::days::follow(told.clone()));
+        self.background.spawn("HTTP port", idle(http::listen(listener, http::router(told, landing_page))));
     }
 
     fn follow_quorum(&mut self, keys: Arc<Keys>, (watcher, interval): (Watcher, Duration)) -> Arc<Keys> {

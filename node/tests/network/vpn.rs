@@ -5,6 +5,7 @@ mod hostile;
 mod payments;
 mod registry;
 
+use std::net::SocketAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -30,19 +31,35 @@ const PATIENCE: Duration = Duration::from_secs(120);
 static MINT: LazyLock<Mint> = LazyLock::new(Mint::default);
 
 #[tokio::test]
-async fn bytes_pass_two_gateways_that_serve_for_nothing_until_they_demand_tickets() {
+async fn bytes_pass_unpublished_through_two_gateways_that_serve_for_nothing_until_they_demand_tickets() {
     in_time(async {
-        let mut gateways = Gateways::start(vec![gateway("CH"), gateway("DE")]).await;
+        let mut configs = vec![gateway("CH"), gateway("DE")];
+        configs[1].about.access_token = Some(nym_files::Secret::new("zebra"));
+        let mut gateways = Gateways::start(configs).await;
         let (entry, exit) = (gateways.described[0].entry_peer(), gateways.described[1].exit_peer());
         let mut outer = entry.connect().await.unwrap();
         let mut inner = outer.nested(exit.gateway.control, &exit.gateway.keys(), &exit.secret).await.unwrap();
         let at_exit = inner.begin(exit.psk).await.unwrap().unwrap();
         let at_entry = outer.begin(entry.psk).await.unwrap().unwrap();
-        download(&path(entry.hop(at_entry), exit.hop(at_exit)), 100_000).await;
-        let http = gateways.configs[1].http_address;
-        while ask::<WireguardStats>(http, "metrics/wireguard-stats").await.bytes_tx < 100_000 {
+        let path = path(entry.hop(at_entry), exit.hop(at_exit));
+        let ends = [0, 1].map(|index| gateways.configs[index].http_address);
+        let public = async || [public_figures(ends[0]).await, public_figures(ends[1]).await];
+        let live = format!("http://{}/api/v1/metrics/wireguard-stats", ends[1]);
+        let bytes_sent = async |token: &str| {
+            let answer = reqwest::Client::new().get(&live).bearer_auth(token).send().await.unwrap();
+            answer.json::<WireguardStats>().await.unwrap().bytes_tx
+        };
+        let today = || nym_node::unix_time() / 86_400;
+        let first_day = today();
+        let before = public().await;
+        download(&path, 200_000).await;
+        while bytes_sent("zebra").await < 200_000 {
             pause().await;
         }
+        assert_eq!(bytes_sent("horse").await, 0);
+        let after = public().await;
+        assert!(after == before || today() != first_day, "a download shows: {before:?} became {after:?}");
+        drop(path);
 
         gateways.stop(0).await;
         gateways.configs[0].tickets = Some(MINT.tickets());
@@ -51,6 +68,19 @@ async fn bytes_pass_two_gateways_that_serve_for_nothing_until_they_demand_ticket
         assert_eq!(entry.balance().await, 0);
     })
     .await;
+}
+
+/// The answers of all routes with figures, as anybody gets them.
+async fn public_figures(node: SocketAddr) -> Vec<(String, String)> {
+    let document: serde_json::Value = ask(node, "openapi.json").await;
+    let routes = document["paths"].as_object().unwrap().keys();
+    let mut answers = Vec::new();
+    for route in routes.filter(|route| route.contains("/metrics/") || route.ends_with("/load")) {
+        let answer = reqwest::get(format!("http://{node}{route}")).await.unwrap();
+        answers.push((route.clone(), answer.text().await.unwrap()));
+    }
+    assert!(answers.len() >= 7, "{answers:?}");
+    answers
 }
 
 #[tokio::test]
