@@ -103,9 +103,11 @@ impl Database {
                         return Err(no_credit());
                     }
                 }
+                // A customer could count the orders of others by consecutive IDs. 52 bits are exact in every reader of JSON.
                 let placed = query_as::<_, Order>(
-            "INSERT INTO book_order (digest, request, expiration, account, device, credential, secret, created, updated)
-             VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?8) ON CONFLICT DO NOTHING RETURNING *",
+            "INSERT INTO book_order (id, digest, request, expiration, account, device, credential, secret, created, updated)
+             VALUES (IIF(?4 IS NULL, NULL, random() & 0xfffffffffffff), ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?8)
+             ON CONFLICT DO NOTHING RETURNING *",
         );
                 let placed =
                     placed.bind(request.digest()).bind(json(request)).bind(request.expiration_date.timestamp());

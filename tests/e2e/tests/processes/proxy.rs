@@ -12,6 +12,8 @@ use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, ProxyError};
 use nyxd_client::{AccountKey, SigningClient};
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
+use sqlx::ConnectOptions;
+use sqlx::sqlite::SqliteConnectOptions;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
@@ -82,6 +84,13 @@ impl Proxy {
     async fn figure(&self, name: &str) -> u64 {
         let (metrics, name) = (self.call("/metrics", TOKEN, None).await.1, format!("nym_credential_proxy_{name} "));
         metrics.lines().find_map(|line| line.strip_prefix(&name)).unwrap().parse().unwrap()
+    }
+
+    /// The ID of the one order that it has.
+    async fn only_order(&self) -> i64 {
+        let options = SqliteConnectOptions::new().filename(self.folder.join("proxy.db"));
+        let mut connection = options.connect().await.unwrap();
+        sqlx::query_scalar("SELECT id FROM book_order").fetch_one(&mut connection).await.unwrap()
     }
 
     async fn doctor_reports(&self, problem: &str) -> bool {
@@ -373,9 +382,11 @@ async fn a_top_up_counts_once_and_before_its_outcome_is_known() {
         outcome = user.buyer.order(&credit, V1MixnetEntry) => panic!("{:?}", outcome.map(drop)),
         () = eventually("the top-up to count", async || proxy.figure("spent").await >= 80_000_000) => {}
     }
+    let id = proxy.only_order().await;
+    assert!(id > 1, "a customer can count the orders of others");
     // The proxy abandons an attempt after 20 s, and the next one must not count again.
     for _ in 0..2 {
-        assert!(proxy.call("/api/v1/ticketbook/shares/1", TOKEN, None).await.1.contains("pending"));
+        assert!(proxy.call(&format!("/api/v1/ticketbook/shares/{id}"), TOKEN, None).await.1.contains("pending"));
     }
     network.chain.call("nyxlet_setInterval", json!({"seconds": 0.5})).await;
     eventually("the order", async || user.buyer.order(&credit, V1MixnetEntry).await.is_ok()).await;
