@@ -32,6 +32,8 @@ const DEVICE: &str = "nym0";
 const OWN: (Ipv4Addr, Ipv6Addr) = (Ipv4Addr::new(10, 213, 77, 2), Ipv6Addr::new(0xfd6e, 0x796d, 0, 0, 0, 0, 0, 2));
 /// The daemon at the device's far end. It answers DNS at the first.
 const PEER: (Ipv4Addr, Ipv6Addr) = (Ipv4Addr::new(10, 213, 77, 1), Ipv6Addr::new(0xfd6e, 0x796d, 0, 0, 0, 0, 0, 1));
+/// The resolver's port for the queries that containers and virtual machines send to other servers.
+const REDIRECTED_DNS_PORT: u16 = 1053;
 /// Of the daemon's own packets, and the number of the routing table for all others.
 const MARK: u32 = 0x14d;
 /// The daemon runs in this group, which Debian keeps unassigned. The firewall knows its sockets by it, also those of libraries.

@@ -74,6 +74,12 @@ impl Names {
         self.rules.borrow().ipv6
     }
 
+    /// False if the user has named only servers in the local network.
+    pub(crate) fn uses_tunnel(&self) -> bool {
+        let rules = self.rules.borrow();
+        rules.servers.is_empty() || !rules.servers.iter().copied().all(is_local)
+    }
+
     /// The IPv4 addresses of a host, or else those of IPv6. An address, also in brackets, comes back as it is.
     pub(crate) async fn resolve(&self, host: &str) -> io::Result<Vec<IpAddr>> {
         if let Ok(address) = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host).parse() {

@@ -4,10 +4,10 @@ mod dns;
 mod usage;
 
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 
-use dns::Service;
+use dns::{SearchDomains, Service};
 use nym_netstack::packet::{Content, Packet};
 use nym_netstack::{End, alike, fit, is_opaque, outgoing, parse_routed};
 use nym_program::Exit;
@@ -20,7 +20,7 @@ use tokio::task::coop::consume_budget;
 use tun_rs::{DeviceBuilder, GROTable, IDEAL_BATCH_SIZE, SyncDevice, VIRTIO_NET_HDR_LEN};
 use usage::Usage;
 
-use super::{DEVICE, OWN, PEER};
+use super::{DEVICE, OWN, PEER, REDIRECTED_DNS_PORT};
 use crate::way::Way;
 use crate::{Error, Result};
 
@@ -34,6 +34,7 @@ const DISCOVERY_PORTS: [u16; 7] = [137, 138, 1900, 3702, 5351, 5353, 5355];
 
 pub(super) struct Device {
     tun: Arc<Tun>,
+    search_domains: SearchDomains,
     tasks: JoinSet<io::Result<()>>,
 }
 
@@ -62,11 +63,17 @@ impl Device {
             |error| Error::because(Exit::Other, format_args!("cannot make a device with /dev/net/tun: {error}"));
         let (tun, usage, mut tasks) =
             (Arc::new(Tun(open().map_err(failed)?)), Arc::new(Usage::default()), JoinSet::new());
-        let (service, serving) = Service::new(tun.clone(), way.clone());
+        let search_domains = SearchDomains::default();
+        let (service, serving) = Service::new(tun.clone(), way.clone(), search_domains.clone());
         tasks.spawn(serving);
         tasks.spawn(inwards(tun.clone(), way.clone(), usage.clone()));
         tasks.spawn(outwards(tun.clone(), way, usage, service));
-        Ok(Self { tun, tasks })
+        Ok(Self { tun, search_domains, tasks })
+    }
+
+    /// Keeps redirected queries below these domains from the exit, for as long as the device exists.
+    pub(super) fn hide(&self, search_domains: Vec<String>) {
+        self.search_domains.add(search_domains);
     }
 
     /// Returns the interface's index.
@@ -177,7 +184,11 @@ async fn outwards(
             let (source, router) = (packet.source.ip(), alike(PEER, packet.source.ip()));
             match &current {
                 _ if source != alike(OWN, source) || is_on_link(&packet) => {}
-                _ if packet.destination == SocketAddr::from((PEER.0, 53)) => service.take(&packet),
+                _ if packet.destination.ip() == PEER.0
+                    && [53, REDIRECTED_DNS_PORT].contains(&packet.destination.port()) =>
+                {
+                    service.take(&packet)
+                }
                 // Applications try again by themselves.
                 Way::Coming => {}
                 Way::Open(sockets)

@@ -17,7 +17,7 @@ use nftables::types::{NfChainPolicy, NfChainType, NfFamily, NfHook};
 pub(super) use table::Firewall;
 
 use super::links::Links;
-use super::{DEVICE, GROUP, MARK, OWN, PEER};
+use super::{DEVICE, GROUP, MARK, OWN, PEER, REDIRECTED_DNS_PORT};
 use crate::names::{default_servers, is_local};
 use crate::options::Options;
 
@@ -177,13 +177,15 @@ fn add_chains(batch: &mut Batch<'static>, table: &'static str, openings: &Openin
     // Containers keep the DNS servers that the machine had when they started.
     let destination = Fib { result: FibResult::Type, flags: [FibFlag::Daddr].into() };
     let addr = Some(Expression::String(PEER.0.to_string().into()));
+    let port = Some(Expression::Number(REDIRECTED_DNS_PORT.into()));
     let redirected = vec![
         foreign,
         meta(MetaKey::Nfproto, "ipv4"),
         meta(MetaKey::L4proto, "tcp udp"),
         field("th", "dport", "53"),
+        negated(address("daddr", PEER.0.into())),
         is(Expression::Named(NamedExpression::Fib(destination)), "unicast"),
-        Statement::DNAT(Some(NAT { addr, family: Some(NATFamily::IP), port: None, flags: None })),
+        Statement::DNAT(Some(NAT { addr, family: Some(NATFamily::IP), port, flags: None })),
     ];
 
     use NfChainType::{Filter, Route};

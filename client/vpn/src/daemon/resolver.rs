@@ -29,6 +29,12 @@ pub(super) fn set(home: &Home, is_new: bool, local_bridges: &BTreeSet<String>) -
     if resolved::is_running() { resolved::set(is_new, local_bridges).and(written) } else { written }
 }
 
+/// The search domains that [`set`] has removed or is about to remove. A file that cannot be read is reported there.
+pub(super) fn search_domains(home: &Home) -> Vec<String> {
+    let files = [FILE.into(), home.path(BACKUP)].into_iter().filter_map(|file| fs::read(file).ok());
+    files.flat_map(|content| searched(&String::from_utf8_lossy(&content))).chain(resolved::search_domains()).collect()
+}
+
 pub(super) fn restore(home: &Home) -> Result<()> {
     restore_file(home).and(resolved::restore())
 }
@@ -77,6 +83,11 @@ fn names_first(content: &[u8], server: &str) -> bool {
     let text = String::from_utf8_lossy(content);
     let mut servers = text.lines().filter_map(|line| line.strip_prefix("nameserver")).map(str::trim);
     servers.next() == Some(server)
+}
+
+fn searched(text: &str) -> Vec<String> {
+    let lists = text.lines().filter_map(|line| line.strip_prefix("search").or_else(|| line.strip_prefix("domain")));
+    lists.flat_map(str::split_whitespace).map(str::to_owned).collect()
 }
 
 fn current() -> Result<Vec<u8>> {

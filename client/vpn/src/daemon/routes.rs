@@ -9,7 +9,7 @@ use nix::errno::Errno;
 use nym_files::{failed, wipe, write_private};
 use nym_program::Exit;
 use rtnetlink::packet_route::AddressFamily;
-use rtnetlink::packet_route::route::{RouteMessage, RouteProtocol, RouteScope};
+use rtnetlink::packet_route::route::{RouteMessage, RouteProtocol, RouteScope, RouteType};
 use rtnetlink::packet_route::rule::{RuleAction, RuleAttribute, RuleFlags, RuleMessage};
 use rtnetlink::{Handle, RouteMessageBuilder};
 
@@ -19,6 +19,8 @@ use super::{MARK, OWN, PEER};
 use crate::{Error, Home, Result};
 
 const MAIN_TABLE: u32 = 254;
+/// Of the unreachable routes. The device's routes have 0 and 1024, and so come first.
+const UNREACHABLE_METRIC: u32 = 65_535;
 /// Makes the reverse path filter look at marks.
 const VALID_MARK: &str = "/proc/sys/net/ipv4/conf/all/src_valid_mark";
 
@@ -45,28 +47,44 @@ impl Routes {
             }
         }
         let index = device.bring_up()?;
+        let [unreachable4, unreachable6] = unreachable_routes();
         let to_resolver = RouteMessageBuilder::<Ipv4Addr>::new().destination_prefix(PEER.0, 32).output_interface(index);
         let ipv4 =
             RouteMessageBuilder::<Ipv4Addr>::new().output_interface(index).table_id(MARK).scope(RouteScope::Link);
-        self.add_family(index, OWN.0.into(), vec![to_resolver.scope(RouteScope::Link).build(), ipv4.build()]).await?;
+        self.add_family(
+            index,
+            OWN.0.into(),
+            vec![to_resolver.scope(RouteScope::Link).build(), ipv4.build(), unreachable4],
+        )
+        .await?;
         let ipv6 = RouteMessageBuilder::<Ipv6Addr>::new().output_interface(index).table_id(MARK).build();
         // It may be switched off. The firewall holds IPv6 in any case.
-        if let Err(error) = self.add_family(index, OWN.1.into(), vec![ipv6]).await {
+        if let Err(error) = self.add_family(index, OWN.1.into(), vec![ipv6, unreachable6]).await {
             tracing::debug!(%error, "the device has no IPv6");
         }
         if allows_lan { self.add_rules(lan_rules()).await } else { self.remove_rules(lan_rules()).await }
     }
 
-    /// Addresses and routes go with the device.
+    /// Addresses and the other routes go with the device.
     pub(super) async fn remove(&self) -> Result<()> {
         // Twice, because the rules of an earlier release stand beside these after an upgrade.
         let own = [AddressFamily::Inet, AddressFamily::Inet6].repeat(2).into_iter().flat_map(rules);
         self.remove_rules(own.chain(lan_rules())).await?;
+        self.remove_unreachable().await?;
         if self.changed.exists() {
             if fs::read(VALID_MARK).is_ok_and(|value| value.starts_with(b"1")) {
                 fs::write(VALID_MARK, "0").map_err(failed("write", VALID_MARK.as_ref()))?;
             }
             wipe(&self.changed)?;
+        }
+        Ok(())
+    }
+
+    /// Without the device, only the firewall then holds traffic back.
+    pub(super) async fn remove_unreachable(&self) -> Result<()> {
+        for route in unreachable_routes() {
+            let absent = [Errno::ESRCH, Errno::ENOENT, Errno::EAFNOSUPPORT, Errno::EOPNOTSUPP];
+            check(self.netlink.route().del(route).execute().await, &absent, "remove a route")?;
         }
         Ok(())
     }
@@ -99,6 +117,18 @@ impl Routes {
         }
         Ok(())
     }
+}
+
+/// Default routes for IPv4 and IPv6 that outlast the device. They hold traffic back after a crash, even if the firewall is flushed.
+fn unreachable_routes() -> [RouteMessage; 2] {
+    let ipv4 = RouteMessageBuilder::<Ipv4Addr>::new().table_id(MARK).priority(UNREACHABLE_METRIC).build();
+    let ipv6 = RouteMessageBuilder::<Ipv6Addr>::new().table_id(MARK).priority(UNREACHABLE_METRIC).build();
+    [ipv4, ipv6].map(|mut route| {
+        route.header.kind = RouteType::Unreachable;
+        // systemd-networkd removes all other routes that it has not made.
+        route.header.protocol = RouteProtocol::Kernel;
+        route
+    })
 }
 
 fn rules(family: AddressFamily) -> Vec<RuleMessage> {

@@ -221,6 +221,10 @@ impl Supervisor {
         } else if let Some(links) = self.changed_links().await {
             self.close_firewall_for(links, false)?;
         }
+        if let (Some(routes), None) = (&self.routes, &self.device) {
+            // The daemon's own connections need a route before the firewall marks them.
+            routes.remove_unreachable().await?;
+        }
         let (vpn, _) = match &mut self.vpn {
             Some(running) => running,
             none => {
@@ -240,6 +244,9 @@ impl Supervisor {
             Some(device) => device,
             none => none.insert(Device::open(vpn.way.clone())?),
         };
+        if !self.keeps_dns {
+            device.hide(resolver::search_domains(&self.home));
+        }
         routes.add(device, openings.lan).await?;
         if !self.keeps_dns {
             let set = resolver::set(&self.home, is_new || self.failure.is_some(), &openings.links.local_bridges);

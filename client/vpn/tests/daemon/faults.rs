@@ -50,11 +50,15 @@ async fn nothing_leaks_whoever_is_killed_in_whichever_state() {
         }
     }
     machine.kill_daemon().await;
+    machine.run("nft delete table inet nym").await;
+    for address in [WEB.to_owned(), format!("[{WEB6}]")] {
+        machine.fails(&format!("curl -s {address}"), 7).await;
+    }
     assert_eq!(capture.leaks().await, "");
 
-    // The same capture without the firewall.
+    // The same capture without the unreachable route.
     let capture = machine.capture().await;
-    machine.run(&format!("nft delete table inet nym; curl -s {WEB}")).await;
+    machine.run(&format!("ip route flush table 333; curl -s {WEB}")).await;
     assert!(capture.leaks().await.contains(WEB));
     programs.kill().await.unwrap();
     machine.start_daemon().await;

@@ -20,6 +20,7 @@ use nym_wireguard::{Health, Hop, Kind, Path, PublicKey, StaticSecret, Transport}
 #[ignore = "needs root"]
 async fn programs_work_in_both_modes_and_the_settings_take_effect() {
     let (internet, mut machine) = Internet::start(None, [5, 5, 5]).await;
+    machine.run("echo 'search office.example.com' >>/etc/resolv.conf").await;
     let before = machine.configuration().await;
     machine.start_daemon().await;
     machine.vpnc("connect --wait").await;
@@ -58,10 +59,18 @@ async fn programs_work_in_both_modes_and_the_settings_take_effect() {
     let guest = "ip link set inside up; ip address add 172.17.0.2/24 dev inside; ip route add default via 172.17.0.1";
     machine.run("sysctl -qw net.ipv4.ip_forward=1; ip netns add guest; ip link set inside netns guest").await;
     let work = "curl -sf -m 20 web.example.com; dig +short @192.168.1.1 server.example.com";
-    assert_eq!(
-        machine.run(&format!("ip netns exec guest sh -ec '{guest}; {work}'; ip link delete guest")).await,
-        "9.9.9.9"
-    );
+    assert_eq!(machine.run(&format!("ip netns exec guest sh -ec '{guest}; {work}'")).await, "9.9.9.9");
+    // Only those who ask the former name server have the former search domain.
+    for (asking, status) in [
+        ("ip netns exec guest dig @192.168.1.1", "NXDOMAIN"),
+        ("ip netns exec guest dig +tcp @192.168.1.1", "NXDOMAIN"),
+        ("ip netns exec guest dig @10.213.77.1", "NOERROR"),
+        ("dig", "NOERROR"),
+    ] {
+        let answer = machine.run(&format!("{asking} www.office.example.com")).await;
+        assert!(answer.contains(status), "{asking}: {answer}");
+    }
+    machine.run("ip link delete guest").await;
     assert_eq!(capture.leaks().await, "");
 
     machine.vpnc("lan set allow").await;
@@ -75,6 +84,8 @@ async fn programs_work_in_both_modes_and_the_settings_take_effect() {
     machine.fails("dig +tries=1 @192.168.1.1 server.example.com", 9).await;
     machine.vpnc("dns set 192.168.1.1").await;
     assert_eq!(machine.run("dig +short server.example.com").await, "192.168.1.1");
+    // That server has an address for every name.
+    assert!(machine.run("dig hidden.onion").await.contains("NXDOMAIN"));
 
     machine.vpnc("disconnect").await;
     assert_eq!(machine.configuration().await, before);

@@ -55,6 +55,12 @@ pub(super) fn restore() -> Result<()> {
     Ok(wipe(BACKUP.as_ref())?)
 }
 
+/// Those that were removed. A domain after `~` only routes queries.
+pub(super) fn search_domains() -> impl Iterator<Item = String> {
+    let domains = removed().unwrap_or_default().into_values().flat_map(|(domains, _)| domains);
+    domains.filter(|domain| !domain.starts_with('~'))
+}
+
 fn removed() -> Result<BTreeMap<String, (Vec<String>, String)>> {
     Ok(read(BACKUP.as_ref())?.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default())
 }
