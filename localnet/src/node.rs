@@ -34,7 +34,7 @@ const START_PATIENCE: Duration = Duration::from_secs(120);
 /// For an answer of its HTTP API.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 /// Opens the metrics of a process. No secret: nodes listen on loopback, and their keys come from public words.
-const ACCESS_TOKEN: &str = "localnet";
+pub(crate) const ACCESS_TOKEN: &str = "localnet";
 /// This machine, where the servers of tests are, and the public internet. Other private networks stay closed.
 const EXIT_POLICY: &str = "ExitPolicy accept 127.0.0.0/8:*\nExitPolicy accept [::1]:*\nExitPolicy accept *:*\n";
 /// Where nodes say that they stand, in turn.

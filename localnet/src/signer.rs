@@ -266,6 +266,7 @@ fn failed(account: &Account, reason: &impl ToString) -> LocalnetError {
 fn config(account: &Account, address: SocketAddr, url: &Url, home: &Path, setup: &Setup) -> Config {
     let mut config = Config::in_folder(&account.role, home);
     config.base.bind_address = address;
+    config.base.utility_routes_bearer = Some(Secret::new(crate::node::ACCESS_TOKEN));
     config.base.mnemonic = Some(Secret::new(account.mnemonic.to_string()));
     // The localnet moves the chain's clock.
     config.base.chain_time = true;

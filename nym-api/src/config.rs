@@ -124,7 +124,7 @@ pub struct Base {
     pub second_validator: Vec<Url>,
     /// Where HTTP is served.
     pub bind_address: SocketAddr,
-    /// Where `/metrics` is served; beside everything else if there is no address of its own.
+    /// Where `/metrics` is served; without an address of its own, beside everything else and only with the token.
     #[serde(with = "empty_is_none")]
     pub metrics_address: Option<SocketAddr>,
     /// Reverse proxies in front of this signer: they speak for many, so that they have no share of connections and requests as
@@ -132,7 +132,7 @@ pub struct Base {
     pub reverse_proxies: Vec<AddressRange>,
     /// Whether the explorer is served at `/explorer/`. Browsers then ask the network's node, which `/v1/network/details` names.
     pub explorer: bool,
-    /// Token that opens the utility routes.
+    /// Token that opens the utility routes, `/metrics` at `bind_address`, and the issuance of ticketbooks that have not expired.
     #[serde(with = "empty_is_none")]
     pub utility_routes_bearer: Option<Secret>,
     /// Account that signs transactions.

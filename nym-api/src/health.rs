@@ -4,6 +4,7 @@ use std::path::Path;
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use nym_api_requests::quorum::Signer;
+use nym_files::Secret;
 use nym_server::health::{Cause, Fact, Live, Report};
 use prometheus::{IntGaugeVec, Opts, Registry};
 use sha2::{Digest as _, Sha256};
@@ -48,6 +49,11 @@ pub fn holds_share(config: &Config, key_file: &Path, epoch: u64, signer: &Signer
 pub fn rpc_tag(identity: &SigningKey, url: &Url) -> String {
     let signature = identity.sign(format!("nym-api RPC node {}", nyxd_client::redacted(url)).as_bytes());
     hex::encode(&Sha256::digest(signature.to_bytes())[..8])
+}
+
+/// Lets `doctor` read the metrics of the running server, whether or not the operator has set a token.
+pub fn doctor_token(identity: &SigningKey) -> Secret {
+    Secret::new(hex::encode(Sha256::digest(identity.sign(b"nym-api doctor token").to_bytes())))
 }
 
 /// Bytes of the database and of the log beside it.

@@ -24,6 +24,7 @@ mod refusals;
 mod scores;
 mod server;
 mod status;
+mod token;
 mod topology;
 mod utility;
 mod wanted;
@@ -64,7 +65,7 @@ fn longest_body(route: &str) -> usize {
     if has_list { MAX_LIST_BODY } else { MAX_BODY }
 }
 
-/// All routes; `/metrics` among them unless it has an address of its own.
+/// All routes; `/metrics` among them, for those with the token, unless it has an address of its own.
 pub(crate) fn router(
     roles: Roles,
     status: Status,
@@ -74,9 +75,15 @@ pub(crate) fn router(
     priority: Vec<Peer>,
 ) -> Router {
     let lanes = lanes::Lanes::new(roles.workers.clone(), priority);
-    let utility = utility::routes(roles.directory.clone(), base.utility_routes_bearer.clone());
+    let configured = base.utility_routes_bearer.as_ref();
+    let tokens = token::Tokens::new(configured, &roles.context.identity);
+    let utility = if configured.is_some() { utility::routes(roles.directory.clone()) } else { Router::new() };
     let api = Router::from(api().with_state(Arc::new(roles)));
-    let metrics_route = if with_metrics { metrics_router(metrics.clone()) } else { Router::new() };
+    let metrics_route = if with_metrics {
+        metrics_router(metrics.clone()).route_layer(middleware::from_fn(token::require))
+    } else {
+        Router::new()
+    };
     let cors = CorsLayer::new().allow_origin(Any).allow_methods([Method::GET, Method::POST]).allow_headers(Any);
     Router::new()
         .route("/", get(async || Redirect::to("/swagger")))
@@ -87,6 +94,7 @@ pub(crate) fn router(
         .merge(utility)
         .merge(api.layer(Extension(Arc::new(status))))
         .layer(DefaultBodyLimit::max(MAX_BODY))
+        .layer(middleware::from_fn_with_state(tokens, token::recognise))
         .layer(middleware::from_fn_with_state(limits::Limits::new(lanes, metrics), limits::bound))
         .layer(cors)
 }

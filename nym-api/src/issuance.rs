@@ -120,8 +120,8 @@ impl Issuance {
         let is_in_service = move |epoch_id| generations.in_service().is_some_and(|now| now.epoch_id() == epoch_id);
         match self.storage.store_issued(record, is_in_service).await? {
             IssueOutcome::Stored { leaf } => {
-                if let Some((position, leaf)) = leaf {
-                    self.commitments.insert(expiration, position, deposit_id, leaf);
+                if let Some(leaf) = leaf {
+                    self.commitments.insert(expiration, deposit_id, leaf);
                 }
                 self.memory.note_signed(deposit_id, digest);
                 self.metrics.issued.with_label_values(&[ticket_type.name()]).inc();

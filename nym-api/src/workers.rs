@@ -31,6 +31,8 @@ pub(crate) struct Caller {
     pub(crate) workers: Workers,
     /// Whether the operator has named its address.
     pub(crate) has_priority: bool,
+    /// Whether it has sent the operator's token.
+    pub(crate) has_token: bool,
 }
 
 /// A worker that is held until it is dropped.

@@ -48,9 +48,11 @@ async function days(ask) {
   const [{ issued }, { days }] = await Promise.all([ask.api("v1/ecash/issued-ticketbooks-count?per_page=100"), ask.api("v1/ecash/spent-tickets")]);
   const spent = new Map(days.filter((day) => day.shard_entries || day.aggregate_entries).map((day) => [day.spend_date, day]));
   const dates = new Set([...issued.map((books) => books.issuanceDate), ...spent.keys()]);
+  // A signer publishes a ticketbook only after its expiration date.
+  const signed = (/** @type {string} */ day) => issued.reduce((all, books) => all + (books.issuanceDate === day ? books.count : 0), 0);
   return table([...dates].sort().reverse(), "No records within the signer's retention period.", [
     { head: "Day", cell: (day) => day },
-    { head: "Ticketbooks signed", cell: (day) => count(issued.reduce((all, books) => all + (books.issuanceDate === day ? books.count : 0), 0)), figure: true },
+    { head: "Ticketbooks signed, since expired", cell: (day) => count(signed(day) || "–"), figure: true },
     { head: "Spent tickets verified", cell: (day) => count(spent.get(day)?.shard_entries ?? "–"), figure: true },
     { head: "Spent across all signers", cell: (day) => count(spent.get(day)?.aggregate_entries ?? "–"), figure: true },
   ]);

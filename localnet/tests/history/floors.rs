@@ -123,7 +123,8 @@ async fn the_check_shows_the_price_and_its_commands_end_its_warnings() {
 
     set_floors(&network, [1, 1, 9_000_000]).await;
     let exits = next_hops(&network).await["hops"][7]["stake"].take();
-    let metrics = reqwest::get(network.signers[0].url().join("metrics").unwrap()).await.unwrap().text().await.unwrap();
+    let request = reqwest::Client::new().get(network.signers[0].url().join("metrics").unwrap());
+    let metrics = request.bearer_auth("localnet").send().await.unwrap().text().await.unwrap();
     for line in [format!("stake{{hop=\"vpn_exit\"}} {exits}\n"), "floor{hop=\"vpn_exit\"} 9000000\n".to_owned()] {
         assert!(metrics.contains(&format!("nym_api_hop_{line}")), "{line} is missing from {metrics}");
     }

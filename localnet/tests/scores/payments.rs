@@ -20,18 +20,23 @@ async fn pass_blocks(network: &Localnet, count: u64) {
     }
 }
 
+/// For a moment signers go by the time that they heard last. They would refuse a ticketbook of the new day, and hide those of the
+/// day before. This waits for the first `running` of them.
+async fn warp_with_signers(network: &Localnet, time: u64, running: usize) {
+    let time = i64::try_from(time).unwrap();
+    network.warp_to(time).await.unwrap();
+    let date = EcashDay::containing(time).unwrap().to_string();
+    for signer in &network.signers[..running] {
+        let has_followed = async || signer.api().signer_status().await.unwrap().body.current_time.starts_with(&date);
+        eventually("a signer's clock has followed", has_followed).await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn issuers_are_paid_once_through_poverty_and_crashes() {
     let mut network = Localnet::start(Setup { signers: 3, nodes: Some(0), ..Setup::default() }).await.unwrap();
     let today = network.queries().latest_block().await.unwrap().time / DAY + 1;
-    let noon = i64::try_from(today * DAY + DAY / 2).unwrap();
-    network.warp_to(noon).await.unwrap();
-    // For a moment signers go by the time that they heard last, and would refuse a ticketbook of the new day.
-    let date = EcashDay::containing(noon).unwrap().to_string();
-    for signer in &network.signers {
-        let has_followed = async || signer.api().signer_status().await.unwrap().body.current_time.starts_with(&date);
-        eventually("a signer's clock has followed", has_followed).await;
-    }
+    warp_with_signers(&network, today * DAY + DAY / 2, 3).await;
     let payer = network.signer(1);
     payer.stop().await;
     payer
@@ -52,6 +57,7 @@ async fn issuers_are_paid_once_through_poverty_and_crashes() {
     let earner = network.signers[1].account.address.clone();
     let balance = async |network: &Localnet| network.queries().balance(&earner, "unym").await.unwrap().amount.u128();
     let open = || Journal::read(&file).unwrap().payments.into_iter().find(Payment::is_open);
+    warp_with_signers(&network, (today + 7) * DAY + 60, 2).await;
     network.warp_to(i64::try_from((today + 7) * DAY + DAY / 2).unwrap()).await.unwrap();
     eventually("a payment is owed", async || open().is_some()).await;
     let (owed, before, first_block) =

@@ -179,7 +179,8 @@ impl Api {
         let base = &self.config.base;
         let url = format!("{}metrics", observe::local_url(base.metrics_address.unwrap_or(base.bind_address)));
         let client = nym_io::http::builder().no_proxy().timeout(TIMEOUT).build().ok()?;
-        let response = nym_io::http::send(client.get(url)).await.ok()?;
+        let request = client.get(url).bearer_auth(health::doctor_token(&self.identity).expose());
+        let response = nym_io::http::send(request).await.ok()?;
         let text = String::from_utf8(nym_io::http::read_body(response, MAX_METRICS).await.ok()?).ok()?;
         text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
     }

@@ -51,7 +51,7 @@ pub(super) struct Settings {
     /// Listen address for `/metrics` [default for init: 127.0.0.1:8001]
     #[arg(long, value_name = "ADDRESS")]
     metrics_address: Option<SocketAddr>,
-    /// Bearer token that enables and protects the `/v1/utility` routes
+    /// Bearer token for `/v1/utility`, live issuance figures, and `/metrics` on the API's port
     #[arg(long, env = "NYMAPI_UTILITY_ROUTES_BEARER_ARG", hide_env_values = true, value_name = "TOKEN")]
     utility_routes_bearer: Option<Secret>,
     /// Use block time instead of the system clock, for test chains whose time can be changed

@@ -17,7 +17,7 @@ use serde_json::json;
 use super::settings::{self, Settings};
 use super::{Instance, check_words, start_checks, upkeep};
 
-/// Where `init` puts `/metrics` unless told otherwise: not where everybody can read them.
+/// Where `init` puts `/metrics` unless told otherwise. There it needs no token.
 const METRICS_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8001);
 
 #[derive(Debug, Args)]

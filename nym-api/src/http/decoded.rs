@@ -64,7 +64,7 @@ mod tests {
     }
 
     fn request(content_type: &str, body: &'static str) -> Request {
-        let caller = Caller { workers: Workers::new(1), has_priority: false };
+        let caller = Caller { workers: Workers::new(1), has_priority: false, has_token: false };
         Request::builder().extension(caller).header("content-type", content_type).body(Body::from(body)).unwrap()
     }
 

@@ -272,43 +272,46 @@ pub(super) async fn double_spending_filter_v1(_: State<Arc<Roles>>) -> ApiError 
     )
 }
 
-/// Ticketbooks issued, by day.
+/// Ticketbooks issued, by day. Without the token, only expired ones.
 #[utoipa::path(get, path = "/issued-ticketbooks-count", tag = "ecash", params(PageQuery),
     responses((status = 200, body = IssuedTicketbooksCountResponse), Refusal))]
 pub(super) async fn issued_ticketbooks_count(
     State(roles): State<Arc<Roles>>,
+    Extension(caller): Extension<Caller>,
     Query(query): Query<PageQuery>,
 ) -> ApiResult<Response> {
     let per_page = query.per_page.unwrap_or(50).clamp(1, 100);
-    let answer = roles.issuance.issued_count(query.page.unwrap_or(0), per_page).await?;
+    let answer = roles.issuance.issued_count(query.page.unwrap_or(0), per_page, &caller).await?;
     Ok(query.output.unwrap_or_default().write(&answer))
 }
 
-/// Ticketbooks issued for an expiration date.
+/// Ticketbooks issued for an expiration date. Without the token, only expired ones.
 #[utoipa::path(get, path = "/issued-ticketbooks-for-count/{expiration_date}", tag = "ecash",
     params(("expiration_date" = String, Path, format = Date), OutputQuery),
     responses((status = 200, body = IssuedTicketbooksForCountResponse), Refusal))]
 pub(super) async fn issued_ticketbooks_for_count(
     State(roles): State<Arc<Roles>>,
+    Extension(caller): Extension<Caller>,
     Path(date): Path<String>,
     Query(query): Query<OutputQuery>,
 ) -> ApiResult<Response> {
-    Ok(query.output.unwrap_or_default().write(&roles.issuance.issued_count_for(day(&date)?).await?))
+    Ok(query.output.unwrap_or_default().write(&roles.issuance.issued_count_for(day(&date)?, &caller).await?))
 }
 
-/// Ticketbooks issued on a day.
+/// Ticketbooks issued on a day. Without the token, only expired ones.
 #[utoipa::path(get, path = "/issued-ticketbooks-on-count/{issuance_date}", tag = "ecash",
     params(("issuance_date" = String, Path, format = Date), OutputQuery),
     responses((status = 200, body = IssuedTicketbooksOnCountResponse), Refusal))]
 pub(super) async fn issued_ticketbooks_on_count(
     State(roles): State<Arc<Roles>>,
+    Extension(caller): Extension<Caller>,
     Path(date): Path<String>,
     Query(query): Query<OutputQuery>,
 ) -> ApiResult<Response> {
-    Ok(query.output.unwrap_or_default().write(&roles.issuance.issued_count_on(day(&date)?).await?))
+    Ok(query.output.unwrap_or_default().write(&roles.issuance.issued_count_on(day(&date)?, &caller).await?))
 }
 
-/// The signed commitment to the ticketbooks of an expiration date.
+/// The signed commitment to the ticketbooks of an expiration date. Without the token, only expired ones.
 #[utoipa::path(get, path = "/issued-ticketbooks-for/{expiration_date}", tag = "ecash",
     params(("expiration_date" = String, Path, format = Date), LeafQuery),
     responses((status = 200, body = SignedMessage<IssuedTicketbooksForResponseBody>), Refusal))]
@@ -318,11 +321,11 @@ pub(super) async fn issued_ticketbooks_for(
     Path(date): Path<String>,
     Query(query): Query<LeafQuery>,
 ) -> ApiResult<Response> {
-    let answer = roles.issuance.issued_for(day(&date)?, query.from, &caller.workers).await?;
+    let answer = roles.issuance.issued_for(day(&date)?, query.from, &caller).await?;
     Ok(query.output.unwrap_or_default().write(&answer))
 }
 
-/// A proof that ticketbooks are in the commitment.
+/// A proof that ticketbooks are in the commitment. Without the token, only expired ones.
 #[utoipa::path(post, path = "/issued-ticketbooks-challenge-commitment", tag = "ecash", params(OutputQuery),
     request_body = SignedMessage<IssuedTicketbooksRequestBody>,
     responses((status = 200, body = SignedMessage<IssuedTicketbooksChallengeCommitmentResponseBody>), Refusal,
@@ -333,19 +336,20 @@ pub(super) async fn issued_ticketbooks_challenge_commitment(
     Query(query): Query<OutputQuery>,
     Decoded(request): Decoded<SignedMessage<IssuedTicketbooksRequestBody>>,
 ) -> ApiResult<Response> {
-    Ok(query.output.unwrap_or_default().write(&roles.issuance.challenge(request, &caller.workers).await?))
+    Ok(query.output.unwrap_or_default().write(&roles.issuance.challenge(request, &caller).await?))
 }
 
-/// Issued ticketbooks, by deposit.
+/// Issued ticketbooks, by deposit. Without the token, only expired ones.
 #[utoipa::path(post, path = "/issued-ticketbooks-data", tag = "ecash", params(OutputQuery),
     request_body = SignedMessage<IssuedTicketbooksRequestBody>,
     responses((status = 200, body = SignedMessage<IssuedTicketbooksDataResponseBody>), Refusal, BodyRefusal))]
 pub(super) async fn issued_ticketbooks_data(
     State(roles): State<Arc<Roles>>,
+    Extension(caller): Extension<Caller>,
     Query(query): Query<OutputQuery>,
     Decoded(request): Decoded<SignedMessage<IssuedTicketbooksRequestBody>>,
 ) -> ApiResult<Response> {
-    Ok(query.output.unwrap_or_default().write(&roles.issuance.issued_data(request).await?))
+    Ok(query.output.unwrap_or_default().write(&roles.issuance.issued_data(request, &caller).await?))
 }
 
 /// Whether this API signs.

@@ -37,7 +37,7 @@ impl Lane {
             requests: Places::new(requests),
             long_bodies: Places::new(LONG_BODIES),
             answers: Answers::new(LONG_ANSWERS),
-            caller: Caller { workers, has_priority },
+            caller: Caller { workers, has_priority, has_token: false },
         }
     }
 }

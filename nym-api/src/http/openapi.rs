@@ -7,7 +7,7 @@ use utoipa::{IntoResponses, OpenApi};
 #[derive(OpenApi)]
 #[openapi(
     info(title = "nym-api", description = "The quorum of a Nym network: ticketbooks, tickets, spent-ticket shards; and its nodes. \
-        Prometheus reads `/metrics`: at `base.metrics_address`, or here if that is empty."),
+        Prometheus reads `/metrics`: at `base.metrics_address`, or here with the token if that is empty."),
     servers((url = "/"), (url = "/api")),
     // Neither a route's parameter nor the default of a type parameter brings its schema along.
     components(schemas(super::output::Output, nym_node_requests::HostKeys))

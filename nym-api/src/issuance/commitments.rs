@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use nym_ecash::{EcashDay, EcashError, MerkleProof, MerkleTree};
 use parking_lot::Mutex;
 
-use crate::in_order::InOrder;
 use crate::storage::{Result, Storage};
 
 /// The trees; leaves are in the database, so these are rebuilt at the start.
@@ -14,30 +13,24 @@ pub(crate) struct Commitments {
     trees: Mutex<HashMap<EcashDay, Tree>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Tree {
-    tree: MerkleTree,
-    deposits: Vec<u32>,
-    positions: HashMap<u32, usize>,
-    queue: InOrder<(u32, [u8; 32])>,
+    /// With their deposits.
+    leaves: Vec<Leaf>,
+    /// `None` until somebody asks after the last insertion.
+    built: Option<MerkleTree>,
 }
 
-impl Tree {
-    fn of(leaves: Vec<(u32, [u8; 32])>) -> Self {
-        let mut tree = Self {
-            tree: MerkleTree::new(),
-            deposits: Vec::new(),
-            positions: HashMap::new(),
-            queue: InOrder::starting_at(leaves.len()),
-        };
-        leaves.into_iter().for_each(|(deposit, leaf)| tree.append(deposit, leaf));
-        tree
-    }
+type Leaf = (u32, [u8; 32]);
 
-    fn append(&mut self, deposit: u32, leaf: [u8; 32]) {
-        let inserted = self.tree.insert(leaf);
-        self.positions.insert(deposit, inserted.leaf.index);
-        self.deposits.push(deposit);
+impl Tree {
+    /// Leaves are ordered by deposit. The order of issuance would let a relay mark its client with a purchase of its own.
+    fn build(&mut self) -> (&[Leaf], &MerkleTree) {
+        let tree = self.built.get_or_insert_with(|| {
+            self.leaves.sort_unstable();
+            MerkleTree::from_leaves(self.leaves.iter().map(|(_, hash)| *hash))
+        });
+        (&self.leaves, tree)
     }
 }
 
@@ -54,35 +47,38 @@ impl Commitments {
     pub(crate) async fn restore(storage: &Storage) -> Result<Self> {
         let mut trees = HashMap::new();
         for date in storage.expiration_dates().await? {
-            trees.insert(date, Tree::of(storage.leaves(date).await?));
+            trees.insert(date, Tree { leaves: storage.leaves(date).await?, built: None });
         }
         Ok(Self { trees: Mutex::new(trees) })
     }
 
-    /// Adds a leaf that is stored at this position.
-    pub(crate) fn insert(&self, expiration: EcashDay, position: usize, deposit: u32, leaf: [u8; 32]) {
+    /// Adds a leaf that is stored.
+    pub(crate) fn insert(&self, expiration: EcashDay, deposit: u32, leaf: [u8; 32]) {
         let mut trees = self.trees.lock();
-        let tree = trees.entry(expiration).or_insert_with(|| Tree::of(Vec::new()));
-        for (deposit, leaf) in tree.queue.push(position, (deposit, leaf)) {
-            tree.append(deposit, leaf);
-        }
+        let tree = trees.entry(expiration).or_default();
+        tree.leaves.push((deposit, leaf));
+        tree.built = None;
     }
 
     /// The root, with at most `limit` deposits from a leaf on.
     pub(crate) fn of(&self, expiration: EcashDay, from: usize, limit: usize) -> Commitment {
-        self.trees.lock().get(&expiration).map_or(Commitment { deposits: Vec::new(), root: None }, |tree| Commitment {
-            deposits: tree.deposits.iter().skip(from).take(limit).copied().collect(),
-            root: tree.tree.root(),
-        })
+        let mut trees = self.trees.lock();
+        let Some((leaves, tree)) = trees.get_mut(&expiration).map(Tree::build) else {
+            return Commitment { deposits: Vec::new(), root: None };
+        };
+        Commitment {
+            deposits: leaves.iter().skip(from).take(limit).map(|(deposit, _)| *deposit).collect(),
+            root: tree.root(),
+        }
     }
 
     /// A proof for those of the deposits that have a leaf.
     pub(crate) fn prove(&self, expiration: EcashDay, deposits: &[u32]) -> std::result::Result<MerkleProof, EcashError> {
-        let trees = self.trees.lock();
-        let tree = trees.get(&expiration).ok_or(EcashError::Merkle("no ticketbook of this date was issued here"))?;
-        let positions: Vec<usize> =
-            deposits.iter().filter_map(|deposit| tree.positions.get(deposit).copied()).collect();
-        tree.tree.prove(&positions)
+        let mut trees = self.trees.lock();
+        let (leaves, tree) =
+            trees.get_mut(&expiration).ok_or(EcashError::Merkle("no ticketbook of this date was issued here"))?.build();
+        let position = |deposit: &u32| leaves.binary_search_by_key(deposit, |(deposit, _)| *deposit).ok();
+        tree.prove(&Vec::from_iter(deposits.iter().filter_map(position)))
     }
 
     pub(crate) fn forget_before(&self, day: EcashDay) {

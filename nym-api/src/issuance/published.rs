@@ -1,4 +1,7 @@
 //! What a signer publishes about itself and the ticketbooks it issued (`docs/protocol/nym-api.md` §7.3).
+//!
+//! A caller without the token learns only of ticketbooks that have expired. A live list would name the deposit of a request that a
+//! relay has just passed on.
 
 use std::sync::Arc;
 
@@ -14,18 +17,23 @@ use nym_files::format_time;
 
 use super::Issuance;
 use crate::error::{ApiError, ApiResult};
-use crate::workers::Workers;
+use crate::workers::Caller;
 
 /// Deposits in one page of a date's list, 3 MiB of JSON.
 const DEPOSITS_PER_PAGE: usize = 1 << 16;
 
 impl Issuance {
-    pub(crate) async fn issued_count(&self, page: u32, per_page: u32) -> ApiResult<IssuedTicketbooksCountResponse> {
+    pub(crate) async fn issued_count(
+        &self,
+        page: u32,
+        per_page: u32,
+        caller: &Caller,
+    ) -> ApiResult<IssuedTicketbooksCountResponse> {
         self.context.require_signer()?;
         let offset = u64::from(page) * u64::from(per_page);
         let issued = self
             .storage
-            .issued_counts(offset, per_page)
+            .issued_counts(offset, per_page, self.first_hidden(caller).await?)
             .await?
             .into_iter()
             .map(|row| IssuedTicketbooksCount {
@@ -37,8 +45,13 @@ impl Issuance {
         Ok(IssuedTicketbooksCountResponse { issued })
     }
 
-    pub(crate) async fn issued_count_for(&self, expiration: EcashDay) -> ApiResult<IssuedTicketbooksForCountResponse> {
+    pub(crate) async fn issued_count_for(
+        &self,
+        expiration: EcashDay,
+        caller: &Caller,
+    ) -> ApiResult<IssuedTicketbooksForCountResponse> {
         self.context.require_signer()?;
+        self.check_visible(expiration, caller).await?;
         let rows = self.storage.issued_counts_for(expiration).await?;
         Ok(IssuedTicketbooksForCountResponse {
             expiration_date: expiration,
@@ -47,9 +60,15 @@ impl Issuance {
         })
     }
 
-    pub(crate) async fn issued_count_on(&self, issuance: EcashDay) -> ApiResult<IssuedTicketbooksOnCountResponse> {
+    pub(crate) async fn issued_count_on(
+        &self,
+        issuance: EcashDay,
+        caller: &Caller,
+    ) -> ApiResult<IssuedTicketbooksOnCountResponse> {
         self.context.require_signer()?;
-        let rows = self.storage.issued_counts_on(issuance).await?;
+        let hidden = self.first_hidden(caller).await?;
+        let mut rows = self.storage.issued_counts_on(issuance).await?;
+        rows.retain(|row| hidden.is_none_or(|first| row.expiration < first));
         Ok(IssuedTicketbooksOnCountResponse {
             issuance_date: issuance,
             total: rows.iter().map(|row| row.count).sum(),
@@ -66,10 +85,10 @@ impl Issuance {
         self: &Arc<Self>,
         expiration: EcashDay,
         from: Option<u64>,
-        workers: &Workers,
+        caller: &Caller,
     ) -> ApiResult<SignedMessage<IssuedTicketbooksForResponseBody>> {
         self.context.require_signer()?;
-        self.check_published(expiration).await?;
+        self.check_published(expiration, caller).await?;
         let limit = from.map_or(usize::MAX, |_| DEPOSITS_PER_PAGE);
         let (issuance, from) = (self.clone(), usize::try_from(from.unwrap_or(0)).unwrap_or(usize::MAX));
         let sign = move || {
@@ -84,17 +103,17 @@ impl Issuance {
             };
             SignedMessage::sign(body, &issuance.context.identity)
         };
-        Ok(workers.run(sign).await?)
+        Ok(caller.workers.run(sign).await?)
     }
 
     pub(crate) async fn challenge(
         self: &Arc<Self>,
         request: SignedMessage<IssuedTicketbooksRequestBody>,
-        workers: &Workers,
+        caller: &Caller,
     ) -> ApiResult<SignedMessage<IssuedTicketbooksChallengeCommitmentResponseBody>> {
         self.context.require_signer()?;
         let IssuedTicketbooksRequestBody { expiration_date, deposits } = &request.body;
-        self.check_published(*expiration_date).await?;
+        self.check_published(*expiration_date, caller).await?;
         if deposits.is_empty() {
             return Err(ApiError::refused(ErrorCode::Malformed, "a challenge must list at least one deposit"));
         }
@@ -109,16 +128,18 @@ impl Issuance {
             };
             Ok(SignedMessage::sign(body, &issuance.context.identity))
         };
-        workers.run(sign).await?
+        caller.workers.run(sign).await?
     }
 
     pub(crate) async fn issued_data(
         &self,
         request: SignedMessage<IssuedTicketbooksRequestBody>,
+        caller: &Caller,
     ) -> ApiResult<SignedMessage<IssuedTicketbooksDataResponseBody>> {
         self.context.require_signer()?;
         let limit = self.settings.maximum_size_of_data_request;
         let IssuedTicketbooksRequestBody { expiration_date, deposits } = &request.body;
+        self.check_visible(*expiration_date, caller).await?;
         if deposits.len() > limit {
             return Err(ApiError::refused(
                 ErrorCode::Malformed,
@@ -152,8 +173,26 @@ impl Issuance {
         Ok(SignedMessage::sign(body, &self.context.identity))
     }
 
-    /// Commitments are published from two days before today to two days after the latest date on sale.
-    async fn check_published(&self, expiration: EcashDay) -> ApiResult<()> {
+    /// The first expiration date that is hidden from a caller.
+    async fn first_hidden(&self, caller: &Caller) -> ApiResult<Option<EcashDay>> {
+        if caller.has_token { Ok(None) } else { self.context.today().await.map(Some) }
+    }
+
+    /// It refuses, because an empty answer would be a false statement with this signer's signature.
+    async fn check_visible(&self, expiration: EcashDay, caller: &Caller) -> ApiResult<()> {
+        if self.first_hidden(caller).await?.is_some_and(|first| expiration >= first) {
+            return Err(ApiError::refused(
+                ErrorCode::DateOutOfRange,
+                format!(
+                    "ticketbooks are published after their expiration date: ask when {expiration} is over in UTC, or send the operator's token"
+                ),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Commitments exist from two days before today to two days after the latest date on sale.
+    async fn check_published(&self, expiration: EcashDay, caller: &Caller) -> ApiResult<()> {
         let today = self.context.today().await?;
         let earliest = today.minus_days(self.settings.issued_ticketbooks_retention_period_days);
         let latest = today.default_expiration().and_then(|date| date.plus_days(2));
@@ -162,7 +201,7 @@ impl Issuance {
                 ErrorCode::DateOutOfRange,
                 format!("the expiration date {expiration} is not between {earliest} and {latest}"),
             )),
-            _ => Ok(()),
+            _ => self.check_visible(expiration, caller).await,
         }
     }
 }

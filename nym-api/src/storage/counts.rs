@@ -17,16 +17,18 @@ pub struct IssuedCount {
 }
 
 impl Storage {
-    /// Counts, newest first: `limit` of them after the first `offset`, and how many there are.
+    /// Counts, newest first: `limit` of them after the first `offset`. With `before`, only those of earlier expiration dates.
     ///
     /// # Errors
     /// Of the database.
-    pub async fn issued_counts(&self, offset: u64, limit: u32) -> Result<Vec<IssuedCount>> {
+    pub async fn issued_counts(&self, offset: u64, limit: u32, before: Option<EcashDay>) -> Result<Vec<IssuedCount>> {
         self.counts(
             sqlx::query(
                 "SELECT issuance_date, expiration_date, count FROM issued_ticketbooks_count
-                 ORDER BY issuance_date DESC, expiration_date DESC LIMIT ? OFFSET ?",
+                 WHERE $1 IS NULL OR expiration_date < $1
+                 ORDER BY issuance_date DESC, expiration_date DESC LIMIT $2 OFFSET $3",
             )
+            .bind(before.map(|day| day.to_string()))
             .bind(limit)
             .bind(deposits::signed(offset)),
         )

@@ -62,7 +62,7 @@ async fn malformed_and_oversized_bodies_are_refused_and_the_service_goes_on() {
     let page = http.get(base.join("swagger/swagger-initializer.js").unwrap()).send().await.unwrap();
     assert!(page.text().await.unwrap().contains("/api-docs/openapi.json"));
     assert_eq!(get("swagger/").await, 200);
-    assert_eq!(get("metrics").await, 200);
+    assert_eq!(network.get_with_token(1, "metrics").await.status(), 200);
 
     let user = SecretKeyUser::random(&mut OsRng);
     network.buy(&user, TicketType::V1MixnetEntry).await;

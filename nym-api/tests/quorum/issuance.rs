@@ -246,8 +246,8 @@ async fn a_book_is_recovered_across_a_rotation_and_old_tickets_stay_good() {
         assert_eq!(answer.verified, Ok(()), "epoch {}", spent.epoch_id);
     }
     // One deposit is one leaf, however many generations signed it.
-    let committed = network.api(1).issued_ticketbooks_for(purchase.body.expiration_date).await.unwrap();
-    assert_eq!(committed.body.deposits.len(), 2);
+    let committed = network.committed(1, purchase.body.expiration_date).await;
+    assert_eq!(committed.deposits.len(), 2);
     assert!(network.clock.now().await == NOON);
 }
 

@@ -8,8 +8,9 @@ use ed25519_dalek::SigningKey;
 use futures::future::join_all;
 use nym_api::{Clock, Config, Handle, Secret, Service};
 use nym_api_requests::ecash::{BlindSignRequestBody, VerifyEcashTicketBody};
+use nym_api_requests::issued::IssuedTicketbooksForResponseBody;
 use nym_api_requests::quorum::Signer;
-use nym_api_requests::{NymApiClient, PayeeStatement};
+use nym_api_requests::{NymApiClient, PayeeStatement, SignedMessage};
 use nym_contract_scenarios::quorum::PRICE;
 use nym_ecash::{
     CoinIndexSignature, CredentialSpendingData, DealtKeys, EcashDay, ExpirationDateSignature, PayInfo, PreparedKey,
@@ -25,6 +26,8 @@ use crate::quorum::chain::{CHAIN, Chain, Dealer, MEMBER};
 
 /// Noon of a day.
 pub const NOON: i64 = 1_795_521_600;
+/// The token of every signer.
+pub const TOKEN: &str = "zebra";
 pub const GATEWAY: &str = "n1f6j7u6875p2cvyrgjr0d2uecyzah0kgeek38h39czwdhe5em3zyst35eks";
 
 /// Signers have places from 1. Whoever takes over a place has an account, a disk and an identity of its own.
@@ -46,6 +49,7 @@ pub fn config(folder: &TempDir, index: usize) -> Config {
     let mut config = Config::in_folder(&format!("signer-{index}"), folder.path());
     config.base.bind_address = "127.0.0.1:0".parse().unwrap();
     config.base.mnemonic = Some(Secret::new("unused: the chain is in this process"));
+    config.base.utility_routes_bearer = Some(Secret::new(TOKEN));
     config.ecash_signer.enabled = true;
     config.ecash_signer.announce_address = Some("http://127.0.0.1:1/".parse().unwrap());
     config.ecash_signer.debug.quorum_polling_rate = Duration::from_millis(50);
@@ -200,6 +204,18 @@ impl DealtQuorum {
 
     pub fn api(&self, index: usize) -> NymApiClient {
         NymApiClient::new(self.signer(index).url(), &Route::direct()).unwrap()
+    }
+
+    /// Reads a route as the signer's operator.
+    pub async fn get_with_token(&self, index: usize, route: &str) -> reqwest::Response {
+        let request = reqwest::Client::new().get(self.signer(index).url().join(route).unwrap());
+        request.bearer_auth(TOKEN).send().await.unwrap().error_for_status().unwrap()
+    }
+
+    /// What a signer has committed to, also for a date that is not public yet.
+    pub async fn committed(&self, index: usize, expiration: EcashDay) -> IssuedTicketbooksForResponseBody {
+        let answer = self.get_with_token(index, &format!("v1/ecash/issued-ticketbooks-for/{expiration}")).await;
+        answer.json::<SignedMessage<IssuedTicketbooksForResponseBody>>().await.unwrap().body
     }
 
     pub fn running(&self) -> impl Iterator<Item = usize> + '_ {

@@ -148,12 +148,26 @@ async fn one_signer_counts_those_that_answer_and_those_that_sign() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn metrics_with_an_address_of_their_own_are_nowhere_else() {
+async fn metrics_need_the_token_or_an_address_of_their_own() {
     let mut network = DealtQuorum::start(1).await;
     let get = async |url: url::Url| reqwest::get(url).await.unwrap();
     let beside = network.signer(1).metrics_url();
     assert_eq!(beside, network.signer(1).url().join("metrics").unwrap());
-    assert_eq!(get(beside).await.status(), 200);
+    assert_eq!(get(beside).await.status(), 401);
+    assert!(network.get_with_token(1, "metrics").await.text().await.unwrap().contains("nym_api_database_bytes"));
+
+    // As in a configuration of upstream's.
+    network.stop_signer(1).await;
+    network.start_signer_with(1, |config| config.base.utility_routes_bearer = None).await;
+    let paths = crate::quorum::network::config(&network.folders[0], 1).base.storage_paths;
+    let of_doctor = nym_api::health::doctor_token(&nym_api::identity::load(&paths).unwrap());
+    let beside = network.signer(1).metrics_url();
+    assert_eq!(get(beside.clone()).await.status(), 401);
+    for (token, status) in [("", 401), ("zebra", 401), (of_doctor.expose(), 200)] {
+        let answer = reqwest::Client::new().get(beside.clone()).bearer_auth(token).send().await.unwrap();
+        assert_eq!(answer.status(), status);
+    }
+
     network.stop_signer(1).await;
     let own = |config: &mut nym_api::Config| config.base.metrics_address = Some("127.0.0.1:0".parse().unwrap());
     network.start_signer_with(1, own).await;

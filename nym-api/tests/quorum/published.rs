@@ -3,13 +3,51 @@
 use std::time::Duration;
 
 use ed25519_dalek::{SigningKey, VerifyingKey};
-use nym_api_requests::SignedMessage;
 use nym_api_requests::issued::{IssuedTicketbooksForResponseBody, IssuedTicketbooksRequestBody};
+use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 use sqlx::Connection;
 
-use crate::quorum::network::DealtQuorum;
+use crate::quorum::network::{DealtQuorum, NOON};
+
+/// The first second after the default expiration date. Upstream's rewarder asks two hours later.
+const EXPIRED: i64 = NOON + 13 * 43_200;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_purchase_shows_only_after_its_expiration_date_and_in_the_order_of_deposits() {
+    let network = DealtQuorum::start(1).await;
+    let api = network.api(1);
+    let user = SecretKeyUser::random(&mut OsRng);
+    let first = network.request(&user, TicketType::V1WireguardEntry).await.body;
+    let second = network.request(&user, TicketType::V1WireguardExit).await.body;
+    let expiration = first.expiration_date;
+    let deposits = vec![first.deposit_id, second.deposit_id];
+    for request in [&second, &first] {
+        api.blind_sign(request).await.unwrap();
+    }
+    let live = network.committed(1, expiration).await;
+    assert_eq!(Vec::from_iter(live.deposits.iter().map(|deposit| deposit.deposit_id)), deposits);
+
+    let request = IssuedTicketbooksRequestBody { expiration_date: expiration, deposits };
+    let request = SignedMessage::sign(request, &SigningKey::from_bytes(&[1; 32]));
+    for now in [NOON, EXPIRED - 1] {
+        network.clock.set(now);
+        for answer in [
+            api.issued_ticketbooks_for(expiration).await.map(drop),
+            api.issued_ticketbooks_for_count(expiration).await.map(drop),
+            api.issued_ticketbooks_challenge_commitment(&request).await.map(drop),
+            api.issued_ticketbooks_data(&request).await.map(drop),
+        ] {
+            assert_eq!(answer.unwrap_err().server().unwrap().code, Some(ErrorCode::DateOutOfRange));
+        }
+        assert!(api.issued_ticketbooks_count(0, 50).await.unwrap().issued.is_empty());
+        let of_the_day = api.issued_ticketbooks_on_count(network.today()).await.unwrap();
+        assert_eq!((of_the_day.total, of_the_day.issued.len()), (0, 0));
+    }
+    network.clock.set(EXPIRED);
+    assert_eq!(api.issued_ticketbooks_for(expiration).await.unwrap().body, live);
+}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn issued_ticketbooks_are_committed_to_and_proven() {
@@ -19,6 +57,7 @@ async fn issued_ticketbooks_are_committed_to_and_proven() {
         network.buy(&user, *ticket_type).await;
     }
     let expiration = network.today().default_expiration().unwrap();
+    network.clock.set(EXPIRED);
     for index in network.running() {
         let api = network.api(index);
         let identity: [u8; 32] = bs58::decode(network.signer(index).identity()).into_vec().unwrap().try_into().unwrap();
@@ -142,6 +181,7 @@ async fn a_day_of_70_000_ticketbooks_is_listed_whole_or_in_pages() {
     connection.close().await.unwrap();
     network.start_signer(1).await;
     network.announce().await;
+    network.clock.set(EXPIRED);
     let api = network.api(1);
     for (from, length) in [(0, PAGE), (PAGE, BOOKS - PAGE)] {
         assert_eq!(api.issued_ticketbooks_from(expiration, from as u64).await.unwrap().body.deposits.len(), length);

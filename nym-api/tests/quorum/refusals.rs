@@ -78,8 +78,10 @@ async fn an_api_without_a_share_names_the_signers() {
 async fn wrong_purchases_tickets_and_challenges_are_refused() {
     let network = DealtQuorum::start(1).await;
     let (api, today) = (network.api(1), network.today());
-    for (days, code, words) in [(0, Malformed, "no ticketbook of this date"), (30, DateOutOfRange, "is not between")] {
-        let books = IssuedTicketbooksRequestBody { expiration_date: today.plus_days(days).unwrap(), deposits: vec![0] };
+    let yesterday = today.minus_days(1).unwrap();
+    for (days, code, words) in [(0, Malformed, "no ticketbook of this date"), (31, DateOutOfRange, "is not between")] {
+        let books =
+            IssuedTicketbooksRequestBody { expiration_date: yesterday.plus_days(days).unwrap(), deposits: vec![0] };
         let books = SignedMessage::sign(books, &provider());
         assert_refused(api.issued_ticketbooks_challenge_commitment(&books).await, code, words);
     }

@@ -88,7 +88,7 @@ async fn nym_7082_a_running_ceremony_closes_no_route() {
     api.aggregated_coin_indices_signatures(None).await.unwrap();
     api.signer_status().await.unwrap();
     api.spent_tickets().await.unwrap();
-    api.issued_ticketbooks_for(network.today().default_expiration().unwrap()).await.unwrap();
+    api.issued_ticketbooks_for(network.today().minus_days(1).unwrap()).await.unwrap();
 }
 
 /// A client that collected across a change of keys used to get one stale share every time.

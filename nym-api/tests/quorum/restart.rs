@@ -18,7 +18,7 @@ async fn a_restart_keeps_everything_and_serves_before_the_chain_answers() {
     let (spent, fresh) = (book.spend(network.today()), book.spend(network.today()));
     network.api(1).verify_ecash_ticket(&ticket(&spent)).await.unwrap().verified.unwrap();
     let expiration = purchase.body.expiration_date;
-    let committed = network.api(1).issued_ticketbooks_for(expiration).await.unwrap().body;
+    let committed = network.committed(1, expiration).await;
     let shard = network.api(1).spent_tickets_segment(ShardKind::Signer, network.today(), 0).await.unwrap();
     let identity = network.signer(1).identity();
 
@@ -43,7 +43,7 @@ async fn a_restart_keeps_everything_and_serves_before_the_chain_answers() {
     network.start_signer(1).await;
     let api = network.api(1);
     assert_eq!(api.verify_ecash_ticket(&ticket(&fresh)).await.unwrap().verified, Ok(()));
-    assert_eq!(api.issued_ticketbooks_for(expiration).await.unwrap().body, committed);
+    assert_eq!(network.committed(1, expiration).await, committed);
     let mut reader = nym_api_requests::filter::ShardReader::new(
         ShardKind::Signer,
         network.today(),

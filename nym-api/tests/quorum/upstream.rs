@@ -91,7 +91,11 @@ async fn nothing_is_issued_or_spent_twice_after_the_switch() {
         }
         assert!(start > 1 || std::fs::read(&database).unwrap() == before);
         unfinished = Some(network.request(&user, TYPE).await);
-        assert_eq!(network.signer(1).storage().issued_counts(0, 10).await.unwrap().len(), 2, "old counts are kept");
+        assert_eq!(
+            network.signer(1).storage().issued_counts(0, 10, None).await.unwrap().len(),
+            2,
+            "old counts are kept"
+        );
         network.stop_signer(1).await;
         if start == 2 {
             // As our earlier releases did.
@@ -208,9 +212,10 @@ async fn ticketbooks_that_both_programs_gave_the_same_index_are_all_kept() {
 
     network.start_signer(1).await;
     sign(&network, 1).await;
-    let (api, expiration) = (network.api(1), network.today().default_expiration().unwrap());
-    assert_eq!(api.issued_ticketbooks_for(expiration).await.unwrap().body.deposits.len(), 7);
-    assert_eq!(api.issued_ticketbooks_for_count(expiration).await.unwrap().total, 7);
+    let expiration = network.today().default_expiration().unwrap();
+    assert_eq!(network.committed(1, expiration).await.deposits.len(), 7);
+    let count = network.get_with_token(1, &format!("v1/ecash/issued-ticketbooks-for-count/{expiration}")).await;
+    assert_eq!(count.json::<serde_json::Value>().await.unwrap()["total"], 7);
     network.stop_signer(1).await;
     assert_eq!(numbers(&database, INDICES).await, [0, 1, 2, 3, 4, 5, 6]);
     assert_eq!(numbers(&database, counts).await, [1, 7]);

@@ -223,7 +223,17 @@ impl Server {
     }
 
     async fn get(&self, url: &str) -> Option<String> {
-        reqwest::get(url).await.ok()?.error_for_status().ok()?.text().await.ok()
+        reqwest::Client::new()
+            .get(url)
+            .bearer_auth("localnet")
+            .send()
+            .await
+            .ok()?
+            .error_for_status()
+            .ok()?
+            .text()
+            .await
+            .ok()
     }
 
     async fn metrics(&self) -> String {

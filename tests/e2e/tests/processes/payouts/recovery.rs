@@ -94,7 +94,8 @@ async fn the_printed_recovery_pays_the_new_keys_tickets_and_refuses_lost_deposit
                 (refusal.code, refusal.consumed) == (Some(ErrorCode::DepositTaken), Some(Consumed::Yes))
             })
             .await;
-        let metrics = async || reqwest::get(signer.url().join("metrics").unwrap()).await.unwrap().text().await.unwrap();
+        let request = || reqwest::Client::new().get(signer.url().join("metrics").unwrap()).bearer_auth("localnet");
+        let metrics = async || request().send().await.unwrap().text().await.unwrap();
         month
             .until("no page is missing", async || metrics().await.contains("\nnym_api_memory_pages_missing 0\n"))
             .await;

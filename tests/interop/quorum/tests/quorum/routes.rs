@@ -18,6 +18,7 @@ use nym_http_api_client::Client;
 use nym_validator_client::client::NymApiClientExt;
 use nym_validator_client::nyxd::contract_traits::{DkgQueryClient, PagedDkgQueryClient};
 use rand::rngs::OsRng;
+use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 
 /// Master key and both aggregated sets from every signer, verified by the published code and the same everywhere; the
 /// partial sets aggregate to them.
@@ -77,7 +78,11 @@ pub async fn issued_ticketbooks_are_proven(nyxd: &Nyxd) -> Result<()> {
     let date = ecash_default_expiration_date();
     let rewarder = ed25519::KeyPair::new(&mut OsRng);
     for (signer, identity) in apis.iter().zip(identities(nyxd, &apis).await?) {
-        let api = &signer.api_client;
+        ensure!(signer.api_client.issued_ticketbooks_for(date).await.is_err(), "{signer} lists a date that is to come");
+        // A rewarder asks for yesterday. The operator's token spares the test that week.
+        let token = HeaderMap::from_iter([(AUTHORIZATION, HeaderValue::from_static("Bearer localnet"))]);
+        let with_token = reqwest::Client::builder().default_headers(token);
+        let api = Client::builder(signer.api_client.api_url().clone())?.with_reqwest_builder(with_token).build()?;
         let committed = api.issued_ticketbooks_for(date).await?;
         ensure!(committed.verify_signature(&identity), "{signer}: the list is signed otherwise");
         let root = committed.body.merkle_root.context("no root")?;
