@@ -23,7 +23,6 @@ use url::{Host, Url};
 
 use crate::gateways::{Choice, Wish};
 use crate::options::Options;
-use crate::sessions::Sessions;
 use crate::{Error, Home, Result};
 
 /// In the network's env file: the fronts of any host, as `{"HOST": ["FRONT", …]}`.
@@ -71,13 +70,14 @@ pub(crate) fn has_route(address: IpAddr) -> bool {
 /// Sets up fronting and name resolution for all HTTP clients that are made from now on.
 pub(crate) fn configure(home: &Home, network: &Network, options: &Options) -> Result<()> {
     let resolver = Resolver { encrypted: encrypted_dns(network, options)?, file: home.path(ADDRESSES) };
-    // Gateways relay to the network's servers only, and not to their fronts.
-    let is_relayed = route(home, &network.details)?.is_relayed();
+    // Gateways relay to the network's servers only, and not to their fronts. A first reading of the node list may need those.
+    let route = route(home, &network.details)?;
+    let is_relayed = route.is_relayed() && route.gateway().is_some();
     fronting::configure(if is_relayed { Policy::Off } else { options.fronting }, fronts(network)?, Arc::new(resolver));
     Ok(())
 }
 
-/// The way of this folder's requests to the chain, the nym-apis and credential proxies. It never takes an exit.
+/// The way of this folder's requests to the chain, the nym-apis and credential proxies.
 pub(crate) fn route(home: &Home, network: &NymNetworkDetails) -> Result<Route> {
     route_for(home.settings()?.gateways, home, network)
 }
@@ -85,13 +85,12 @@ pub(crate) fn route(home: &Home, network: &NymNetworkDetails) -> Result<Route> {
 /// The same with a choice of gateways that is not stored yet.
 pub(crate) fn route_for(choice: Choice, home: &Home, network: &NymNetworkDetails) -> Result<Route> {
     let options = home.options()?;
-    let named = |wish: Wish| if let Wish::Id(identity) = wish { Some(identity) } else { None };
-    let network = if options.goes_direct() { network.clone().with_gateways(&[]) } else { network.clone() };
-    let (preferred, mut exits) = (named(choice.entry), Sessions::load(home).unwrap_or_default().exits());
-    exits.retain(|exit| Some(exit) != preferred.as_ref());
-    exits.extend(named(choice.exit));
-    let route =
-        Route::for_client(&network, RelayOptions { folder: Some(home.path("")), preferred, ..RelayOptions::default() });
+    if options.goes_direct() {
+        return Ok(Route::direct());
+    }
+    let preferred = if let Wish::Id(identity) = choice.entry { Some(identity) } else { None };
+    let relay = RelayOptions { preferred, ..RelayOptions::default() };
+    let route = home.entries(network).route(network, relay);
     route.restrict(options.route().uses_bridge);
     Ok(route)
 }

@@ -1,6 +1,8 @@
 //! The wallet on the chain, and the tickets that were bought with it.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use ed25519_dalek::SigningKey;
 use futures::future::{FutureExt, LocalBoxFuture, join_all};
@@ -13,10 +15,12 @@ use nym_program::Exit;
 use nym_ticketbooks::{
     CredentialProxy, Occasion, Payer, Progress, Recovered, SpentCheck, Store, TicketbookError, Wallet, is_renewal_due,
 };
+use nym_topology::Entries;
 use nyxd_client::{AccountId, AccountKey, QuorumContracts, SigningClient, redacted};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
+use crate::gateways::Directory;
 use crate::sessions::Sessions;
 use crate::{Error, Home, Kind, Result, access};
 
@@ -36,6 +40,8 @@ pub struct Account {
     pub wallet: Wallet,
     paying: Arc<Mutex<()>>,
     buying: Mutex<()>,
+    /// Whether the route knows the entry that requests go through.
+    has_entry: AtomicBool,
 }
 
 impl Account {
@@ -49,7 +55,13 @@ impl Account {
             let store = Store::open(&home.path(TICKETS)).await?;
             let route = access::route(&home, &network.details)?;
             let wallet = Wallet::new(store, network, &route);
-            Ok(Self { home, wallet, paying: Arc::default(), buying: Mutex::default() })
+            Ok(Self {
+                home,
+                wallet,
+                paying: Arc::default(),
+                buying: Mutex::default(),
+                has_entry: AtomicBool::new(false),
+            })
         }
         .boxed_local()
     }
@@ -84,7 +96,9 @@ impl Account {
     /// [`Error::NoAccount`], or the chain does not answer.
     pub async fn balance(&self) -> Result<u128> {
         let denom = &self.wallet.network().details.chain_details.mix_denom.base;
-        Ok(self.wallet.chain()?.balance(&self.address()?, denom).await?.amount.u128())
+        let address = self.address()?;
+        self.prepare().await?;
+        Ok(self.wallet.chain()?.balance(&address, denom).await?.amount.u128())
     }
 
     /// What a ticketbook costs this account, in base units. Without an account it is the default price.
@@ -92,6 +106,7 @@ impl Account {
     /// # Errors
     /// The stored mnemonic cannot be used, or the chain does not answer.
     pub async fn price(&self) -> Result<u128> {
+        self.prepare().await?;
         let ecash = QuorumContracts::of(self.wallet.network(), self.wallet.chain()?)?.ecash;
         let price = match self.address() {
             Ok(address) => ecash.price_for(&address).await?,
@@ -115,6 +130,7 @@ impl Account {
             words => (words?, false),
         };
         let proxy = self.proxy_at(url, &words)?;
+        self.prepare().await?;
         proxy.credit().await?;
         if is_new {
             self.set(&words)?;
@@ -122,6 +138,30 @@ impl Account {
         write_private(&self.home.path(HAS_CREDIT), b"")?;
         self.home.change_options(|options| options.credential_proxy = url.trim().to_owned())?;
         Ok(proxy)
+    }
+
+    pub(crate) fn entries(&self) -> Entries {
+        self.home.entries(&self.wallet.network().details)
+    }
+
+    /// Makes requests go through the entry that a tunnel would take. Call it before the first one.
+    pub(crate) async fn prepare(&self) -> Result<()> {
+        if self.has_entry.load(Relaxed) {
+            return Ok(());
+        }
+        let (relay, network) = (self.wallet.route(), &self.wallet.network().details);
+        if relay.is_relayed() {
+            Box::pin(Directory::through(relay.clone(), &self.home, network)?.use_wished_entry(&self.home, network))
+                .await?;
+            Box::pin(self.entries().prepare(network, relay)).await?;
+        }
+        self.has_entry.store(true, Relaxed);
+        Ok(())
+    }
+
+    /// A running client tells the route of its entry itself.
+    pub(crate) fn leave_entry_to_client(&self) {
+        self.has_entry.store(true, Relaxed);
     }
 
     /// `None` if the wallet pays.
@@ -145,6 +185,7 @@ impl Account {
     ) -> LocalBoxFuture<'a, Result<()>> {
         async move {
             let words = self.words()?;
+            self.prepare().await?;
             let buyer = self.wallet.buyer_on(SigningClient::new(self.wallet.chain()?, self.signer(&words)?))?;
             if let Some(proxy) = self.proxy()? {
                 // Deposits that the wallet has paid before are used first. This makes no new one.
@@ -179,7 +220,7 @@ impl Account {
         Ok(purchases.map(|purchase| purchase.ticket_type).collect())
     }
 
-    /// Removes words, keys and tickets from the folder.
+    /// Removes words, keys and tickets from the folder. The list of entries stays, because they know this machine all the same.
     ///
     /// # Errors
     /// A client runs there; something of value is left, and it is not `forced`.
@@ -233,6 +274,7 @@ impl Account {
     /// The user's check for spent tickets.
     pub(crate) async fn check_tickets(&self) -> Result<SpentCheck> {
         let buyer = self.wallet.buyer().ok_or_else(|| Error::because(Exit::NotFound, "this network has no quorum"))?;
+        self.prepare().await?;
         Ok(Box::pin(buyer.check_tickets(self.wallet.today().await?)).await?)
     }
 

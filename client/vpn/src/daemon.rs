@@ -119,7 +119,7 @@ impl Cli {
         let home = Home::unchecked(&self.folder);
         let busy = || Error::because(Exit::Other, "nym-vpnd is running already: control it with nym-vpnc");
         let is_reset = matches!(self.command, Some(Command::Reset));
-        let opened = if is_reset { Ok(home.clone()) } else { Home::open(&self.folder) };
+        let opened = if is_reset { Ok(home.clone()) } else { Home::open(&self.folder).map(Home::with_own_entries) };
         let opened = opened.and_then(|home| Ok((FileLock::try_new(&home.path("daemon.lock"))?, home)));
         // Two daemons would remove each other's firewall.
         let has_twin = has_device && device::exists() || std::os::unix::net::UnixStream::connect(&self.socket).is_ok();

@@ -2,22 +2,21 @@
 //! never wait for it.
 
 mod outage;
+mod records;
 mod selection;
 mod tickets;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use nym_files::FileLock;
 use nym_netstack::{Mask, Stack};
-use nym_topology::{HopStake, Topology};
+use nym_topology::{Entries, HopStake, Topology};
 use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
 use outage::Connections;
-use rand::rngs::OsRng;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
@@ -65,6 +64,7 @@ struct Wanted {
 pub(crate) struct Client {
     pub(crate) account: Account,
     pub(crate) sessions: RefCell<Sessions>,
+    pub(crate) entries: Entries,
     pub(crate) settings: watch::Receiver<Settings>,
     pub(crate) status: watch::Sender<Status>,
     /// Whether its keys are for another WireGuard.
@@ -86,10 +86,8 @@ pub(crate) struct Client {
     /// Whether the daemon's device shares the tunnel.
     has_device: bool,
     connections: RefCell<Option<Connections>>,
-    /// The other entries that were probed during outages.
-    witnesses: RefCell<BTreeSet<String>>,
-    /// Whether a failed gateway is tried again while others are barred by their roles.
-    lacks_gateways: Cell<bool>,
+    /// What the user can do if a failed gateway is tried again while a rule keeps others away.
+    advice: Cell<Option<&'static str>>,
     /// The gateways of the WireGuard tunnel that is up.
     serving: RefCell<Option<[Listed; 2]>>,
     pub(crate) machine: RefCell<Machine>,
@@ -150,7 +148,7 @@ impl Vpn {
         Ok(())
     }
 
-    /// Makes a new tunnel, with no preference for the gateways that have been paid.
+    /// Makes a new tunnel through the user's first entry, with a new draw of the exit.
     pub(crate) fn reconnect(&self) {
         self.want(|wanted| wanted.reconnections = wanted.reconnections.wrapping_add(1));
     }
@@ -186,9 +184,11 @@ impl Client {
     ) -> Result<Self> {
         let (lock, mut sessions) = (account.home.lock()?, Sessions::load(&account.home)?);
         sessions.is_checking = false;
+        account.leave_entry_to_client();
         Ok(Self {
             _lock: lock,
             sessions: RefCell::new(sessions),
+            entries: account.entries(),
             account,
             settings,
             status: watch::Sender::default(),
@@ -196,8 +196,7 @@ impl Client {
             spent: Notify::new(),
             topology: directory.topology.subscribe(),
             stakes: RefCell::default(),
-            witnesses: RefCell::default(),
-            lacks_gateways: Cell::default(),
+            advice: Cell::default(),
             paid: Default::default(),
             wished: Cell::new(0),
             used: Used::default(),
@@ -243,7 +242,7 @@ impl Client {
                 _ = wishes.wait_for(|now| *now != wanted) => continue,
             };
             tracing::warn!(%error, "there is no tunnel");
-            let pause = self.note(|machine, now| machine.fail(&error, now, &mut OsRng));
+            let pause = self.note_failure(&error);
             // Its cover traffic costs tickets.
             self.leave_mixnet().await;
             self.interrupt_connections(&error);
@@ -266,7 +265,7 @@ impl Client {
         let pair = Box::pin(self.select(directory, &wanted.choice, &wanted.route, anew)).await?;
         tokio::select! {
             biased;
-            never = self.renew_roles(&pair) => match never {},
+            never = self.renew_records(&pair) => match never {},
             failure = self.carry(directory, wanted, pair.each_ref()) => failure,
         }
     }
@@ -311,7 +310,7 @@ impl Client {
 
     /// Lets applications use a tunnel. One through the mixnet has no `key` at its exit.
     pub(crate) fn open(&self, stack: Stack, exit: &Gateway, key: Option<&StaticSecret>) {
-        self.record_role(Kind::Exit, exit);
+        self.note_exit(exit);
         let names = Arc::new(Names::new(stack.clone(), self.rules.clone(), key.is_none()));
         let mask = Mask::new(&key.map_or_else(rand::random, |key| key.to_bytes()));
         self.way.send_replace(Way::Open(Sockets { stack, names, mask, used: self.used.clone() }));
@@ -347,10 +346,8 @@ impl Client {
         let avoided = machine.avoided().iter().map(|(who, (_, how))| (who, how)).chain(sessions.cheats(machine_time()));
         self.status.send_modify(|status| {
             status.state = machine.state().clone();
-            if let (State::Waiting { reason }, true) = (&mut status.state, self.lacks_gateways.get()) {
-                reason.push_str(
-                    "; a recent entry or exit takes the other role only if you name it with `nym-vpnc gateway set`",
-                );
+            if let (State::Waiting { reason }, Some(advice)) = (&mut status.state, self.advice.get()) {
+                *reason = format!("{reason}; {advice}");
             }
             status.avoided = avoided.map(|(who, how)| (who.clone(), how.clone())).collect();
             if !matches!(status.state, State::Connected { .. }) {

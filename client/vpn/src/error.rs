@@ -26,7 +26,7 @@ pub enum Error {
     #[error(
         "entry and exit {0}, and would know both who you are and where you go: choose others with `nym-vpnc gateway set`"
     )]
-    Related(&'static str),
+    Related(nym_topology::Relation),
     #[error("there is no ticket for the {0}: buy some with `nym-vpnc account obtain-ticketbooks`")]
     NoTickets(Kind),
     #[error("there is no account to pay with: store a mnemonic with `nym-vpnc account set`")]

@@ -5,12 +5,14 @@ use std::path::{Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use nym_files::{failed, write_private};
+use nym_program::Exit;
 use nym_wireguard::{GATEWAY_IPV4, GATEWAY_IPV6, Hop, INNER_MTU, OUTER_MTU};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
 use crate::driver::Client;
 use crate::gateways::{Directory, Listed};
+use crate::machine::Machine;
 use crate::names::Rules;
 use crate::options::Route;
 use crate::registration::register;
@@ -20,6 +22,8 @@ use crate::{Account, HopStatus, Result, Settings};
 const MARK: u32 = 51820;
 /// The routing table that leads into the entry's tunnel.
 const TABLE: u32 = 51821;
+/// Attempts to find an entry that answers.
+const MAX_ATTEMPTS: usize = 8;
 
 /// Registers keys of their own, tries the tunnel, fills both balances up to about so many tickets, and writes the files for
 /// `wg-quick`: the entry's and the exit's. For a day, the same again goes on with the same keys.
@@ -41,8 +45,22 @@ pub async fn export(
     let client = Client::new(account, watch::channel(settings.clone()).1, rules, &directory, true)?;
     std::fs::create_dir_all(folder).map_err(failed("make", folder))?;
     client.wish(tickets.into());
-    let pair = client.select(&mut directory, &settings.gateways, &route, false).await?;
-    Box::pin(pay_and_write(&client, pair.each_ref(), folder, tickets)).await
+    let mut attempts = 1;
+    loop {
+        client.note(Machine::begin);
+        let pair = client.select(&mut directory, &settings.gateways, &route, false).await?;
+        let error = match Box::pin(pay_and_write(&client, pair.each_ref(), folder, tickets)).await {
+            Ok(files) => return Ok(files),
+            Err(error) => error,
+        };
+        client.note_failure(&error);
+        // Nothing is paid before an entry has answered.
+        let is_silent = error.exit() == Exit::Node && !client.machine.borrow().has_answer();
+        if !is_silent || client.has_named_entry() || attempts == MAX_ATTEMPTS {
+            return Err(error);
+        }
+        attempts += 1;
+    }
 }
 
 async fn pay_and_write(
@@ -52,6 +70,7 @@ async fn pay_and_write(
     tickets: u8,
 ) -> Result<[(PathBuf, HopStatus); 2]> {
     let mut tunnel = client.connect(pair, false).await?;
+    client.note_exit(tunnel.exit());
     for (keeper, hop) in tunnel.keepers.iter_mut().zip(&tunnel.hops) {
         // The machine would take any address for its own, that of its router too.
         if hop.ipv4.octets()[..2] != GATEWAY_IPV4.octets()[..2]

@@ -1,24 +1,24 @@
 //! Which gateways there are, and which two are taken.
 
 mod listing;
+mod selection;
 
-use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
-pub(crate) use listing::Listed;
+pub(crate) use listing::{Listed, MAX_LIST_AGE};
 use nym_net::Route;
 use nym_network::NymNetworkDetails;
-use nym_topology::{Follower, HopKind, Node, Pool, Sources, Stakes, Topology};
-use rand::Rng;
+use nym_topology::{Follower, Node, Sources, Topology};
+pub(crate) use selection::Selection;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use url::Url;
 
 use crate::access::{self, has_route};
+use crate::sessions::Sessions;
 use crate::{Error, Home, Kind, Result};
 
 /// Of what a gateway says when it refuses.
@@ -62,27 +62,6 @@ pub enum Wish {
     Id(String),
 }
 
-/// What the client knows of a gateway, the best first.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Standing {
-    /// It has a session there. Each further gateway costs a ticket, and is one more that sees the client.
-    Known,
-    /// Nothing.
-    New,
-    /// It has failed at this time, and is taken only for want of others.
-    Failed(Duration),
-    /// It is not taken, for this reason.
-    Barred(String),
-}
-
-impl Standing {
-    pub(crate) fn until_pardoned(reason: &str) -> Self {
-        Self::Barred(format!(
-            "{reason}: choose another with `nym-vpnc gateway set`, or accept the risk with `nym-vpnc gateway pardon`"
-        ))
-    }
-}
-
 /// Reads the network's gateways.
 #[derive(Debug)]
 pub struct Directory {
@@ -112,6 +91,25 @@ impl Directory {
         Ok(Self { follower, route, apis, features, topology: watch::Sender::default() })
     }
 
+    /// Makes requests go through the entry that a tunnel would take. The first of the user's list may not meet a wish for the entry,
+    /// and may be the exit that is wished for.
+    pub(crate) async fn use_wished_entry(&mut self, home: &Home, network: &NymNetworkDetails) -> Result<()> {
+        let choice = home.settings()?.gateways;
+        if !self.route.is_relayed() || choice.entry == Wish::Random && choice.exit == Wish::Random {
+            return Ok(());
+        }
+        let route = home.options()?.route();
+        let listed = match self.stored_for_entry(&choice, &route) {
+            Some((stored, _)) => stored,
+            None => self.list(route.needs_features()).await?,
+        };
+        let sessions = Sessions::load(home).unwrap_or_default();
+        if let Ok(order) = Selection::new(&choice, &route, &home.entries(network), &sessions).entries(&listed) {
+            self.use_entry(order[0], &route);
+        }
+        Ok(())
+    }
+
     /// Those that there are now, or that were last verified.
     ///
     /// # Errors
@@ -123,79 +121,15 @@ impl Directory {
 }
 
 impl Choice {
-    /// An entry and an exit: by their standing, and among equals by lot. A [`Gateway`] has no stake, so this lot is weighted by
-    /// performance, and cheap bonds can win it. [`crate::Vpn`] chooses by stake.
-    ///
-    /// # Errors
-    /// None is as wished, or all pairs are related.
-    pub fn pair<'a>(
-        &self,
-        gateways: &'a [Gateway],
-        standing: &dyn Fn(Kind, &Gateway) -> Standing,
-        rng: &mut impl Rng,
-    ) -> Result<[&'a Gateway; 2]> {
-        let weights = Stakes::reported(gateways.iter().map(|gateway| (gateway.key, gateway.performance.into())));
-        let able = [HopKind::Entry, HopKind::Exit].map(|hop| {
-            let able = gateways.iter().filter(|gateway| hop == HopKind::Entry || gateway.vpn.is_exit);
-            weights.pool(hop, able.map(|gateway| (gateway, gateway.key, ())), ())
-        });
-        self.pair_among(able, ["for WireGuard"; 2], standing, rng)
-    }
-
-    /// Of the gateways that are `able` to be entry and exit. `demands` tell errors what that takes.
-    fn pair_among<'a>(
-        &self,
-        able: [Pool<&'a Gateway>; 2],
-        demands: [&str; 2],
-        standing: &dyn Fn(Kind, &Gateway) -> Standing,
-        rng: &mut impl Rng,
-    ) -> Result<[&'a Gateway; 2]> {
-        let mut entries = self.entry.candidates((Kind::Entry, demands[0]), &able[0], standing, rng)?;
-        // On a line with one version of IP, the others would each have to fail first.
-        entries.sort_by_cached_key(|entry| !entry.addresses.iter().any(|address| has_route(*address)));
-        let exits = self.exit.candidates((Kind::Exit, demands[1]), &able[1], standing, rng)?;
-        let mut relation = "are the same node";
-        for entry in entries {
-            for exit in exits.iter().filter(|exit| exit.key != entry.key) {
-                match entry.relation(exit).filter(|_| !self.allow_related) {
-                    Some(found) => relation = found,
-                    None => return Ok([entry, exit]),
-                }
-            }
+    pub(crate) fn wish(&self, kind: Kind) -> &Wish {
+        match kind {
+            Kind::Entry => &self.entry,
+            Kind::Exit => &self.exit,
         }
-        Err(Error::Related(relation))
     }
 }
 
 impl Wish {
-    fn candidates<'a>(
-        &self,
-        (kind, demand): (Kind, &str),
-        able: &Pool<&'a Gateway>,
-        standing: &dyn Fn(Kind, &Gateway) -> Standing,
-        rng: &mut impl Rng,
-    ) -> Result<Vec<&'a Gateway>> {
-        let able = able.order(rng).into_iter().copied();
-        let wished = able.clone().filter(|gateway| self.is_met_by(gateway));
-        let mut ranked: Vec<_> = wished.map(|gateway| (standing(kind, gateway), gateway)).collect();
-        // Among equals, the order of the draw stays.
-        ranked.sort_by(|one, other| one.0.cmp(&other.0));
-        Err(Error::NoGateway(match (ranked.first(), self) {
-            (Some((Standing::Barred(reason), gateway)), _) => format!("the {kind} {} {reason}", gateway.identity()),
-            (Some(_), _) => {
-                ranked.retain(|(standing, ..)| !matches!(standing, Standing::Barred(_)));
-                return Ok(ranked.into_iter().map(|(.., gateway)| gateway).collect());
-            }
-            (None, Self::Id(identity)) => format!("{identity} is not an {kind} {demand}: see `nym-vpnc gateway list`"),
-            (None, Self::Country(country)) if able.len() > 0 => {
-                let others = Vec::from_iter(able.filter_map(Gateway::country).collect::<BTreeSet<_>>());
-                let others = if others.is_empty() { "no known country".to_owned() } else { others.join(", ") };
-                format!("no {kind} is in {country}; they are in {others} (counting those {demand})")
-            }
-            (None, _) => format!("no node of this network is an {kind} {demand}"),
-        }))
-    }
-
     pub(crate) fn is_met_by(&self, gateway: &Gateway) -> bool {
         match self {
             Self::Random => true,
@@ -247,28 +181,9 @@ impl Gateway {
         let reason = nym_files::escape(&nym_files::shorten(&reason.to_string(), LONGEST_REASON)).into_owned();
         Error::Gateway { kind, identity: self.identity(), reason }
     }
-
-    fn relation(&self, other: &Self) -> Option<&'static str> {
-        let operators = self.vpn.operator.as_ref().zip(other.vpn.operator.as_ref());
-        if operators.is_some_and(|(own, other)| own.eq_ignore_ascii_case(other)) {
-            return Some("have the same operator");
-        }
-        let is_near = |own: &IpAddr| other.addresses.iter().any(|other| share_subnet(*own, *other));
-        self.addresses.iter().any(is_near).then_some("are in the same subnet")
-    }
 }
 
 /// The two-letter code of a country that is given by any ISO 3166 code or its English name.
 pub fn country(text: &str) -> Option<String> {
     nym_files::country(text).ok().map(str::to_owned)
-}
-
-/// A /16 or a /32. Loopback is none: all nodes of a local network are there.
-fn share_subnet(one: IpAddr, other: IpAddr) -> bool {
-    match (one, other) {
-        _ if one.is_loopback() => false,
-        (IpAddr::V4(one), IpAddr::V4(other)) => one.octets()[..2] == other.octets()[..2],
-        (IpAddr::V6(one), IpAddr::V6(other)) => one.octets()[..4] == other.octets()[..4],
-        _ => false,
-    }
 }

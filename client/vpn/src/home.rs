@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 
 use nym_files::settings::{self, SettingsError};
 use nym_files::{FileLock, FolderFormat, failed, write_private};
+use nym_network::NymNetworkDetails;
+use nym_topology::Entries;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -15,13 +17,17 @@ use crate::options::Options;
 use crate::{Error, Result};
 
 const SETTINGS: &str = "config.toml";
+const ENTRIES: &str = "entries";
 const TUNNEL: &str = "tunnel.toml";
 /// Covers the settings, mnemonic, key, sessions and node list. The ticket store also has a version of its own.
 const FORMAT: FolderFormat = FolderFormat::new("vpnc", 1);
 
 /// Where a client keeps settings, words, tickets and sessions. Only its owner can read them.
 #[derive(Clone, Debug)]
-pub struct Home(PathBuf);
+pub struct Home {
+    folder: PathBuf,
+    has_own_entries: bool,
+}
 
 /// What a person has chosen.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,18 +95,28 @@ impl Home {
             return Err(Error::value(folder.display(), "it is world-writable; use a private folder"));
         }
         FORMAT.check(&folder)?;
-        Ok(Self(folder))
+        Ok(Self { folder, has_own_entries: false })
+    }
+
+    /// Keeps the list of entries in this folder instead of `~/.nym/entries`: for a service, or for one of many users in a process.
+    #[must_use]
+    pub fn with_own_entries(self) -> Self {
+        Self { has_own_entries: true, ..self }
     }
 
     /// For removing what a daemon has left, whatever state its folder is in.
     #[cfg(target_os = "linux")]
     pub(crate) fn unchecked(folder: &Path) -> Self {
-        Self(folder.to_owned())
+        Self { folder: folder.to_owned(), has_own_entries: true }
     }
 
     /// A path in it.
     pub fn path(&self, name: &str) -> PathBuf {
-        self.0.join(name)
+        self.folder.join(name)
+    }
+
+    pub(crate) fn entries(&self, network: &NymNetworkDetails) -> Entries {
+        if self.has_own_entries { Entries::in_folder(&self.path(ENTRIES), network) } else { Entries::of_user(network) }
     }
 
     /// What was stored, or the defaults. Unknown keys, such as a later release writes, are ignored with a warning.
@@ -117,7 +133,7 @@ impl Home {
     /// The file is as it was.
     pub fn store(&self, settings: &Settings) -> Result<()> {
         let text = toml::to_string(settings).map_err(|error| Error::value("the settings", error))?;
-        FORMAT.record(&self.0)?;
+        FORMAT.record(&self.folder)?;
         Ok(write_private(&self.path(SETTINGS), text.as_bytes())?)
     }
 
@@ -154,6 +170,6 @@ impl Home {
 
     /// Nobody else pays gateways from this folder until the result is dropped.
     pub(crate) fn lock(&self) -> Result<FileLock> {
-        FileLock::try_new(&self.path("lock"))?.ok_or_else(|| Error::InUse(self.0.clone()))
+        FileLock::try_new(&self.path("lock"))?.ok_or_else(|| Error::InUse(self.folder.clone()))
     }
 }

@@ -25,7 +25,6 @@ mod options;
 pub mod program;
 mod proxy;
 mod registration;
-mod roles;
 pub mod sessions;
 mod status;
 mod tab;

@@ -19,7 +19,7 @@ const STEADY: Duration = Duration::from_secs(60);
 /// For so long after that, its gateways are not blamed: it may be this machine's link, and others would cost tickets.
 const GRACE: Duration = Duration::from_secs(60);
 /// Exits that may fail behind one entry. It could let all fail but its accomplice; so could a single exit, with entries.
-const MOST_EXITS: usize = 2;
+pub(crate) const MAX_EXITS: usize = 2;
 
 /// Where a client stands. Only in `Connected` does anything of an application leave the machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +66,15 @@ pub enum Step {
     Handshaking,
 }
 
+/// What the end of an attempt says of its entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Blame {
+    /// It has failed, or this machine is offline.
+    Silence,
+    /// It has failed while the line worked.
+    Fault,
+}
+
 /// The states of a client.
 #[derive(Debug, Default)]
 pub struct Machine {
@@ -77,6 +86,12 @@ pub struct Machine {
     failed_exits: BTreeSet<String>,
     blameless_until: Duration,
     failed: BTreeMap<String, (Duration, String)>,
+    blame: Option<Blame>,
+    /// Entries that may have failed only because this machine was offline.
+    silent: BTreeSet<String>,
+    /// Those of them that have got another try since the last steady tunnel.
+    retried: BTreeSet<String>,
+    has_answer: bool,
 }
 
 impl Machine {
@@ -93,7 +108,7 @@ impl Machine {
     /// An attempt begins.
     pub fn begin(&mut self, now: Duration) {
         self.failed.retain(|_, (at, _)| now < *at + AVOIDED);
-        self.since = now;
+        (self.since, self.has_answer) = (now, false);
         self.reach(Step::Choosing);
     }
 
@@ -119,16 +134,26 @@ impl Machine {
 
     /// The attempt or the tunnel has ended. Returns the pause before the next: none, then up to 1, 2, 4 … 30 seconds.
     pub fn fail(&mut self, error: &Error, now: Duration, rng: &mut impl Rng) -> Duration {
+        self.blame = None;
         if matches!(self.state, State::Connected { .. }) && now >= self.since + STEADY {
             // Gateways that have served well, and are paid, get another try.
             (self.failures, self.blameless_until) = (0, now + GRACE);
+            self.retried.clear();
         } else if now >= self.blameless_until
             && let Error::Gateway { kind, identity, reason } | Error::Cheated { kind, identity, reason } = error
         {
             self.failed.insert(identity.clone(), (now, reason.clone()));
             self.failed_exits.extend((*kind == Kind::Exit).then(|| identity.clone()));
-            if self.failed_exits.len() >= MOST_EXITS {
+            if self.failed_exits.len() >= MAX_EXITS {
                 self.failed.entry(self.entry.clone()).or_insert((now, "cannot reach any exit".to_owned())).0 = now;
+            }
+            let may_be_offline = matches!(error, Error::Gateway { .. }) && !self.retried.contains(identity);
+            if *kind == Kind::Entry && may_be_offline {
+                self.silent.insert(identity.clone());
+                self.blame = Some(Blame::Silence);
+            } else if *kind == Kind::Entry || self.failed_exits.len() >= MAX_EXITS {
+                self.silent.remove(&self.entry);
+                self.blame = Some(Blame::Fault);
             }
         }
         self.state = match (error.exit(), sentence(error)) {
@@ -142,6 +167,27 @@ impl Machine {
             self.failures.checked_sub(1).map(|doublings| doubled(Duration::from_secs(1), doublings, LONGEST_PAUSE));
         self.failures = self.failures.saturating_add(1);
         pause.unwrap_or_default().mul_f64(rng.gen_range(0.75..=1.0))
+    }
+
+    /// What the last failure says of its entry, if anything.
+    pub fn blame(&self) -> Option<Blame> {
+        self.blame
+    }
+
+    /// Another entry has answered. The silent ones are tried again at once, and their next failure is their own.
+    pub fn retry_silent_entries(&mut self) {
+        self.failed.retain(|identity, _| !self.silent.contains(identity));
+        self.retried.append(&mut self.silent);
+        self.failures = 0;
+    }
+
+    /// The entry of this attempt has answered, and is used.
+    pub(crate) fn answered(&mut self) {
+        self.has_answer = true;
+    }
+
+    pub(crate) fn has_answer(&self) -> bool {
+        self.has_answer
     }
 
     /// That of the last attempt.

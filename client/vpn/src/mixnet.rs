@@ -1,11 +1,13 @@
 //! Mixnet mode (`docs/protocol/dvpn.md` §6.4): a client at the entry, and a tunnel to the exit's packet router.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use nym_ecash::EcashDay;
 use nym_ecash::TicketType::V1MixnetEntry;
 use nym_files::failed;
 use nym_netstack::Stack;
@@ -59,8 +61,18 @@ pub(crate) fn forget(home: &Home) -> Result<()> {
     }
 }
 
+/// The identities of the entries that have today's keys. Nothing is sent. The chain's day may be ahead of this machine's.
+pub(crate) fn visited(home: &Home) -> BTreeSet<String> {
+    let names = |folder: PathBuf| {
+        folder.read_dir().into_iter().flatten().flatten().filter_map(|file| file.file_name().into_string().ok())
+    };
+    let today = EcashDay::containing(nyxd_client::machine_time()).map(|today| today.to_string()).unwrap_or_default();
+    let days = names(home.path(FOLDER)).filter(|day| *day >= today);
+    days.flat_map(|day| names(home.path(FOLDER).join(day))).collect()
+}
+
 /// Has a folder for each entry that was visited today, named after its identity.
-pub(crate) async fn visits(account: &Account) -> Result<PathBuf> {
+async fn visits(account: &Account) -> Result<PathBuf> {
     Ok(account.home.path(FOLDER).join(account.wallet.today().await?.to_string()))
 }
 
@@ -94,11 +106,12 @@ pub(crate) struct Entered {
 /// Connects to the mixnet at this entry. Unless it `keeps_paying`, the client pays on a first visit only.
 pub(crate) async fn enter(
     client: &Client,
-    entry: &Gateway,
+    [entry, exit]: [&Gateway; 2],
     keeps_paying: bool,
     config: DebugConfig,
 ) -> Result<nym_sdk::Result<Entered>> {
     let account @ Account { home, wallet, .. } = &client.account;
+    client.note_answer_ahead(entry).await?;
     let today = visits(account).await?;
     if !today.exists() {
         forget(home)?;
@@ -133,6 +146,9 @@ pub(crate) async fn enter(
     } else if is_first {
         client.mixnet.entries.update(|entries| entries + 1);
     }
+    if connected.is_ok() {
+        client.note_admission(entry, exit);
+    }
     Ok(connected.map(|mixnet| Entered { mixnet, pays }))
 }
 
@@ -150,7 +166,7 @@ pub(crate) async fn serve(
 }
 
 async fn carry(client: &Client, [entry, exit]: [&Listed; 2], timing: Timing) -> Result<Infallible> {
-    let Entered { mixnet, pays } = match enter(client, &entry.gateway, true, timing.config()).await? {
+    let Entered { mixnet, pays } = match enter(client, [&entry.gateway, &exit.gateway], true, timing.config()).await? {
         Ok(entered) => entered,
         Err(error) => return Err(refusal(client, &entry.gateway, error).await?),
     };

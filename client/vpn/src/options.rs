@@ -32,6 +32,9 @@ pub(crate) struct Options {
     pub(crate) exit_region: String,
     /// Whether a hop below its stake floor is refused instead of reported.
     pub(crate) require_stake_floors: bool,
+    /// The identities of the gateways that the last `gateway set` has required although they had the other role, or empty.
+    pub(crate) accepted_entry: String,
+    pub(crate) accepted_exit: String,
     pub(crate) allow_lan: bool,
     pub(crate) ad_block: bool,
     pub(crate) custom_dns: bool,
@@ -63,6 +66,8 @@ pub(crate) struct Route {
     pub(crate) is_residential: bool,
     pub(crate) region: String,
     pub(crate) requires_floors: bool,
+    /// The entry and the exit that may have had the other role.
+    pub(crate) accepted: [String; 2],
 }
 
 impl Default for Options {
@@ -77,6 +82,8 @@ impl Default for Options {
             residential_exit: false,
             exit_region: String::new(),
             require_stake_floors: false,
+            accepted_entry: String::new(),
+            accepted_exit: String::new(),
             allow_lan: false,
             ad_block: false,
             custom_dns: false,
@@ -109,6 +116,7 @@ impl Options {
             is_residential: self.residential_exit,
             region: self.exit_region.clone(),
             requires_floors: self.require_stake_floors,
+            accepted: [self.accepted_entry.clone(), self.accepted_exit.clone()],
         }
     }
 

@@ -67,7 +67,7 @@ enum Command {
     /// Connect, and keep the tunnel up in the background
     #[command(alias = "connect-v2")]
     Connect(connection::Connect),
-    /// Choose gateways anew and connect to them; each new one costs a ticket
+    /// Draw the exit anew, and connect through your first entry; each new gateway costs a ticket
     Reconnect(connection::Wait),
     /// Show the tunnel's state, gateways and remaining bandwidth
     Status {

@@ -34,12 +34,12 @@ pub(crate) async fn register(
 ) -> Result<[Hop; 2]> {
     let may_fall_back = entry.client.settings.borrow().legacy;
     let outer = soon(dial(entry, bridge)).await;
-    if outer.is_ok() || may_fall_back {
-        entry.client.record_role(Kind::Entry, entry.gateway);
-        // A new key has no traffic to link. If it counted, an entry could bar all its replacements by failing to reach them.
-        if exit.session.has_served {
-            exit.client.record_role(Kind::Exit, exit.gateway);
-        }
+    if outer.is_ok() {
+        entry.client.note_answer(entry.gateway, exit.gateway)?;
+    }
+    // A new key has no traffic to link. If it counted, an entry could bar all its replacements by failing to reach them.
+    if (outer.is_ok() || may_fall_back) && exit.session.has_served {
+        exit.client.note_exit(exit.gateway);
     }
     let mut outer = match outer {
         Ok(outer) => outer,

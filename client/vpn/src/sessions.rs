@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use nym_ecash::TicketType;
 use nym_files::{read, write_private};
-use nyxd_client::machine_time;
+use nym_topology::{EntryList, ExitStanding};
 use serde::{Deserialize, Serialize};
 use zeroize::{ZeroizeOnDrop, Zeroizing};
 
-use crate::gateways::{Gateway, Standing};
+use crate::gateways::Gateway;
 use crate::meter::Meter;
-use crate::roles::{Consent, Roles};
 use crate::{Error, Home, Kind, Result, ticket_type};
 
 /// Seconds after which a key is not taken for a new tunnel: a gateway can link all that is done with it.
@@ -29,13 +28,15 @@ pub struct Sessions {
     sessions: Vec<Session>,
     /// By identity: when, and what they did.
     cheats: BTreeMap<String, (i64, String)>,
-    #[serde(default, skip_serializing_if = "Roles::is_empty")]
-    pub(crate) roles: Roles,
+    /// For entries and for exits, by identity: when the role ends. Only releases without the list of entries have added any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    roles: Option<[BTreeMap<String, i64>; 2]>,
+    /// By entry and by exit: when the exit was drawn behind that entry.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    draws: BTreeMap<String, BTreeMap<String, i64>>,
     /// Spent tickets are being looked for, which extends the timeout of `connect --wait`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_checking: bool,
-    #[serde(default, skip_serializing_if = "Consent::is_empty")]
-    pub(crate) consent: Consent,
 }
 
 /// A key at a gateway.
@@ -89,7 +90,7 @@ impl Sessions {
         serde_json::from_slice(&text).map_err(damaged)
     }
 
-    /// Lets every gateway have tickets again.
+    /// Lets every gateway have tickets again, and every entry further exits.
     ///
     /// # Errors
     /// A client runs in the folder, or the file cannot be used.
@@ -99,6 +100,7 @@ impl Sessions {
             (session.is_counted, session.has_served) = (false, true);
         }
         all.cheats.clear();
+        all.forget_draws();
         all.store(home)
     }
 
@@ -112,22 +114,20 @@ impl Sessions {
         self.cheats.iter().filter(move |(_, (at, _))| now.abs_diff(*at) < GRUDGE).map(|(who, (_, how))| (who, how))
     }
 
-    pub(crate) fn standing(&self, kind: Kind, gateway: &Gateway, is_exported: bool, now: i64) -> Standing {
-        let identity = gateway.identity();
-        if let Some((_, how)) = self.cheats(now).find(|(who, _)| **who == identity) {
-            return Standing::until_pardoned(how);
-        }
-        if self.find(kind, &identity, is_exported, now).is_some() {
-            return Standing::Known;
+    /// Why a gateway is not taken until the user pardons it.
+    pub(crate) fn bar(&self, kind: Kind, identity: &str, needs_ticket: bool, now: i64) -> Option<String> {
+        if let Some((_, how)) = self.cheats(now).find(|(who, _)| *who == identity) {
+            return Some(how.clone());
         }
         let paid = self.living(kind, now).filter(|session| session.tickets > 0);
         let in_vain = paid.filter(|session| !session.has_served || self.cheats.contains_key(&session.gateway)).count();
-        if gateway.vpn.demands_tickets && in_vain >= MOST_IN_VAIN {
-            return Standing::until_pardoned(&format!(
-                "is skipped, because {in_vain} other gateways took tickets without providing service today"
-            ));
-        }
-        Standing::New
+        (needs_ticket && in_vain >= MOST_IN_VAIN).then(|| {
+            format!("is skipped, because {in_vain} other gateways took tickets without providing service today")
+        })
+    }
+
+    pub(crate) fn has_key(&self, kind: Kind, identity: &str, is_exported: bool, now: i64) -> bool {
+        self.find(kind, identity, is_exported, now).is_some()
     }
 
     /// The current session, or a new one, which takes over the unanswered payment of an expired one that has carried nothing. A
@@ -171,21 +171,46 @@ impl Sessions {
         self.cheats.insert(identity, (now, reason));
     }
 
-    /// Whether it has a current session in this place.
-    pub(crate) fn has_used(&self, kind: Kind, identity: &str, now: i64) -> bool {
-        self.living(kind, now).any(|session| session.gateway == identity)
+    /// Whether a gateway that is wanted in this place has been in the other one within a day. The keys also tell of entries that
+    /// are not on the user's `list`. At an exit, only a key that has carried traffic counts.
+    pub(crate) fn has_other_role(&self, kind: Kind, gateway: &Gateway, list: &EntryList, now: i64) -> bool {
+        let identity = gateway.identity();
+        let end = self.roles.as_ref().and_then(|roles| roles[usize::from(kind == Kind::Entry)].get(&identity));
+        match kind {
+            _ if end.is_some_and(|end| now < *end && now.abs_diff(*end) < KEY_LIFE) => true,
+            Kind::Entry => {
+                list.was_exit(&gateway.key, now.cast_unsigned())
+                    || self.living(Kind::Exit, now).any(|session| session.gateway == identity && session.has_served)
+            }
+            Kind::Exit => {
+                list.standing(&gateway.key, now.cast_unsigned()) == ExitStanding::Entry
+                    || self.living(Kind::Entry, now).any(|session| session.gateway == identity)
+            }
+        }
     }
 
-    /// The use of an exported key is not seen, so its gateway keeps the role while the key is current.
-    pub(crate) fn has_role(&self, kind: Kind, identity: &str, now: i64) -> bool {
-        self.roles.has(kind, identity, now)
-            || self.find(kind, identity, true, now).is_some_and(|session| session.has_served)
+    /// The exits that were drawn behind this entry within a day.
+    pub(crate) fn draws(&self, entry: &str, now: i64) -> BTreeSet<String> {
+        let exits = self.draws.get(entry).into_iter().flatten();
+        exits.filter(|(_, at)| now.abs_diff(**at) < KEY_LIFE).map(|(exit, _)| exit.clone()).collect()
     }
 
-    /// The identities of the gateways that have the role of an exit now.
-    pub(crate) fn exits(&self) -> BTreeSet<String> {
-        let all = self.roles.identities(Kind::Exit).chain(self.sessions.iter().map(|session| &session.gateway));
-        all.filter(|identity| self.has_role(Kind::Exit, identity, machine_time())).cloned().collect()
+    /// Returns whether the draw is new.
+    pub(crate) fn note_draw(&mut self, entry: String, exit: String, now: i64) -> bool {
+        if self.draws(&entry, now).contains(&exit) {
+            return false;
+        }
+        self.draws.retain(|_, exits| {
+            exits.retain(|_, at| now.abs_diff(*at) < KEY_LIFE);
+            !exits.is_empty()
+        });
+        self.roles.take_if(|roles| roles.iter().flat_map(BTreeMap::values).all(|end| *end <= now));
+        self.draws.entry(entry).or_default().insert(exit, now);
+        true
+    }
+
+    pub(crate) fn forget_draws(&mut self) {
+        self.draws.clear();
     }
 
     pub(crate) fn store(&self, home: &Home) -> Result<()> {
@@ -230,11 +255,22 @@ mod tests {
 
     #[test]
     fn the_gateway_of_an_exported_key_keeps_its_role_for_a_day() {
-        for is_exported in [false, true] {
-            let mut sessions = Sessions::default();
-            sessions.put(&Session { has_served: true, ..Session::new(Kind::Exit, "exit".into(), is_exported, 0) });
-            assert_eq!([86_399, 86_400].map(|now| sessions.has_role(Kind::Exit, "exit", now)), [is_exported, false]);
-        }
+        let gateway = Gateway { key: [1; 32], addresses: Vec::new(), performance: 100, vpn: Default::default() };
+        let mut sessions = Sessions::default();
+        sessions.put(&Session { has_served: true, ..Session::new(Kind::Exit, gateway.identity(), true, 0) });
+        let was_exit = |now| sessions.has_other_role(Kind::Entry, &gateway, &EntryList::default(), now);
+        assert_eq!([86_399, 86_400].map(was_exit), [true, false]);
+    }
+
+    #[test]
+    fn the_roles_that_an_earlier_release_has_stored_hold_until_they_end() {
+        let gateway = Gateway { key: [1; 32], addresses: Vec::new(), performance: 100, vpn: Default::default() };
+        let stored =
+            serde_json::json!({"sessions": [], "cheats": {}, "roles": [{gateway.identity(): 60}, {}], "consent": {}});
+        let sessions: Sessions = serde_json::from_value(stored).unwrap();
+        let conflicts = [(Kind::Exit, 59), (Kind::Exit, 60), (Kind::Entry, 59)]
+            .map(|(kind, now)| sessions.has_other_role(kind, &gateway, &EntryList::default(), now));
+        assert_eq!(conflicts, [true, false, false]);
     }
 
     #[test]

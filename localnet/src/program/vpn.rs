@@ -50,7 +50,7 @@ pub async fn vpn(network: &Localnet, proxy: &Service, was_paid: bool) -> Result<
 
 /// A new person with an empty wallet, and tickets for both hops.
 async fn buy(network: &Localnet, proxy: &Service) -> Result<Account, LocalnetError> {
-    let home = Home::open(&network.path("ticketbooks/vpn"))?;
+    let home = Home::open(&network.path("ticketbooks/vpn"))?.with_own_entries();
     Account::forget(&home, true).await?;
     let account = Account::open(home, network.details()?.into()).await?;
     let (credit, voucher) = (account.use_proxy(proxy.url()).await?, proxy.create_voucher(2).await?);

@@ -1,7 +1,7 @@
 //! Keeping connections from one tunnel to the next (`docs/protocol/dvpn.md` §1.7).
 
 use std::io::ErrorKind;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use nym_io::net::TcpStream;
@@ -21,7 +21,7 @@ const MAX_OUTAGE: Duration = Duration::from_secs(600);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Between probes of other entries. The one that is under way when the link returns shows a second gateway this machine's address.
 const WITNESS_INTERVAL: Duration = Duration::from_secs(30);
-/// Each of them is lost as an exit for a while, but a single one might be down.
+/// Each of them comes last as an exit for a day, but a single one might be down.
 const MAX_WITNESSES: usize = 2;
 
 /// The applications' connections under one key at one exit. They fail when this is dropped.
@@ -67,6 +67,7 @@ impl Client {
         }
         let (mut next_witness, mut is_online) = (self.began + self.machine.borrow().blameless_until(), false);
         let mut has_been_offline = false;
+        let mut witnesses = self.witnesses(directory, wanted, pair).into_iter().cycle();
         while began.elapsed() < MAX_OUTAGE {
             let next = Instant::now() + PROBE_TIMEOUT;
             if responds(&pair[0], by_bridge).await {
@@ -76,10 +77,12 @@ impl Client {
                 }
                 return;
             } else if is_online {
-                return;
+                return self.entries.change(|list, now| list.note_fault(&pair[0].gateway.key, now));
             } else if Instant::now() >= next_witness {
                 next_witness = Instant::now() + WITNESS_INTERVAL;
-                if let Some(witness) = self.next_witness(directory, wanted, pair).await {
+                if let Some(witness) = witnesses.next() {
+                    // It can see a probe without responding.
+                    self.note_contact(&witness.gateway);
                     is_online = responds(&witness, by_bridge).await;
                 }
                 has_been_offline |= !is_online;
@@ -88,24 +91,17 @@ impl Client {
         }
     }
 
-    /// An entry that could replace that of this pair. It is recorded beforehand, because it can see a probe without responding.
-    async fn next_witness(&self, directory: &Directory, wanted: &Wanted, pair: &[Listed; 2]) -> Option<Listed> {
-        let mut others = directory.last_list();
-        others.retain(|other| pair.iter().all(|used| used.gateway.key != other.gateway.key));
-        let was_probed = |other: &Listed| {
-            let identity = other.gateway.identity();
-            self.witnesses.borrow().contains(&identity)
-                && self.sessions.borrow().roles.has(Kind::Entry, &identity, nyxd_client::machine_time())
-                && wanted.choice.entry.is_met_by(&other.gateway)
-                && other.serves(Kind::Entry, &wanted.route)
-        };
-        if others.iter().filter(|other| was_probed(other)).count() >= MAX_WITNESSES {
-            others.retain(was_probed);
-        }
-        let witness = self.any_entry(&others, wanted).await?;
-        self.witnesses.borrow_mut().insert(witness.gateway.identity());
-        self.record_role(Kind::Entry, &witness.gateway);
-        Some(witness)
+    /// The next of the user's entries and spares, which would replace the entry of this pair.
+    fn witnesses(
+        &self,
+        directory: &Directory,
+        Wanted { choice, route, .. }: &Wanted,
+        pair: &[Listed; 2],
+    ) -> Vec<Listed> {
+        let listed = directory.last_list();
+        let entries = self.with_selection(choice, route, false, |selection| selection.entries(&listed));
+        let is_other = |other: &&Listed| pair.iter().all(|used| used.gateway.key != other.gateway.key);
+        entries.unwrap_or_default().into_iter().filter(is_other).take(MAX_WITNESSES).cloned().collect()
     }
 }
 
@@ -122,8 +118,12 @@ async fn responds(entry: &Listed, by_bridge: bool) -> bool {
     responds_by_tcp(&entry.gateway).await
 }
 
-/// A refusal is a response too.
 pub(super) async fn responds_by_tcp(entry: &Gateway) -> bool {
-    let connected = timeout(PROBE_TIMEOUT, TcpStream::connect(entry.at(Kind::Entry, entry.vpn.control_port))).await;
+    responds_at(entry.at(Kind::Entry, entry.vpn.control_port)).await
+}
+
+/// A refusal is a response too.
+pub(super) async fn responds_at(address: SocketAddr) -> bool {
+    let connected = timeout(PROBE_TIMEOUT, TcpStream::connect(address)).await;
     connected.is_ok_and(|connected| connected.err().is_none_or(|error| error.kind() == ErrorKind::ConnectionRefused))
 }

@@ -12,15 +12,17 @@ use nym_api_requests::client::http_client;
 use nym_files::{read, write_private};
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
-use nym_topology::{EntryGateway, HopStake, Node, Pool, Ports, Service, StakeShare, Stakes, Topology};
+use nym_topology::{EntryGateway, HopKind, HopStake, Node, Pool, Ports, Service, Site, Stakes, Topology};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
 
-use super::{Choice, Directory, Gateway, Standing, Wish};
+use super::{Choice, Directory, Gateway, Wish};
 use crate::access::has_route;
 use crate::options::Route;
-use crate::{Kind, Result};
+use crate::{Error, Kind, Result};
 
+/// For so long a stored list serves WireGuard, whose keys do not rotate, if the entry gives no newer one.
+pub(crate) const MAX_LIST_AGE: Duration = Duration::from_secs(48 * 3600);
 /// For a nym-api's list of features.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// How long the stored features are used. They name bridges and regions, which rarely change.
@@ -38,11 +40,15 @@ pub(crate) struct Listed {
     pub(crate) websocket: Option<u16>,
     /// The same with TLS.
     tls: Option<(String, u16)>,
+    /// The same if the gateway is reached nowhere else.
+    pub(crate) required_tls: Option<(String, u16)>,
     pub(crate) router: Option<Recipient>,
     pub(crate) declared: Declaration,
     pub(crate) bridge: Option<Bridge>,
+    /// As an exit.
+    pub(super) site: Site,
     /// The list that it is from.
-    network: Arc<Topology>,
+    pub(super) network: Arc<Topology>,
 }
 
 impl Directory {
@@ -68,6 +74,15 @@ impl Directory {
         }
         let age = topology.status.age();
         Some((self.listed(topology, self.stored_features()), age))
+    }
+
+    /// The same if it is good enough to choose an entry from. The user keeps what is drawn, so an old list or one with too little
+    /// stake must not decide that.
+    pub(crate) fn stored_for_entry(&self, choice: &Choice, route: &Route) -> Option<(Vec<Listed>, Duration)> {
+        let (stored, age) = self.stored(route.needs_features())?;
+        let warns = |stake: &HopStake| stake.hop == HopKind::Entry && stake.warning().is_some();
+        let is_sound = age < MAX_LIST_AGE && !route.stakes(choice, &stored).iter().any(warns);
+        (is_sound || matches!(choice.entry, Wish::Id(_))).then_some((stored, age))
     }
 
     /// The same from this entry, and from nobody else.
@@ -151,9 +166,11 @@ impl Listed {
             has_wireguard,
             websocket,
             tls: node.entry.as_ref().and_then(|entry| entry.hostname.clone().zip(entry.wss_port)),
+            required_tls: network.required_tls(node),
             router,
             declared,
             bridge,
+            site: node.site(),
             network: network.clone(),
         })
     }
@@ -170,7 +187,7 @@ impl Listed {
 
     /// Its HTTP routes for clients. Whoever needs a bridge must not send them in plain text.
     pub(crate) fn http(&self, needs_tls: bool) -> Option<EntryGateway> {
-        match needs_tls {
+        match needs_tls || self.required_tls.is_some() {
             true => self.tls.as_ref().and_then(|(host, port)| EntryGateway::tls(self.gateway.key, host, *port)),
             false => EntryGateway::plain(self.gateway.key, &[self.gateway.at(Kind::Entry, self.websocket?)]),
         }
@@ -180,6 +197,13 @@ impl Listed {
     pub(crate) fn bridge_address(&self) -> Option<SocketAddr> {
         let addresses = self.bridge.as_ref()?.addresses.iter();
         addresses.copied().min_by_key(|address| (!has_route(address.ip()), address.is_ipv6()))
+    }
+
+    /// With the one address that this machine connects to.
+    pub(super) fn site_as_entry(&self, route: &Route) -> Site {
+        let bridge = route.uses_bridge.then(|| self.bridge_address()).flatten();
+        let address = bridge.unwrap_or_else(|| self.gateway.at(Kind::Entry, 0)).ip();
+        Site { addresses: vec![address], ..self.site.clone() }
     }
 
     pub(crate) fn serves(&self, kind: Kind, route: &Route) -> bool {
@@ -200,58 +224,37 @@ impl Route {
         self.uses_bridge || self.is_residential || !self.region.is_empty()
     }
 
-    /// The best entry, whatever the exit.
-    pub(crate) fn entry<'a>(
-        &self,
-        choice: &Choice,
-        listed: &'a [Listed],
-        standing: &dyn Fn(Kind, &Gateway) -> Standing,
-    ) -> Option<&'a Listed> {
-        let is_wished_exit = |one: &Listed| matches!(choice.exit, Wish::Id(_)) && choice.exit.is_met_by(&one.gateway);
-        let able = self.pool(Kind::Entry, listed, |one| !is_wished_exit(one));
-        let best = *choice.entry.candidates((Kind::Entry, ""), &able, standing, &mut OsRng).ok()?.first()?;
-        listed.iter().find(|one| one.gateway.key == best.key)
+    /// The gateways that serve this route and meet the user's wish.
+    pub(crate) fn wished<'a>(&self, kind: Kind, choice: &Choice, listed: &'a [Listed]) -> Pool<&'a Listed> {
+        self.pool(kind, listed, |one| choice.wish(kind).is_met_by(&one.gateway))
     }
 
-    /// As [`Choice::pair`], of the gateways that serve this route.
-    pub(crate) fn pair<'a>(
-        &self,
-        choice: &Choice,
-        listed: &'a [Listed],
-        standing: &dyn Fn(Kind, &Gateway) -> Standing,
-    ) -> Result<[&'a Listed; 2]> {
-        let able = [Kind::Entry, Kind::Exit].map(|kind| self.pool(kind, listed, |_| true));
+    /// Says that no gateway is as wished.
+    pub(super) fn lack(&self, kind: Kind, wish: &Wish, listed: &[Listed]) -> Error {
         let mode = if self.mixnet.is_some() { "for the mixnet" } else { "for WireGuard" };
-        let entry = if self.uses_bridge { "with a QUIC bridge" } else { mode };
         let network = if self.is_residential { " in a residential network" } else { "" };
         let region = if self.region.is_empty() { String::new() } else { format!(" in the region {}", self.region) };
-        let preferred = self.preferred_exits(choice, listed);
-        let is_avoided = |exit: &Gateway| preferred.as_ref().is_some_and(|preferred| !preferred.contains(&exit.key));
-        let standing = |kind: Kind, gateway: &Gateway| match standing(kind, gateway) {
-            // After the preferred exits, and before all that have really failed.
-            Standing::New if kind == Kind::Exit && is_avoided(gateway) => Standing::Failed(Duration::ZERO),
-            standing => standing,
+        let demand = match kind {
+            Kind::Entry if self.uses_bridge => "with a QUIC bridge".to_owned(),
+            Kind::Entry => mode.to_owned(),
+            Kind::Exit => format!("{mode}{network}{region}"),
         };
-        let pair = choice.pair_among(able, [entry, &format!("{mode}{network}{region}")], &standing, &mut OsRng)?;
-        Ok(pair
-            .map(|gateway| listed.iter().find(|one| one.gateway.key == gateway.key).expect("it was taken from there")))
-    }
-
-    /// The exits that are not restricted, if they hold enough of the stake that the settings leave (`docs/protocol/hops.md` §5).
-    /// Those that their scores exclude are not among them, so they still come after the restricted ones.
-    fn preferred_exits(&self, choice: &Choice, listed: &[Listed]) -> Option<BTreeSet<[u8; 32]>> {
-        let ports = &listed.first()?.network.ports;
-        let is_open = |exit: &&Gateway| ports.of(&exit.key).is_none_or(|ports| ports.missing_usual().is_empty());
-        let exits = self.pool(Kind::Exit, listed, |one| choice.exit.is_met_by(&one.gateway));
-        let open = exits.weights().map(|(exit, _)| *exit).filter(is_open).map(|exit| exit.key);
-        StakeShare::of(&exits, is_open).is_sufficient().then(|| open.collect())
+        let able: Vec<&Listed> = listed.iter().filter(|one| one.serves(kind, self)).collect();
+        Error::NoGateway(match wish {
+            Wish::Id(identity) => format!("{identity} is not an {kind} {demand}: see `nym-vpnc gateway list`"),
+            Wish::Country(country) if !able.is_empty() => {
+                let others = Vec::from_iter(BTreeSet::from_iter(able.iter().filter_map(|one| one.gateway.country())));
+                let others = if others.is_empty() { "no known country".to_owned() } else { others.join(", ") };
+                format!("no {kind} is in {country}; they are in {others} (counting those {demand})")
+            }
+            _ => format!("no node of this network is an {kind} {demand}"),
+        })
     }
 
     /// The stake behind each hop that the client chooses by itself. A gateway that the user has named has no figure.
     pub(crate) fn stakes(&self, choice: &Choice, listed: &[Listed]) -> Vec<HopStake> {
-        let wishes = [(Kind::Entry, &choice.entry), (Kind::Exit, &choice.exit)].into_iter();
-        let drawn = wishes.filter(|(_, wish)| !matches!(wish, Wish::Id(_)));
-        let gateways = drawn.map(|(kind, wish)| self.pool(kind, listed, |one| wish.is_met_by(&one.gateway)).report());
+        let drawn = [Kind::Entry, Kind::Exit].into_iter().filter(|kind| !matches!(choice.wish(*kind), Wish::Id(_)));
+        let gateways = drawn.map(|kind| self.wished(kind, choice, listed).report());
         let mixing = listed.first().filter(|_| self.mixnet.is_some()).into_iter();
         let layers =
             mixing.flat_map(|one| (1..=3).map(|layer| one.network.default_pool(Service::Layer(layer)).report()));
@@ -259,7 +262,7 @@ impl Route {
     }
 
     /// Scores and the floor apply to all gateways of the network. Only then do `listed` and the settings narrow the choice.
-    fn pool<'a>(&self, kind: Kind, listed: &'a [Listed], is_allowed: impl Fn(&Listed) -> bool) -> Pool<&'a Gateway> {
+    fn pool<'a>(&self, kind: Kind, listed: &'a [Listed], is_allowed: impl Fn(&Listed) -> bool) -> Pool<&'a Listed> {
         let service = match (kind, self.mixnet) {
             (Kind::Entry, None) => Service::VpnEntry,
             (Kind::Exit, None) => Service::VpnExit,
@@ -268,7 +271,7 @@ impl Route {
         };
         let Some(first) = listed.first() else { return Stakes::even().pool(service.hop(), [], ()) };
         let able = listed.iter().filter(|one| one.serves(kind, self) && is_allowed(one));
-        let able: BTreeMap<[u8; 32], &Gateway> = able.map(|one| (one.gateway.key, &one.gateway)).collect();
+        let able: BTreeMap<[u8; 32], &Listed> = able.map(|one| (one.gateway.key, one)).collect();
         let pool = first.network.default_pool(service).narrowed(|node| able.contains_key(&node.identity));
         pool.filter_map(|node| able.get(&node.identity).copied())
     }

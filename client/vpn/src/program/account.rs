@@ -116,11 +116,12 @@ impl Command {
                 )
             }
             Self::Balance => {
-                let amount = context.account().await?.balance().await?;
+                let account = context.account().await?;
+                let amount = account.balance().await?;
                 let chain = chain(&context)?;
                 let mut text = display_amount(amount, &chain.mix_denom.base, &chain);
                 let mut object = json!({"amount": amount.to_string(), "denom": chain.mix_denom.base});
-                if let Some(proxy) = context.account().await?.proxy()? {
+                if let Some(proxy) = account.proxy()? {
                     let (line, credit) = credit(proxy.credit().await?);
                     (text, object["credit"]) = (format!("{text}\n{line}"), credit["credit"].clone());
                 }
@@ -189,7 +190,10 @@ pub fn device(context: &Context) -> Result<()> {
 
 async fn proxy(context: &Context) -> Result<nym_ticketbooks::CredentialProxy> {
     let missing = || Error::because(Exit::NotFound, "no credential proxy is set: run `nym-vpnc account proxy URL`");
-    context.account().await?.proxy()?.ok_or_else(missing)
+    let account = context.account().await?;
+    let proxy = account.proxy()?.ok_or_else(missing)?;
+    account.prepare().await?;
+    Ok(proxy)
 }
 
 fn credit(books: u64) -> (String, Value) {

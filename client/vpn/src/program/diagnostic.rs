@@ -16,6 +16,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use tokio_tungstenite::tungstenite::handshake::client::generate_key;
 
 use super::{Context, gateway};
 use crate::gateways::Listed;
@@ -52,7 +53,7 @@ impl Command {
         let route = access::route(&context.home, &network.details)?;
         let http = OptionFuture::from((!skip_http).then(|| tests.http(context, &network, &route)));
         let (dns, http) = tokio::join!(dns, http);
-        let gateway = OptionFuture::from(identity.map(|identity| tests.gateway(context, identity))).await;
+        let gateway = OptionFuture::from(identity.map(|identity| tests.gateway(context, &network, identity))).await;
         let report = json!({"dns": dns, "http": http, "gateway": gateway});
         context.output.print(format_args!("{report:#}"), &report);
         match tests.0.get() {
@@ -85,6 +86,9 @@ impl Tests {
     }
 
     async fn http(&self, context: &Context, network: &Network, route: &Route) -> Value {
+        // If it fails, the tests say why.
+        let _unprepared =
+            timeout(PATIENCE, context.home.entries(&network.details).prepare(&network.details, route)).await;
         let time = async { Result::<_>::Ok(chain_time(&QueryClient::from_network_via(network, route)?).await?) };
         let health = async {
             access::health(network.details.nym_apis().next().ok_or("the network names no nym-api")?, route).await
@@ -94,7 +98,7 @@ impl Tests {
         json!({"remote_time": time, "health_response": health, "nb_nymnodes": gateways})
     }
 
-    async fn gateway(&self, context: &Context, identity: String) -> Value {
+    async fn gateway(&self, context: &Context, network: &Network, identity: String) -> Value {
         let mut found = None;
         let finding = async {
             found = gateway::read(context, true).await?.into_iter().find(|one| one.gateway.identity() == identity);
@@ -103,13 +107,9 @@ impl Tests {
         };
         let gateway = self.run(finding).await;
         let Some(listed) = &found else { return json!({"gateway": gateway}) };
+        context.home.entries(&network.details).change(|list, now| list.note_contact(&listed.gateway.key, now));
         let address = |port| listed.gateway.at(Kind::Entry, port);
-        let websocket = listed.websocket.map(address).map(|address| {
-            self.run(async move {
-                let stream = TcpStream::connect(address).await?;
-                tokio_tungstenite::client_async(format!("ws://{address}"), stream).await.map(|_| address)
-            })
-        });
+        let websocket = listed.websocket.map(|port| self.run(open_websocket(listed, address(port))));
         let control = listed.has_wireguard.then(|| address(listed.gateway.vpn.control_port));
         let tcp = control.map(|address| self.run(async move { TcpStream::connect(address).await.map(|_| address) }));
         let handshake = control.map(|address| self.run(shake_hands(listed, address)));
@@ -123,6 +123,25 @@ impl Tests {
             OptionFuture::from(quic)
         );
         json!({"gateway": gateway, "tcp": tcp, "websocket": websocket, "lp_handshake": handshake, "quic": quic})
+    }
+}
+
+/// At the `plain` address, unless the gateway is reached only with TLS. Returns where.
+async fn open_websocket(listed: &Listed, plain: std::net::SocketAddr) -> io::Result<String> {
+    let Some((host, port)) = &listed.required_tls else {
+        let stream = TcpStream::connect(plain).await?;
+        tokio_tungstenite::client_async(format!("ws://{plain}"), stream).await.map_err(io::Error::other)?;
+        return Ok(plain.to_string());
+    };
+    // HTTP clients resolve names outside the tunnel.
+    let http = Route::direct().http().http1_only().build().map_err(io::Error::other)?;
+    let request =
+        http.get(format!("https://{host}:{port}/")).header("connection", "upgrade").header("upgrade", "websocket");
+    let request = request.header("sec-websocket-version", "13").header("sec-websocket-key", generate_key());
+    match nym_io::http::send(request).await.map_err(|error| io::Error::other(nyxd_client::innermost(&error)))?.status()
+    {
+        reqwest::StatusCode::SWITCHING_PROTOCOLS => Ok(format!("{host}:{port}")),
+        status => Err(io::Error::other(format!("{host}:{port} opens no WebSocket: {status}"))),
     }
 }
 

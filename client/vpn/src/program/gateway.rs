@@ -1,15 +1,13 @@
 //! `gateway`: which there are, and which are taken.
 
 use clap::{Args, Subcommand, ValueEnum};
-use nym_topology::Ports;
-use nyxd_client::machine_time;
+use nym_topology::{Entries, Ports};
 use serde_json::json;
 
 use super::control::Request;
 use super::{Context, Switch};
-use crate::gateways::{Choice, Directory, Gateway, Listed, Standing, Wish};
+use crate::gateways::{Choice, Directory, Gateway, Listed, Selection, Wish};
 use crate::options::{Options, Route, Timing};
-use crate::roles::opposite;
 use crate::sessions::Sessions;
 use crate::{Kind, Result};
 
@@ -26,7 +24,7 @@ pub enum Command {
     /// Select the entry, the exit or both; an active tunnel reconnects
     #[command(arg_required_else_help = true)]
     Set(Set),
-    /// Stop avoiding gateways that took tickets without providing service
+    /// Stop avoiding gateways that took tickets without providing service, and allow further exits behind each entry
     Pardon,
 }
 
@@ -91,13 +89,15 @@ impl Command {
                 let mut options = context.home.options()?;
                 let before = (context.settings.gateways.clone(), options.route());
                 set.narrow(&mut options);
-                let (choice, route) = (set.over(before.0.clone()), options.route());
+                let (choice, mut route) = (set.over(before.0.clone()), options.route());
                 // Before a tunnel is given up for what cannot be had. A payment may follow, so the stored list comes first.
                 let (home, network) = (&context.home, context.network()?.details);
                 let relay = crate::access::route_for(choice.clone(), home, &network)?;
-                let mut directory = Directory::through(relay.clone(), home, &network)?;
-                let check = |listed: &[Listed]| route.pair(&choice, listed, &|_, _| Standing::New).map(drop);
-                if directory.stored(route.needs_features()).is_none_or(|(stored, _)| check(&stored).is_err()) {
+                let mut directory = Directory::through(relay, home, &network)?;
+                let check = |listed: &[Listed]| {
+                    Selection::new(&choice, &route, &Entries::default(), &Sessions::default()).pair(listed).map(drop)
+                };
+                if directory.stored_for_entry(&choice, &route).is_none_or(|(stored, _)| check(&stored).is_err()) {
                     check(&directory.list(route.needs_features()).await?)?;
                 }
                 let (sessions, listed) = (Sessions::load(&context.home).unwrap_or_default(), directory.last_list());
@@ -105,23 +105,26 @@ impl Command {
                     let warning = stake.warning().map(|text| format!("; warning: {text}")).unwrap_or_default();
                     context.note(format_args!("stake of {stake}{warning}"));
                 }
-                let contacts = relay.contacts();
-                let keeps_role = |kind: Kind, gateway: &Gateway| {
-                    let has_relayed = kind == Kind::Exit && contacts.contains_key(&gateway.identity());
-                    let is_swapped =
-                        has_relayed || sessions.has_role(opposite(kind), &gateway.identity(), machine_time());
-                    if is_swapped { Standing::Barred(String::new()) } else { Standing::New }
-                };
-                if route.pair(&choice, &listed, &keeps_role).is_err() {
+                let entries = home.entries(&network);
+                route.accepted = Default::default();
+                let selection = Selection::new(&choice, &route, &entries, &sessions);
+                if let Some(conflicts) = required_conflicts(&selection, &listed) {
                     context.note(
                         "this choice gives a recent entry or exit the other role, so that gateway could link your IP address to \
-                         your traffic: choose others, or stay disconnected for an hour first",
+                         your traffic: choose others, unless you accept that",
                     );
+                    // If the earlier settings have no pair either, gateways may be the cause, and not this change.
+                    if Selection::new(&before.0, &before.1, &entries, &sessions).pair(&listed).is_ok() {
+                        route.accepted = conflicts;
+                    }
                 }
                 context.settings = context.home.settings()?;
                 context.settings.gateways = choice.clone();
                 if route != before.1 {
-                    context.home.change_options(|options| set.narrow(options))?;
+                    context.home.change_options(|options| {
+                        set.narrow(options);
+                        [options.accepted_entry, options.accepted_exit] = route.accepted.clone();
+                    })?;
                 }
                 if context.apply().await? && (choice, route) != before {
                     context.note(
@@ -172,6 +175,19 @@ impl Set {
     }
 }
 
+/// The identities of the entry and the exit that the settings require although they have the other role. The other one is empty.
+fn required_conflicts(selection: &Selection<'_>, listed: &[Listed]) -> Option<[String; 2]> {
+    let pair = [[false, false], [false, true], [true, false], [true, true]]
+        .into_iter()
+        .find_map(|allows_conflict| Selection { allows_conflict, ..selection.clone() }.pair(listed).ok())?;
+    let (list, _) = selection.entries.read();
+    let conflicts = [Kind::Entry, Kind::Exit].map(|kind| {
+        let one = pair[kind as usize];
+        if selection.has_conflict(kind, one, &list) { one.gateway.identity() } else { String::new() }
+    });
+    conflicts.iter().any(|identity| !identity.is_empty()).then_some(conflicts)
+}
+
 async fn list(context: &Context, listing: Listing) -> Result<()> {
     let (kind, mixnet, offer) = match listing {
         Listing::Wg => (Kind::Entry, None, "offers WireGuard"),
@@ -208,7 +224,10 @@ async fn list(context: &Context, listing: Listing) -> Result<()> {
 }
 
 pub async fn read(context: &Context, with_features: bool) -> Result<Vec<Listed>> {
-    Directory::new(&context.home, &context.network()?.details)?.list(with_features).await
+    let network = context.network()?.details;
+    let mut directory = Directory::new(&context.home, &network)?;
+    directory.use_wished_entry(&context.home, &network).await?;
+    directory.list(with_features).await
 }
 
 fn country(text: &str) -> Result<Wish, nym_files::CountryError> {

@@ -18,7 +18,7 @@ const FAREWELL: Duration = Duration::from_millis(200);
 
 pub(super) async fn register(entry: &mut Tab<'_>, exit: &mut Tab<'_>) -> Result<[Hop; 2]> {
     // Only the day's first visit is paid for; later ones live on that.
-    let mut client = match enter(entry.client, entry.gateway, false, DebugConfig::default()).await? {
+    let mut client = match enter(entry.client, [entry.gateway, exit.gateway], false, DebugConfig::default()).await? {
         Ok(entered) => entered.mixnet,
         Err(error) => return Err(entry.fault(format_args!("is also unreachable as a mixnet gateway: {error}"))),
     };

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use nym_vpnc::gateways::{Choice, Gateway, Standing, Wish};
-use nym_vpnc::machine::Machine;
+use nym_vpnc::machine::{Blame, Machine};
 use nym_vpnc::meter::{Meter, Pace};
 use nym_vpnc::{Error, Kind, State};
 use rand::SeedableRng;
@@ -12,53 +11,30 @@ use rand::rngs::StdRng;
 const MB: u64 = 1_000_000;
 const TICKET: u64 = 500 * MB;
 
-fn gateway(number: u8, address: &str, operator: Option<&str>) -> Gateway {
-    let vpn =
-        nym_node_requests::Vpn { is_exit: number > 0, operator: operator.map(str::to_owned), ..Default::default() };
-    Gateway { key: [number; 32], addresses: vec![address.parse().unwrap()], performance: 90, vpn }
-}
-
 fn fault(kind: Kind, identity: &str) -> Error {
     Error::Gateway { kind, identity: identity.to_owned(), reason: "is silent".to_owned() }
 }
 
 #[test]
-fn related_gateways_are_no_pair() {
-    let rng = &mut StdRng::seed_from_u64(1);
-    for (entry, exit, operator, refusal) in [
-        ("203.0.113.1", "198.51.100.1", Some("ACME"), Some("have the same operator")),
-        ("203.0.113.1", "203.0.7.9", None, Some("are in the same subnet")),
-        ("2001:db8:1::1", "2001:db8:2::1", None, Some("are in the same subnet")),
-        ("203.0.113.1", "203.1.113.1", Some("other"), None),
-        ("127.0.0.1", "127.0.0.1", None, None),
-    ] {
-        let both = [gateway(0, entry, Some("acme")), gateway(1, exit, operator)];
-        match Choice::default().pair(&both, &|_, _| Standing::New, rng) {
-            Err(Error::Related(how)) => assert_eq!(Some(how), refusal),
-            pair => assert_eq!((pair.unwrap(), refusal), (both.each_ref(), None)),
-        }
-        let lenient = Choice { allow_related: true, ..Choice::default() };
-        assert!(lenient.pair(&both, &|_, _| Standing::New, rng).is_ok());
-        assert!(lenient.pair(&both[1..], &|_, _| Standing::New, rng).is_err());
+fn an_entry_is_at_fault_only_once_the_line_is_known_to_work() {
+    let (mut machine, rng) = (Machine::default(), &mut StdRng::seed_from_u64(1));
+    machine.chosen("entry".to_owned());
+    for _ in 0..3 {
+        machine.fail(&fault(Kind::Entry, "entry"), Duration::ZERO, rng);
+        assert_eq!(machine.blame(), Some(Blame::Silence));
     }
-}
+    machine.retry_silent_entries();
+    assert!(machine.avoided().is_empty());
+    machine.fail(&fault(Kind::Entry, "entry"), Duration::ZERO, rng);
+    assert_eq!(machine.blame(), Some(Blame::Fault));
 
-#[test]
-fn standing_comes_before_the_lot_and_the_lot_goes_by_performance() {
-    let mut gateways = [0, 1, 2].map(|number| gateway(number, "127.0.0.1", None));
-    gateways[1].performance = 30;
-    let (choice, rng) =
-        (Choice { entry: Wish::Id(gateways[0].identity()), ..Choice::default() }, &mut StdRng::seed_from_u64(1));
-    let mut weaker = |first: Standing, second: Standing| {
-        let standing = |_, gateway: &Gateway| [&Standing::New, &first, &second][usize::from(gateway.key[0])].clone();
-        (0..400).filter(|_| choice.pair(&gateways, &standing, rng).unwrap()[1].key[0] == 1).count()
-    };
-    let failed = |at| Standing::Failed(Duration::from_secs(at));
-    assert!((70..130).contains(&weaker(Standing::New, Standing::New)));
-    assert_eq!(weaker(Standing::Known, Standing::New), 400);
-    assert_eq!(weaker(Standing::New, failed(1)), 400);
-    assert_eq!(weaker(failed(1), failed(2)), 400);
-    assert_eq!(weaker(failed(1), Standing::Barred(String::new())), 400);
+    machine.chosen("next".to_owned());
+    for (exit, blame) in [("one", None), ("two", Some(Blame::Fault))] {
+        machine.fail(&fault(Kind::Exit, exit), Duration::ZERO, rng);
+        assert_eq!(machine.blame(), blame);
+    }
+    machine.retry_silent_entries();
+    assert!(["entry", "next"].iter().all(|entry| machine.avoided().contains_key(*entry)));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 mod bridges;
 mod decisions;
+mod entries;
 mod kills;
 mod modes;
 mod payments;

@@ -149,13 +149,15 @@ fn tunnels_that_are_broken_as_soon_as_they_stand_empty_no_book() {
     test_support::simulate_with_sqlite(1, async |_| {
         // The shared one has the system's date.
         let mint = Mint::default();
-        let configs = (0..7).map(|_| paid_gateway("JP", mint.tickets(), None)).chain([gateway("CH")]).collect();
+        // Each of them gets two exits.
+        let entries = ["CH"; 3].map(gateway);
+        let configs = (0..7).map(|_| paid_gateway("JP", mint.tickets(), None)).chain(entries).collect();
         let (mut gateways, person) = world(configs, None).await;
         give_from(&mint, &person, [0, 50]).await;
         let mut settings = person.home.settings().unwrap();
         settings.proxy.enabled = false;
         let network = Network::read_env_file(settings.env_file.as_ref().unwrap()).unwrap();
-        let account = async || Account::open(person.home.clone(), network.clone()).await.unwrap();
+        let account = async || Account::open(person.home.clone().with_own_entries(), network.clone()).await.unwrap();
         let vpn = Vpn::start(account().await, settings).await.unwrap();
         let (mut changes, mut broken) = (vpn.status(), Vec::new());
         let status = loop {

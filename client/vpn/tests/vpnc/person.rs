@@ -37,7 +37,8 @@ impl Person {
         let (env_file, proxy) =
             (Some(env_file(folder.path())), ProxySettings { enabled: true, listen: ([127, 0, 0, 1], 0).into() });
         home.store(&Settings { env_file, ticket_bytes, gateways, proxy, ..Settings::default() }).unwrap();
-        Self { variables: vec![("NYM_VPNC_FOLDER", home.path(""))], home, program, _folder: folder }
+        let variables = vec![("NYM_VPNC_FOLDER", home.path("")), ("HOME", home.path(""))];
+        Self { variables, home, program, _folder: folder }
     }
 
     pub fn command(&self, line: &str) -> Command {

@@ -44,6 +44,8 @@ async fn an_entry_that_has_failed_does_not_replace_a_dead_exit_unless_the_user_c
     let mut configs = vec![gateway("CH"), gateway("JP"), gateway("US")];
     let (entry, exit) = (Tap::before(&mut configs[ENTRY]).await, Tap::before(&mut configs[EXIT]).await);
     let (gateways, person) = world(configs, None).await;
+    // It answers, and so joins the list. No key is used at it.
+    keeps_failing(&person, &exit).await;
     keeps_failing(&person, &entry).await;
     entry.cut(Cut::Nowhere);
     person.types(&format!("gateway set --entry-id {} --exit-random", identity(&gateways, OTHER))).await;

@@ -276,12 +276,12 @@ fn a_client_keeps_the_address_that_it_derived_for_its_second_gateway() {
 
 /// These fields have defaults, so a file would still load if one of them were no longer read.
 #[test]
-fn a_vpn_folder_keeps_the_roles_of_its_gateways_and_its_consent() {
+fn a_vpn_folder_keeps_its_sessions_and_the_roles_of_its_gateways() {
     let released = Released::unpack("7ca8ec3a");
     let stored: Value = serde_json::from_slice(&fs::read(released.path("vpnc/sessions.json")).unwrap()).unwrap();
     let sessions = Sessions::load(&nym_vpnc::Home::open(&released.path("vpnc")).unwrap()).unwrap();
     let loaded = serde_json::to_value(sessions).unwrap();
-    for key in ["roles", "consent"] {
+    for key in ["sessions", "roles"] {
         assert_eq!(stored.get(key), Some(&loaded[key]), "{key}");
     }
 }
