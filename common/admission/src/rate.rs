@@ -63,6 +63,17 @@ impl RateLimit {
         by_time.insert((full_at, address));
         Ok(())
     }
+
+    /// Returns a token. A full bucket gets none.
+    pub fn give_back(&self, peer: Peer) {
+        let Peer::At(address) = peer else { return };
+        let Buckets { by_address, by_time } = &mut *self.buckets.lock();
+        if let Some(full_at) = by_address.get_mut(&address) {
+            by_time.remove(&(*full_at, address));
+            *full_at = full_at.saturating_sub(self.interval);
+            by_time.insert((*full_at, address));
+        }
+    }
 }
 
 #[cfg(test)]
@@ -79,6 +90,15 @@ mod tests {
         let taken = [0, 0, 3, 10, 10, 99, 99, 99].map(|now| limit.take(peer(1), now));
         assert_eq!(taken, [Ok(()), Ok(()), Err(7), Ok(()), Err(10), Ok(()), Ok(()), Err(10)]);
         assert!((0..9).all(|_| limit.take(Peer::Proxy, 99).is_ok()));
+    }
+
+    #[test]
+    fn tokens_that_are_given_back_never_exceed_the_burst() {
+        let limit = RateLimit::new(2, 10);
+        for _ in 0..9 {
+            assert_eq!([(); 3].map(|()| limit.take(peer(1), 100)), [Ok(()), Ok(()), Err(10)]);
+            (0..3).for_each(|_| limit.give_back(peer(1)));
+        }
     }
 
     #[test]

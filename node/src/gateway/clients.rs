@@ -182,12 +182,12 @@ impl Clients {
         charged.unwrap_or(Err(0))
     }
 
-    /// Deletes all that is known of a client.
-    pub(crate) fn forget(&self, client: Identity) {
+    /// Deletes all that is known of a client. Returns whether it was registered.
+    pub(crate) fn forget(&self, client: Identity) -> bool {
         let mut state = self.0.lock();
-        if let Some(forgotten) = state.clients.remove(&client.to_bytes()) {
-            forgotten.mailbox.discard(client.to_bytes(), &mut state.totals);
-        }
+        let Some(forgotten) = state.clients.remove(&client.to_bytes()) else { return false };
+        forgotten.mailbox.discard(client.to_bytes(), &mut state.totals);
+        true
     }
 
     fn with<T>(&self, client: Identity, action: impl FnOnce(&mut Client) -> T) -> Option<T> {

@@ -285,7 +285,10 @@ impl Session {
                 let response = match sealed.open(&member.key) {
                     Ok(Some(EncryptedRequest::ForgetMe { client, .. })) => {
                         if client {
-                            clients.forget(member.client);
+                            // A pool that removes its clients takes no room, however many it registers.
+                            if clients.forget(member.client) {
+                                self.gateway.registrations.give_back(self.peer);
+                            }
                             changed = Some(member.client);
                         }
                         EncryptedResponse::ForgetMeAck {}
