@@ -3,6 +3,7 @@
 mod binary;
 mod door;
 mod messages;
+mod owner;
 mod server;
 mod text;
 
@@ -30,7 +31,7 @@ pub struct Options {
     /// The address to listen on; a non-loopback address requires --token-file [default: 127.0.0.1]
     #[arg(long)]
     host: Option<IpAddr>,
-    /// Require the access token in this file, which is created if missing
+    /// Require the access token in this file, which is created if missing [default: accept only your own user ID]
     #[arg(long, value_name = "FILE")]
     token_file: Option<PathBuf>,
     /// Allow web pages from this origin, such as http://localhost:3000; may be repeated

@@ -10,12 +10,15 @@ use subtle::ConstantTimeEq;
 use tokio_tungstenite::tungstenite::handshake::server::Request;
 use tokio_tungstenite::tungstenite::http::{StatusCode, header};
 
+use super::owner::is_same_user;
 use crate::config::Socket;
 use crate::error::{Error, Result};
 use crate::setup::base58;
 
 /// Guesses are not limited, so a token has to stand them by its length.
 const SHORTEST_TOKEN: usize = 16;
+/// Whether the system says who owns a connection.
+const TELLS_OWNERS: bool = cfg!(target_os = "linux");
 
 pub struct Door {
     token: Option<Secret>,
@@ -29,14 +32,23 @@ impl Door {
                 "other machines could read this client's messages: give --token-file, or --host 127.0.0.1",
             ));
         }
+        if socket.token_file.is_none() && !TELLS_OWNERS {
+            tracing::warn!("every user of this machine can read and send as this client: give --token-file");
+        }
         Ok(Self {
             token: socket.token_file.as_deref().map(token).transpose()?,
             origins: socket.allowed_origins.clone(),
         })
     }
 
-    /// For a request that has come in at `local`.
-    pub fn check(&self, request: &Request, local: SocketAddr) -> Result<(), (StatusCode, &'static str)> {
+    /// Whether a connection needs no token, because it is this user's own.
+    pub async fn is_own(&self, local: SocketAddr, peer: SocketAddr) -> bool {
+        let owned = async || tokio::task::spawn_blocking(move || is_same_user(local, peer)).await.unwrap_or(false);
+        self.token.is_none() && (!TELLS_OWNERS || owned().await)
+    }
+
+    /// For a request that has come in at `local`, on a connection that may be the user's own.
+    pub fn check(&self, request: &Request, local: SocketAddr, is_own: bool) -> Result<(), (StatusCode, &'static str)> {
         if let Some(origin) = request.headers().get(header::ORIGIN) {
             // Libraries outside browsers name the server itself. No page has that origin, since none is served here. The header
             // `Host` would not do instead: a page can let its own name lead to this machine.
@@ -45,7 +57,11 @@ impl Door {
                 return Err((StatusCode::FORBIDDEN, "a web page needs --allow-origin"));
             }
         }
-        let Some(token) = &self.token else { return Ok(()) };
+        let Some(token) = &self.token else {
+            return is_own
+                .then_some(())
+                .ok_or((StatusCode::FORBIDDEN, "another user of this machine needs --token-file"));
+        };
         let bearer =
             request.headers().get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
         let shown = bearer.map(Cow::from).or_else(|| parameter(request, "token")).unwrap_or_default();

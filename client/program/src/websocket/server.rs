@@ -104,9 +104,10 @@ impl Server {
     #[allow(clippy::result_large_err, reason = "the library says what a refusal is")]
     async fn admit(&self, stream: TcpStream) -> Option<(Arc<Program>, SplitStream<Socket>)> {
         let (local, mut reads_text) = (stream.local_addr().ok()?, false);
+        let is_own = self.door.is_own(local, stream.peer_addr().ok()?).await;
         let check = |request: &handshake::Request, response: handshake::Response| {
             reads_text = parameter(request, "form").is_some_and(|form| form == "text");
-            self.door.check(request, local).map(|()| response).map_err(|(status, reason)| {
+            self.door.check(request, local, is_own).map(|()| response).map_err(|(status, reason)| {
                 tracing::warn!(origin = ?request.headers().get("origin"), "refused a connection: {reason}");
                 let mut refusal = handshake::ErrorResponse::new(Some(reason.to_owned()));
                 *refusal.status_mut() = status;
