@@ -24,7 +24,7 @@ const LONGEST_REST: Duration = Duration::from_secs(300);
 
 /// A reserve of ephemeral clients, each with an address of its own. Clones share it.
 ///
-/// A client in reserve sends cover traffic as any other does, so its gateway does not see when it is taken.
+/// All use the user's entry, which can tell that they belong together. A client in reserve sends cover traffic as any other does, so its gateway does not see when it is taken.
 #[derive(Clone)]
 pub struct ClientPool(Arc<Shared>);
 

@@ -14,10 +14,10 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use crate::mixnet::{ExitKind, MixnetClient, Recipient};
+use crate::mixnet::{ExitChoice, ExitKind, ExitWish, MixnetClient, MixnetClientBuilder, Recipient};
 use crate::{Error, Result};
 
-/// Routers that are tried, and for how long while another one is left.
+/// Attempts to get a tunnel, and how long each but the last may take.
 const MOST_ROUTERS: usize = 4;
 const TRIAL: Duration = Duration::from_secs(10);
 /// Packets that wait to be sent: enough small ones to fill a bundle.
@@ -31,8 +31,7 @@ const QUIET: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct IpMixStream {
     address: Recipient,
-    /// The one in use first.
-    routers: Vec<Recipient>,
+    router: Recipient,
     patience: Patience,
     ips: IpPair,
     mtu: Option<u16>,
@@ -40,7 +39,7 @@ pub struct IpMixStream {
     incoming: mpsc::Receiver<Bytes>,
     failure: Option<oneshot::Receiver<Error>>,
     /// Says farewell when `incoming` is dropped.
-    carrier: JoinHandle<MixnetClient>,
+    carrier: JoinHandle<(MixnetClient, ExitChoice, Option<Recipient>)>,
 }
 
 impl IpMixStream {
@@ -49,7 +48,7 @@ impl IpMixStream {
     /// # Errors
     /// Those of [`MixnetClient::connect_new`] and [`Self::connect`].
     pub async fn new() -> Result<Self> {
-        Self::connect(MixnetClient::connect_new().await?, Vec::new(), Patience::default()).await
+        Self::with_new_client(Vec::new(), Patience::default()).await
     }
 
     /// A tunnel to this router of the environment's network.
@@ -57,7 +56,14 @@ impl IpMixStream {
     /// # Errors
     /// As [`Self::new`].
     pub async fn new_with_ipr(router: Recipient) -> Result<Self> {
-        Self::connect(MixnetClient::connect_new().await?, vec![router], Patience::default()).await
+        Self::with_new_client(vec![router], Patience::default()).await
+    }
+
+    /// As [`Self::connect`], by a client of the environment's network whose entry goes with these routers. For `smolmix` alone.
+    #[doc(hidden)]
+    pub async fn with_new_client(routers: Vec<Recipient>, patience: Patience) -> Result<Self> {
+        let builder = MixnetClientBuilder::new().for_exit(ExitWish::new(ExitKind::IpPacketRouter, routers.clone()));
+        Self::connect(builder.build()?.connect_to_mixnet().await?, routers, patience).await
     }
 
     /// A tunnel by a client of any network and with any settings, to the first of these routers that takes it; four are tried.
@@ -67,33 +73,45 @@ impl IpMixStream {
     /// [`Error::NoGatewayAvailable`] if there is no router, else the last one's: [`Error::IPRConnectResponseTimeout`],
     /// [`Error::ConnectDenied`], [`crate::ClientCoreError::NoGatewayWithId`].
     pub fn connect(
-        mut client: MixnetClient,
-        mut routers: Vec<Recipient>,
+        client: MixnetClient,
+        routers: Vec<Recipient>,
         patience: Patience,
     ) -> BoxFuture<'static, Result<Self>> {
         Box::pin(async move {
-            if routers.is_empty() {
-                routers = client.try_exits(ExitKind::IpPacketRouter).await?;
-            }
+            let exits = ExitChoice::new(&client, ExitWish::new(ExitKind::IpPacketRouter, routers)).await;
+            Self::attach(client, exits, None, patience).await
+        })
+    }
+
+    /// To the router that is `kept`, or else to the next one.
+    fn attach(
+        mut client: MixnetClient,
+        mut exits: ExitChoice,
+        mut kept: Option<Recipient>,
+        patience: Patience,
+    ) -> BoxFuture<'static, Result<Self>> {
+        Box::pin(async move {
             let mut failure = Error::NoGatewayAvailable;
-            for left in (0..routers.len().min(MOST_ROUTERS)).rev() {
+            for left in (0..exits.list()?.len().min(MOST_ROUTERS)).rev() {
+                let Some(router) = kept.or(exits.best()?) else { break };
+                exits.note_use([router]);
                 let connect = if left == 0 { patience.connect } else { patience.connect.min(TRIAL) };
-                let mut carrier = Carrier::new(client, routers[0], Patience { connect, ..patience });
+                let mut carrier = Carrier::new(client, exits, router, Patience { connect, ..patience });
                 match carrier.connect().await {
-                    Ok((ips, mtu)) => return Ok(Self::start(carrier, routers, patience, ips, mtu)),
-                    Err(error) => (client, failure) = (carrier.client, error),
+                    Ok((ips, mtu)) => return Ok(Self::start(carrier, router, patience, ips, mtu)),
+                    Err(error) => failure = error,
                 }
-                routers.rotate_left(1);
+                (client, exits, kept) = carrier.finish(Some(&failure));
             }
             Err(failure)
         })
     }
 
-    fn start(carrier: Carrier, routers: Vec<Recipient>, patience: Patience, ips: IpPair, mtu: Option<u16>) -> Self {
+    fn start(carrier: Carrier, router: Recipient, patience: Patience, ips: IpPair, mtu: Option<u16>) -> Self {
         let ((outgoing, unsent), (unread, incoming)) = (mpsc::channel(MOST_UNSENT), mpsc::channel(MOST_UNREAD));
         let ((failed, failure), address) = (oneshot::channel(), *carrier.client.nym_address());
         let carrier = tokio::spawn(carrier.run(unsent, unread, failed));
-        Self { address, routers, patience, ips, mtu, outgoing, incoming, failure: Some(failure), carrier }
+        Self { address, router, patience, ips, mtu, outgoing, incoming, failure: Some(failure), carrier }
     }
 
     /// The address of its client, which the router does not learn.
@@ -103,7 +121,7 @@ impl IpMixStream {
 
     /// The router.
     pub fn ipr_address(&self) -> &Recipient {
-        &self.routers[0]
+        &self.router
     }
 
     /// The addresses that packets must come from.
@@ -165,21 +183,21 @@ impl IpMixStream {
         Ok(packets)
     }
 
-    /// A new tunnel by the same client, with new addresses: to the next of its routers, or to its only one again.
+    /// A new tunnel by the same client, with new addresses: to the next of its routers, or to its only one again. A drawn
+    /// router is kept if the client's gateway may have caused its silence.
     ///
     /// # Errors
     /// As [`Self::connect`].
-    pub async fn reconnect(mut self) -> Result<Self> {
+    pub async fn reconnect(self) -> Result<Self> {
         drop(self.incoming);
-        let client = self.carrier.await.map_err(|_| Error::IPRClientStreamClosed)?;
-        self.routers.rotate_left(1);
-        Self::connect(client, self.routers, self.patience).await
+        let (client, exits, kept) = self.carrier.await.map_err(|_| Error::IPRClientStreamClosed)?;
+        Self::attach(client, exits, kept, self.patience).await
     }
 
     /// Sends what is queued, gives the addresses back, and ends the client.
     pub async fn disconnect(self) {
         drop(self.incoming);
-        if let Ok(client) = self.carrier.await {
+        if let Ok((client, ..)) = self.carrier.await {
             client.disconnect().await;
         }
     }

@@ -13,6 +13,7 @@ mod connecting;
 mod directory;
 mod driver;
 mod embedding;
+mod ends;
 mod exits;
 mod gateway;
 mod inbox;
@@ -22,7 +23,7 @@ mod names;
 pub mod probe;
 mod provider;
 mod registrations;
-mod relay;
+pub(crate) mod relay;
 pub mod reply_storage;
 mod sender;
 mod sink;
@@ -46,8 +47,10 @@ pub use embedding::{
     ClientRequest, ClientRequestSender, EventReceiver, EventSender, GatewayConnection, MixTrafficEvent,
     MixnetClientEvent, RawFd, UserAgent,
 };
-pub use exits::ExitKind;
+pub(crate) use exits::ExitChoice;
+pub use exits::{ExitKind, ExitWish};
 pub use lanes::{ConnectionCommand, ConnectionCommandSender, LaneQueueLengths, LaneQueueLengthsInner};
+pub(crate) use line::Mark;
 pub use names::resolve_recipient;
 pub use nym_client_core::gateways::{
     ActiveGateway, BadGateway, GatewayDetails, GatewayPublishedData, GatewayRegistration,

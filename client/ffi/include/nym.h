@@ -51,7 +51,8 @@ void nym_start_log(void);
  *   "folder"       keeps the keys, so that the address lasts
  *   "gateway"      its identity in base58
  *   "ticketStore"  a file of ticketbooks to pay the gateway with
- *   "noCover"      true: faster, and whoever watches the connection sees when something is sent */
+ *   "noCover"      true: faster, and whoever watches the connection sees when something is sent
+ *   "allowRelated" true: an exit may share the gateway's operator or subnet; for test networks */
 int32_t nym_client_connect(const char *options, NymClient *client);
 
 /* Where others reach this client. */

@@ -19,6 +19,7 @@ pub struct Options {
     gateway: Option<String>,
     ticket_store: Option<PathBuf>,
     no_cover: bool,
+    allow_related: bool,
 }
 
 impl Options {
@@ -47,7 +48,10 @@ impl Options {
         let mut config = DebugConfig::default();
         config.traffic.disable_main_poisson_packet_distribution = self.no_cover;
         config.cover_traffic.disable_loop_cover_traffic_stream = self.no_cover;
-        let mut builder = MixnetClientBuilder::new_ephemeral().network_details(network.into()).debug_config(config);
+        let mut builder = MixnetClientBuilder::new_ephemeral()
+            .network_details(network.into())
+            .debug_config(config)
+            .allow_related(self.allow_related);
         if let Some(gateway) = &self.gateway {
             builder = builder.request_gateway(gateway.clone());
         }

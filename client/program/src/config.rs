@@ -51,6 +51,7 @@ pub struct Client {
     #[serde(with = "empty_is_none")]
     pub gateway: Option<String>,
     pub force_tls: bool,
+    pub allow_related: bool,
     pub require_stake_floors: bool,
     pub no_cover: bool,
     /// Ticketbooks other than the client's own.
@@ -165,6 +166,7 @@ impl Default for Client {
             network: None,
             gateway: None,
             force_tls: false,
+            allow_related: false,
             require_stake_floors: false,
             no_cover: false,
             credentials_store: None,

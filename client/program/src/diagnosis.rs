@@ -50,6 +50,8 @@ impl Diagnose {
 impl Diagnosis {
     /// `None` where a failure leaves no way to go on.
     async fn walk(&mut self, sources: Sources, provider: Option<String>) -> Option<()> {
+        // The stages below say why that fails.
+        let _ = self.setup.entries.prepare(&self.setup.network, &self.setup.route()).await;
         self.chain(sources.chain.as_ref()).await;
         self.nym_apis(&sources.nym_apis).await;
         let read = async {
@@ -124,7 +126,9 @@ impl Diagnosis {
         };
         let outcome = match ping.await {
             Ok(None) => {
-                return self.report.skipped(Stage::Exit, "the network lists no exit: specify one with --provider");
+                return self
+                    .report
+                    .skipped(Stage::Exit, "the network lists no exit that you may use: specify one with --provider");
             }
             Ok(Some((address, Ok(answer)))) => Ok(format!("{address} {}", answer.text())),
             Ok(Some((address, Err(error)))) => Err(format!("{address}: {}", sentence(&error))),

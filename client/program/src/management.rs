@@ -6,12 +6,13 @@ use clap::{Args, Subcommand};
 use nym_files::failed;
 use nym_program::Format;
 use nym_sdk::mixnet::{NodeIdentity, OnDiskPersistent};
+use nym_topology::Topology;
 use serde_json::{Value, json};
 
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::home::{Home, Kind};
-use crate::setup::{Connection, Setup, tls};
+use crate::setup::{Connection, Setup};
 use crate::{Global, tickets};
 
 /// What one of the two clients has of its own.
@@ -130,17 +131,13 @@ impl<S: Service> Command<S> {
 async fn init(kind: Kind, mut home: Home, connection: Connection, global: &Global) -> Result<(String, Value)> {
     let storage = home.storage().await?;
     let setup = connection.setup(global, home.config.clone(), Some(storage.clone())).await?;
-    if let Some(provider) = &setup.config.socks5.provider_mix_address {
-        setup.resolve(provider).await?;
-    }
     let gateway = register(&setup, storage.clone()).await?;
     let topology = setup.topology().await.ok();
+    let listeners = topology.and_then(|network| listeners(&setup, &network, gateway)).unwrap_or_default();
     home.config = setup.config;
     home.config.client.gateway = Some(gateway.to_string());
     home.save()?;
 
-    let node = topology.iter().flat_map(|topology| &topology.nodes).find(|node| node.identity == gateway.to_bytes());
-    let listeners = node.map(|node| listeners(node, home.config.client.force_tls)).unwrap_or_default();
     let registrations = &home.paths.gateway_registrations;
     let registered =
         registrations.metadata().and_then(|file| file.modified()).map_err(failed("read", registrations))?;
@@ -161,12 +158,13 @@ async fn init(kind: Kind, mut home: Home, connection: Connection, global: &Globa
 }
 
 /// The URLs at which the client calls a gateway.
-fn listeners(gateway: &nym_topology::Node, force_tls: bool) -> Vec<String> {
-    let Some(entry) = &gateway.entry else { return Vec::new() };
-    match tls(gateway) {
-        Some((host, port)) if force_tls => vec![format!("wss://{host}:{port}")],
-        _ => gateway.ip_addresses.iter().map(|ip| format!("ws://{}", SocketAddr::new(*ip, entry.ws_port))).collect(),
-    }
+fn listeners(setup: &Setup, network: &Topology, gateway: NodeIdentity) -> Option<Vec<String>> {
+    let gateway = network.node(&gateway.to_bytes())?;
+    let port = gateway.entry.as_ref()?.ws_port;
+    Some(match setup.tls(network, gateway) {
+        Some((host, port)) => vec![format!("wss://{host}:{port}")],
+        None => gateway.ip_addresses.iter().map(|ip| format!("ws://{}", SocketAddr::new(*ip, port))).collect(),
+    })
 }
 
 async fn add(home: &Home, connection: Connection, global: &Global) -> Result<NodeIdentity> {
@@ -185,7 +183,11 @@ async fn add(home: &Home, connection: Connection, global: &Global) -> Result<Nod
 /// Neither spends a ticket nor fetches messages.
 async fn register(setup: &Setup, storage: OnDiskPersistent) -> Result<NodeIdentity> {
     // A client that does not pay would ask for free bandwidth, and be refused where gateways want tickets.
-    let mut client = setup.builder()?.enable_credentials_mode().set_storage(storage).build()?;
+    let mut builder = setup.builder()?.enable_credentials_mode().set_storage(storage);
+    if let Some(wish) = setup.exit_wish().await? {
+        builder = builder.for_exit(wish);
+    }
+    let mut client = builder.build()?;
     client.setup_gateway().await?;
     Ok(client.gateway().ok_or(nym_sdk::Error::from(nym_sdk::ClientCoreError::NoGatewaysOnNetwork))?)
 }

@@ -7,12 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::BoolishValueParser;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nym_net::{RelayOptions, Route};
 use nym_network::{ApiUrl, NetworkChoice, NetworkError, NymNetworkDetails, ValidatorDetails};
-use nym_sdk::mixnet::{AddressBook, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient};
-use nym_topology::{Follower, HardcodedTopologyProvider, Node, Pool, Service, Settings, Sources, Topology};
+use nym_sdk::mixnet::{
+    AddressBook, ExitWish, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient,
+};
+use nym_topology::{
+    Entries, ExitStanding, Follower, HardcodedTopologyProvider, Node, Pool, Service, Settings, Sources, Topology,
+};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use url::Url;
@@ -22,7 +27,7 @@ use crate::config::Config;
 use crate::error::{Error, Result};
 
 /// Gateways among which a near one is taken. Each of them sees the client's IP address.
-const MEASURED: usize = 20;
+const MEASURED: usize = 3;
 const MEASURING: Duration = Duration::from_secs(10);
 /// The near ones are the first to answer, until they have one in so many parts of the measured stake.
 const NEAR: u64 = 4;
@@ -30,15 +35,18 @@ const NEAR: u64 = 4;
 #[derive(Args, Default)]
 #[command(next_help_heading = "Connection")]
 pub struct Connection {
-    /// Identity key of the gateway [default: the client's active gateway, or one drawn by stake]
+    /// Identity key of the gateway [default: the client's active gateway, or your entry; a new stored client draws one by stake]
     #[arg(short, long, alias = "gateway-id", value_name = "BASE58")]
     pub gateway: Option<NodeIdentity>,
-    /// Choose the gateway by stake among the nearest ones. The client's address then reveals its approximate location
+    /// Choose a near one of your entries, or for a new stored client of three draws. Its address then hints at its location
     #[arg(long, conflicts_with = "gateway")]
     pub latency_based_selection: bool,
-    /// Connect to the gateway over TLS (wss://) only
+    /// Use only gateways that offer TLS (wss://). One that has signed such a port is always reached over TLS
     #[arg(long)]
     force_tls_gateway: bool,
+    /// Allow entry and exit to share an operator or subnet, which lets one party link you to your traffic; for test networks
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true", value_parser = BoolishValueParser::new())]
+    allow_related: Option<bool>,
     /// Stop instead of warning if a hop has less stake than the network's floor, or the stakes are unknown. Layers are checked
     /// in every epoch, and gateways when they are drawn
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
@@ -67,6 +75,7 @@ pub struct Connection {
 pub struct Setup {
     pub config: Config,
     pub network: NymNetworkDetails,
+    pub entries: Entries,
     pub storage: Option<OnDiskPersistent>,
     pub file_of_nodes: Option<PathBuf>,
 }
@@ -91,6 +100,7 @@ impl Connection {
         client.gateway = self.gateway.map(|gateway| gateway.to_string()).or(client.gateway.take());
         client.force_tls |= self.force_tls_gateway;
         client.require_stake_floors = self.require_stake_floors.unwrap_or(client.require_stake_floors);
+        client.allow_related = self.allow_related.unwrap_or(client.allow_related);
         client.no_cover |= self.no_cover;
         client.credentials_store =
             self.credentials_store.map(absolute).transpose()?.or(client.credentials_store.take());
@@ -109,8 +119,10 @@ impl Connection {
             Err(Error::Network(NetworkError::NotChosen)) => return Err(Error::NoNetwork),
             network => network?,
         };
-        let mut setup = Setup { network, config, storage, file_of_nodes: self.custom_mixnet };
-        if self.latency_based_selection && setup.config.client.gateway.is_none() {
+        let entries = if self.custom_mixnet.is_some() { Entries::default() } else { Entries::of_user(&network) };
+        let registered = storage.as_ref().map(OnDiskPersistent::registered_gateways).transpose()?.unwrap_or_default();
+        let mut setup = Setup { network, entries, config, storage, file_of_nodes: self.custom_mixnet };
+        if self.latency_based_selection && setup.config.client.gateway.is_none() && registered.is_empty() {
             setup.config.client.gateway = setup.choose_gateway(&[], true).await?;
         }
         Ok(setup)
@@ -124,7 +136,9 @@ impl Setup {
         let mut builder = MixnetClientBuilder::new_ephemeral()
             .network_details(self.network.clone().into())
             .debug_config(self.config.traffic()?)
+            .with_entries(self.entries.clone())
             .force_tls(client.force_tls)
+            .allow_related(client.allow_related)
             .require_stake_floors(client.require_stake_floors)
             .credentials_mode(!client.disabled_credentials_mode);
         if let Some(gateway) = &client.gateway {
@@ -152,7 +166,7 @@ impl Setup {
     }
 
     pub fn address_book(&self) -> AddressBook {
-        AddressBook::via(self.network.clone(), &self.route())
+        AddressBook::via(self.network.clone(), self.entries.clone(), &self.route())
     }
 
     /// The way of this program's own requests.
@@ -163,7 +177,7 @@ impl Setup {
     /// The same through the entry of the client that has this file of `registrations`.
     pub(crate) fn route_in(&self, registrations: Option<&Path>) -> Route {
         let (folder, client) = (registrations.and_then(Path::parent).map(Path::to_owned), &self.config.client);
-        let route = Route::for_client(
+        let route = self.entries.route(
             &self.network,
             RelayOptions { folder, preferred: client.gateway.clone(), ..RelayOptions::default() },
         );
@@ -177,18 +191,32 @@ impl Setup {
         Ok(Follower::new(sources, settings, &self.route())?.with_stakes().read().await?)
     }
 
-    /// The gateways that this client may use, with their websockets.
-    pub fn gateways<'t>(&self, network: &'t Topology, except: &[NodeIdentity]) -> Result<Pool<(&'t Node, SocketAddr)>> {
-        let is_allowed = |node: &&Node| {
-            (tls(node).is_some() || !self.config.client.force_tls)
-                && except.iter().all(|known| known.to_bytes() != node.identity)
-        };
-        let websocket = |node: &Node| Some(SocketAddr::new(*node.ip_addresses.first()?, node.entry.as_ref()?.ws_port));
-        let pool = network.pool(Service::MixnetEntry, self.config.traffic()?.topology.minimum_gateway_performance);
-        Ok(pool.narrowed(is_allowed).filter_map(|node| Some((node, websocket(node)?))))
+    /// The exits that a SOCKS client is restricted to.
+    pub async fn exit_wish(&self) -> Result<Option<ExitWish>> {
+        let socks5 = &self.config.socks5;
+        if socks5.provider_mix_address.is_none() && socks5.countries.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(crate::socks5::selector(self).await?.into()))
     }
 
-    /// The identity of a gateway, drawn by stake: among all, or among those that take a connection first.
+    /// The gateways that this client may use.
+    pub fn gateways<'t>(&self, network: &'t Topology, except: &[NodeIdentity]) -> Result<Pool<&'t Node>> {
+        let is_allowed = |node: &&Node| {
+            (!self.config.client.force_tls || self.tls(network, node).is_some())
+                && except.iter().all(|known| known.to_bytes() != node.identity)
+        };
+        let pool = network.pool(Service::MixnetEntry, self.config.traffic()?.topology.minimum_gateway_performance);
+        Ok(pool.narrowed(is_allowed))
+    }
+
+    /// The host and port at which this client reaches a gateway, if that is by `wss://`.
+    pub fn tls(&self, network: &Topology, gateway: &Node) -> Option<(String, u16)> {
+        let offered = gateway.entry.as_ref().and_then(|entry| entry.hostname.clone().zip(entry.wss_port));
+        offered.filter(|_| self.config.client.force_tls).or_else(|| network.required_tls(gateway))
+    }
+
+    /// The identity of a gateway: of a stored client's own draws or else of the user's entries, the first, or the first that `is_near`.
     pub(crate) async fn choose_gateway(&self, except: &[NodeIdentity], is_near: bool) -> Result<Option<String>> {
         let network = self.topology().await?;
         let mut pool = self.gateways(&network, except)?;
@@ -200,17 +228,33 @@ impl Setup {
             }
             warning => warning.inspect(|warning| tracing::warn!("{warning}")),
         };
-        let mut order: Vec<(&Node, SocketAddr)> = pool.order(&mut rand::thread_rng()).into_iter().copied().collect();
-        if is_near {
-            order.truncate(MEASURED);
-            let measured =
-                order.iter().map(|(node, at)| (node.node_id, network.stakes.of(&node.identity).unwrap_or(0), *at));
-            let near = nearest(&Vec::from_iter(measured)).await?;
-            order.retain(|(node, _)| near.contains(&node.node_id));
-            pool = pool.narrowed(|(node, _)| near.contains(&node.node_id));
-            tracing::info!("choosing by latency among {}", pool.report());
+        if let Some(wish) = self.exit_wish().await? {
+            pool = wish.entries(pool, &network, &self.entries, self.config.client.allow_related)?;
         }
-        Ok(order.first().map(|(node, _)| base58(&node.identity)))
+        let mut order = if self.storage.is_some() {
+            self.entries.own_order(&network, pool)
+        } else {
+            let mut order = self.entries.order(&network, pool);
+            let (list, now) = self.entries.read();
+            order.retain(|node| list.standing(&node.identity, now) == ExitStanding::Entry);
+            order
+        };
+        order.truncate(MEASURED);
+        if !is_near {
+            return Ok(order.first().map(|node| base58(&node.identity)));
+        }
+        // Without a choice, the client takes its entry as it always does.
+        if order.len() < 2 && self.storage.is_none() || order.is_empty() {
+            return Ok(None);
+        }
+        self.entries.change(|list, now| order.iter().for_each(|node| list.note_contact(&node.identity, now)));
+        let measured = order.iter().filter_map(|node| {
+            let mut address = websocket(node)?;
+            address.set_port(self.tls(&network, node).map_or(address.port(), |(_, port)| port));
+            Some((node.node_id, network.stakes.of(&node.identity).unwrap_or(0), address))
+        });
+        let near = nearest(&Vec::from_iter(measured)).await?;
+        Ok(order.iter().find(|node| near.contains(&node.node_id)).map(|node| base58(&node.identity)))
     }
 }
 
@@ -237,9 +281,9 @@ pub async fn listen(host: &str, port: u16) -> Result<TcpListener> {
     TcpListener::bind((host, port)).await.map_err(|reason| Error::Listen { address: format!("{host}:{port}"), reason })
 }
 
-/// The host and port at which a gateway takes `wss://`.
-pub fn tls(gateway: &Node) -> Option<(String, u16)> {
-    gateway.entry.as_ref().and_then(|entry| entry.hostname.clone().zip(entry.wss_port))
+/// Where a gateway takes `ws://`.
+pub fn websocket(gateway: &Node) -> Option<SocketAddr> {
+    Some(SocketAddr::new(*gateway.ip_addresses.first()?, gateway.entry.as_ref()?.ws_port))
 }
 
 pub fn base58(key: &[u8; 32]) -> String {

@@ -46,7 +46,7 @@ impl Service for Options {
         socks5.bind_address = (self.host.unwrap_or(before.ip()), self.port.unwrap_or(before.port())).into();
         socks5.send_anonymously = self.use_reply_surbs.unwrap_or(socks5.send_anonymously);
         socks5.optimistic = self.optimistic.unwrap_or(socks5.optimistic);
-        selector(&socks5.countries).map(drop)
+        in_countries(&socks5.countries).map(drop)
     }
 
     async fn serve(setup: Setup, output: Format) -> Result<()> {
@@ -62,10 +62,7 @@ impl Service for Options {
         if !send_anonymously {
             tracing::warn!("the exit learns this client's address: --use-reply-surbs true hides it");
         }
-        let exit = match &settings.provider_mix_address {
-            Some(provider) => Socks5::new(setup.resolve(provider).await?.to_string()),
-            None => Socks5::with_selector(&selector(&settings.countries)?),
-        };
+        let exit = Socks5::with_selector(&selector(&setup).await?);
         let builder = setup.builder()?.socks5_config(Socks5 { bind_address, send_anonymously, ..exit });
         let builder = builder.with_optimistic_socks5(settings.optimistic);
         let mut client = match setup.storage {
@@ -86,7 +83,15 @@ impl Service for Options {
     }
 }
 
-fn selector(countries: &[String]) -> Result<NetworkRequesterSelector> {
+/// The exits that the configuration allows.
+pub async fn selector(setup: &Setup) -> Result<NetworkRequesterSelector> {
+    match &setup.config.socks5.provider_mix_address {
+        Some(provider) => Ok(NetworkRequesterSelector::Exact(Box::new(setup.resolve(provider).await?))),
+        None => in_countries(&setup.config.socks5.countries),
+    }
+}
+
+fn in_countries(countries: &[String]) -> Result<NetworkRequesterSelector> {
     if countries.is_empty() {
         return Ok(NetworkRequesterSelector::any());
     }

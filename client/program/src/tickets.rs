@@ -90,9 +90,14 @@ impl Command {
                 );
             }
         };
+        let imports = matches!(self, Self::ImportTicketBook { .. });
         let wallet = async || {
             let setup = Connection::default().setup(global, config.clone(), None).await?;
             let route = setup.route_in(Some(&paths.gateway_registrations));
+            // A full ticketbook can be imported offline.
+            if let (Err(error), false) = (setup.entries.prepare(&setup.network, &route).await, imports) {
+                return Err(error.into());
+            }
             Result::<_>::Ok(Wallet::new(store.clone(), setup.network.into(), &route))
         };
         let epoch = match self {

@@ -162,10 +162,10 @@ impl TunnelBuilder {
 
     /// Returns when a router has given addresses.
     pub async fn build(self) -> Result<Tunnel, SmolmixError> {
-        let client = match self.client {
-            Some(client) => client,
-            None => MixnetClient::connect_new().await?,
+        let stream = match self.client {
+            Some(client) => IpMixStream::connect(client, self.routers, self.patience).await?,
+            None => IpMixStream::with_new_client(self.routers, self.patience).await?,
         };
-        Tunnel::start(IpMixStream::connect(client, self.routers, self.patience).await?, self.resolver, self.mtu)
+        Tunnel::start(stream, self.resolver, self.mtu)
     }
 }

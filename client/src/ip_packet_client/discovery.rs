@@ -6,9 +6,10 @@ use std::collections::HashMap;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::DescribedNode;
 use nym_http_api_client::{Client, ClientBuilder};
-use nym_topology::{HopKind, reported_stakes};
+use nym_topology::{Entries, ExitStanding, HopKind, reported_stakes};
 
 use super::current::MIN_RELEASE_VERSION;
+use crate::mixnet::relay::network_with;
 use crate::mixnet::{ApiUrl, Recipient, ed25519};
 use crate::{Error, Result, config};
 
@@ -52,15 +53,25 @@ pub async fn retrieve_exit_nodes_with_performance(client: Client) -> Result<Vec<
     Ok(described.into_iter().filter_map(router).collect())
 }
 
-/// One of them, drawn by the stake that the nym-api reports. Low scores exclude up to a third of them.
+/// One of them, drawn by the stake that the nym-api reports. Low scores exclude up to a third of them. If the client asks
+/// the nym-apis of the environment's network, it is none of the user's entries.
 ///
 /// # Errors
 /// [`Error::NoGatewayAvailable`], [`Error::GatewayDirectoryError`].
 pub async fn get_best_ipr(client: Client) -> Result<Recipient> {
+    let entries = network_with(client.base_urls()).map(|network| Entries::of_user(&network)).unwrap_or_default();
     let stakes = client.ask(|api| async move { reported_stakes(&api).await }).await.unwrap_or_default();
     let routers = retrieve_exit_nodes_with_performance(client).await?.into_iter();
     let routers = routers.map(|router| (router.address, router.identity.to_bytes(), router.performance));
     let pool = stakes.pool(HopKind::Exit, routers, config::Topology::default().minimum_gateway_performance);
     pool.report().warning().inspect(|warning| tracing::warn!("{warning}"));
-    pool.choose(&mut rand::thread_rng()).copied().ok_or(Error::NoGatewayAvailable)
+    entries.change(|list, now| {
+        let standing = |router: &Recipient| list.standing(&router.gateway().to_bytes(), now);
+        let pool = pool.without(|router| standing(router) == ExitStanding::Entry);
+        let pool = pool.deferring(|router| standing(router) == ExitStanding::Contacted);
+        let pool = pool.deferring(|router| standing(router) == ExitStanding::Spare);
+        let router = *pool.choose(&mut rand::thread_rng()).ok_or(Error::NoGatewayAvailable)?;
+        list.note_exit(&router.gateway().to_bytes(), now);
+        Ok(router)
+    })
 }

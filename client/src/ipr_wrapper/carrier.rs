@@ -9,7 +9,7 @@ use nym_ip_packet_requests::session::{End, Event, Outgoing, Patience, Session};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
-use crate::mixnet::{InputMessage, MixnetClient, MixnetMessageSender, Recipient, TransmissionLane};
+use crate::mixnet::{ExitChoice, InputMessage, Mark, MixnetClient, MixnetMessageSender, Recipient, TransmissionLane};
 use crate::{ClientCoreError, Error, Result};
 
 const LANE: TransmissionLane = TransmissionLane::General;
@@ -21,7 +21,10 @@ const RETRANSMISSIONS: u32 = 2;
 
 pub(super) struct Carrier {
     pub(super) client: MixnetClient,
+    exits: ExitChoice,
     router: Recipient,
+    /// When the router was first asked since it was last heard.
+    unanswered: Option<Mark>,
     session: Session,
     bundler: Bundler,
     patience: Patience,
@@ -29,9 +32,19 @@ pub(super) struct Carrier {
 }
 
 impl Carrier {
-    pub(super) fn new(client: MixnetClient, router: Recipient, patience: Patience) -> Self {
+    pub(super) fn new(client: MixnetClient, exits: ExitChoice, router: Recipient, patience: Patience) -> Self {
         let session = Session::new(rand::random(), patience, Duration::ZERO);
-        Self { client, router, session, bundler: Bundler::default(), patience, start: Instant::now() }
+        let unanswered = Some(exits.line.mark());
+        Self {
+            client,
+            exits,
+            router,
+            unanswered,
+            session,
+            bundler: Bundler::default(),
+            patience,
+            start: Instant::now(),
+        }
     }
 
     pub(super) async fn connect(&mut self) -> Result<(IpPair, Option<u16>)> {
@@ -43,21 +56,41 @@ impl Carrier {
         }
     }
 
-    /// Until the tunnel fails or nobody reads any more.
+    /// Until the tunnel fails or nobody reads any more. Returns as [`Self::finish`].
     pub(super) async fn run(
         mut self,
         mut unsent: mpsc::Receiver<Vec<u8>>,
         unread: mpsc::Sender<Bytes>,
         failed: oneshot::Sender<Error>,
-    ) -> MixnetClient {
+    ) -> (MixnetClient, ExitChoice, Option<Recipient>) {
         let result = self.carry(&mut unsent, &unread).await;
         unsent.close();
-        match result {
+        if result.is_ok() {
             // If the farewell is lost, the router forgets a silent client by itself.
-            Ok(()) => drop(timeout(FAREWELL, self.leave(&mut unsent)).await),
-            Err(error) => drop(failed.send(error)),
+            let _ = timeout(FAREWELL, self.leave(&mut unsent)).await;
         }
-        self.client
+        let parts = self.finish(result.as_ref().err());
+        if let Err(error) = result {
+            drop(failed.send(error));
+        }
+        parts
+    }
+
+    /// What the next tunnel is made with, and the router if that must not change.
+    pub(super) fn finish(mut self, failure: Option<&Error>) -> (MixnetClient, ExitChoice, Option<Recipient>) {
+        let is_kept = match failure {
+            Some(Error::IPRConnectResponseTimeout | Error::ClientCoreError(ClientCoreError::IprSilent)) => {
+                let mark = self.unanswered.unwrap_or_else(|| self.exits.line.mark());
+                self.exits.judge_silence(self.router, mark)
+            }
+            // The gateway takes no packets.
+            Some(Error::ClientCoreError(ClientCoreError::Deadline { .. })) => true,
+            _ => {
+                self.exits.pass_over(self.router);
+                false
+            }
+        };
+        (self.client, self.exits, is_kept.then_some(self.router))
     }
 
     async fn carry(&mut self, unsent: &mut mpsc::Receiver<Vec<u8>>, unread: &mpsc::Sender<Bytes>) -> Result<()> {
@@ -99,13 +132,20 @@ impl Carrier {
             let deadline = self.session.next_deadline().ok_or(Error::IprStreamClientNotConnected)?;
             if let Ok(message) = timeout(deadline.saturating_sub(now), self.client.next_answer_of(self.router)).await {
                 self.session.receive(&message.ok_or(Error::IPRClientStreamClosed)?, self.start.elapsed());
+                self.unanswered = None;
             }
         }
     }
 
     async fn handle(&mut self, event: Event) -> Result<()> {
         match event {
-            Event::Send(outgoing) => return self.send(outgoing, RETRANSMISSIONS).await,
+            Event::Send(outgoing) => {
+                match self.unanswered {
+                    Some(_) => self.exits.line.request_loop(),
+                    None => self.unanswered = Some(self.exits.line.mark()),
+                }
+                return self.send(outgoing, RETRANSMISSIONS).await;
+            }
             Event::Notice(notice) => tracing::warn!("the packet router dropped a packet: {notice}"),
             Event::Connected { .. } | Event::Packets(_) => {}
             Event::Ended(End::NoAnswer) => return Err(Error::IPRConnectResponseTimeout),

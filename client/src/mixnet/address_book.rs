@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use nym_net::{RelayOptions, Route};
 use nym_network::NymNetworkDetails;
+use nym_topology::Entries;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -20,6 +21,7 @@ const KEPT_FOR: Duration = Duration::from_secs(10 * 60);
 #[derive(Debug)]
 pub struct AddressBook {
     network: NymNetworkDetails,
+    entries: Entries,
     route: Route,
     names: Mutex<HashMap<String, (Recipient, Instant)>>,
 }
@@ -27,14 +29,15 @@ pub struct AddressBook {
 impl AddressBook {
     /// For the names of this network.
     pub fn new(network: NymNetworkDetails) -> Self {
-        let route = Route::for_client(&network, RelayOptions::default());
-        Self::via(network, &route)
+        let entries = Entries::of_user(&network);
+        let route = entries.route(&network, RelayOptions::default());
+        Self::via(network, entries, &route)
     }
 
     /// The same on the route of a program's other requests.
     #[doc(hidden)]
-    pub fn via(network: NymNetworkDetails, route: &Route) -> Self {
-        Self { network, route: route.clone(), names: Mutex::default() }
+    pub fn via(network: NymNetworkDetails, entries: Entries, route: &Route) -> Self {
+        Self { network, entries, route: route.clone(), names: Mutex::default() }
     }
 
     /// The address that a text is or names.
@@ -46,7 +49,7 @@ impl AddressBook {
             if let Some(address) = address_or_name.parse().ok().or_else(|| self.remembered(address_or_name)) {
                 return Ok(address);
             }
-            let address = names::resolve(address_or_name, &self.network, &self.route).await?;
+            let address = names::resolve(address_or_name, &self.network, &self.entries, &self.route).await?;
             self.names.lock().insert(address_or_name.to_owned(), (address, Instant::now()));
             Ok(address)
         })

@@ -188,7 +188,7 @@ mod tests {
 
     fn wallet(purse: Purse) -> Arc<GatewayWallet> {
         let keys = ClientKeys::generate_new(&mut OsRng).identity_keypair();
-        let gateway = Gateway { identity: *keys.public_key(), addresses: Vec::new(), tls: None };
+        let gateway = Gateway::named(*keys.public_key());
         let account = Account::new(keys, gateway, None, Access::default());
         Arc::new(GatewayWallet::new(
             purse,

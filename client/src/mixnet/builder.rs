@@ -8,6 +8,7 @@ use std::time::Duration;
 use nym_credential_storage::{Purse, ReadyStorage};
 use nym_net::Route;
 use nym_network_defaults::NymNetworkDetails;
+use nym_topology::Entries;
 use parking_lot::Mutex;
 
 use super::directory::Provider;
@@ -15,7 +16,7 @@ use super::gateway::SocketCallback;
 use super::registrations::GatewayChoice;
 use super::transport::{GatewayTransceiver, Transceiver};
 use super::{
-    Config, DerivationMaterial, DisconnectedMixnetClient, Ephemeral, EventSender, MixnetClientStorage,
+    Config, DerivationMaterial, DisconnectedMixnetClient, Ephemeral, EventSender, ExitWish, MixnetClientStorage,
     OnDiskPersistent, StoragePaths,
 };
 use crate::config::{ForgetMe, RememberMe, StatsReporting};
@@ -34,6 +35,10 @@ pub(super) struct Settings {
     pub(super) network: Option<NymNetworkDetails>,
     pub(super) gateway: Option<String>,
     pub(super) choice: GatewayChoice,
+    /// If not those in the user's folder.
+    pub(super) entries: Option<Entries>,
+    pub(super) exit_wish: Option<ExitWish>,
+    pub(super) allows_related: bool,
     pub(super) config: DebugConfig,
     /// These two hold whether `config` is given before or after them.
     pub(super) forget_me: Option<ForgetMe>,
@@ -58,6 +63,8 @@ pub(super) struct Settings {
     pub(super) shutdown: ShutdownTracker,
     /// The tracker is cancelled when the client has ended.
     pub(super) ends_tracker: bool,
+    /// Its keys are never used again.
+    pub(super) is_one_of_many: bool,
     pub(super) events: Option<EventSender>,
     pub(super) on_socket: Option<SocketCallback>,
 }
@@ -107,8 +114,9 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self
     }
 
-    /// The gateway to use, by its identity in base58. Without this it is the one that was used before, or the first of some
-    /// random ones that takes the client. A stored client stays registered with those that it has used, and can go back to them.
+    /// The gateway to use, by its identity in base58. Without this it is the one that was used before, or the first of the
+    /// user's entries that takes the client. A stored client draws one of its own instead. It stays registered with
+    /// those that it has used, and can go back to them.
     #[must_use]
     pub fn request_gateway(mut self, identity: String) -> Self {
         self.settings.gateway = Some(identity);
@@ -123,11 +131,35 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self
     }
 
-    /// Whether the gateway is reached by `wss://` only: at its host name, with a certificate that the system trusts (see
-    /// [`super::use_bundled_tls_roots`]). For networks that let nothing else through; packets and deliveries are encrypted either way.
+    /// Whether only gateways with `wss://` are used, for networks that let nothing else through. A gateway that has signed such a port
+    /// is reached only there in any case. Its certificate must be one that the system trusts (see [`super::use_bundled_tls_roots`]).
     #[must_use]
     pub fn force_tls(mut self, force_tls: bool) -> Self {
         self.settings.choice.force_tls = force_tls;
+        self
+    }
+
+    /// Whether an exit may share the operator or subnet of the client's gateway. One party could then link the user's IP address to
+    /// the traffic, so this is for test networks. One node is never drawn for both. The published SDK does not have this.
+    #[must_use]
+    pub fn allow_related(mut self, is_allowed: bool) -> Self {
+        self.settings.allows_related = is_allowed;
+        self
+    }
+
+    /// The client draws no entry that leaves it without such an exit. For this project's programs alone.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_exit(mut self, wish: ExitWish) -> Self {
+        self.settings.exit_wish = Some(wish);
+        self
+    }
+
+    /// The client keeps its entries there, and not in the user's folder. For this project's programs and tests alone.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_entries(mut self, entries: Entries) -> Self {
+        self.settings.entries = Some(entries);
         self
     }
 
@@ -174,10 +206,11 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     }
 
     /// Nodes of the program's choice, the gateway among them. No network has to be named then, unless tickets are bought.
-    /// No gateway relays the provider's own requests.
+    /// No gateway relays the provider's own requests, and the user's list of entries is not used.
     #[must_use]
     pub fn custom_topology_provider(mut self, provider: Box<dyn TopologyProvider + Send + Sync>) -> Self {
         self.settings.provider = Some(Provider::Asked(Arc::new(provider.into())));
+        self.settings.entries.get_or_insert_default();
         self
     }
 
@@ -190,6 +223,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         network: tokio::sync::watch::Receiver<Option<Arc<nym_topology::Topology>>>,
     ) -> Self {
         self.settings.provider = Some(Provider::Followed(network));
+        self.settings.entries.get_or_insert_default();
         self.with_wait_for_initial_topology(true)
     }
 
@@ -226,7 +260,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     }
 
     /// Whether the client contacts the chain, the nym-apis and credential proxies itself, which shows them its IP address. Otherwise
-    /// its gateway relays these requests, if the network lists gateways that do. The published SDK does not have this.
+    /// its gateway relays these requests, if the network's gateways do. The published SDK does not have this.
     #[must_use]
     pub fn with_direct_requests(mut self, goes_direct: bool) -> Self {
         self.settings.goes_direct = goes_direct;
@@ -237,6 +271,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     #[must_use]
     pub fn custom_gateway_transceiver(mut self, transceiver: Box<dyn GatewayTransceiver + Send + Sync>) -> Self {
         self.settings.transceiver = Some(Arc::new(Mutex::new(Some(transceiver))));
+        self.settings.entries.get_or_insert_default();
         self
     }
 
@@ -251,6 +286,7 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
     /// For clients that come and go side by side: the end of one is not that of the others.
     pub(crate) fn for_many(mut self) -> Self {
         self.settings.ends_tracker = false;
+        self.settings.is_one_of_many = true;
         self
     }
 
@@ -305,7 +341,8 @@ impl<S: MixnetClientStorage> MixnetClientBuilder<S> {
         self
     }
 
-    /// Forbids to look a gateway's name up. Only [`Self::force_tls`] would, so the two are refused together.
+    /// Whether a `wss://` gateway is reached at its announced IP addresses, without a look-up of its name. The certificate must still
+    /// be for that name. This concerns the client's WebSocket, and not its HTTP requests.
     #[must_use]
     pub fn no_hostname(mut self, no_hostname: bool) -> Self {
         self.settings.no_hostname = no_hostname;

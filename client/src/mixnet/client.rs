@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::directory::Listings;
 use super::ed25519::{KeyPair, Signature};
+use super::ends::Ends;
 use super::inbox::Inbox;
 use super::topology::HopStake;
 use super::work::Handles;
@@ -45,6 +46,7 @@ pub struct MixnetClient {
     pub(super) handles: Handles,
     pub(super) has_listener: bool,
     pub(super) listings: Arc<Listings>,
+    pub(super) ends: Arc<Ends>,
     pub(super) nym_apis: Vec<url::Url>,
     pub(super) route: nym_net::Route,
     /// What was last shown of them.

@@ -1,5 +1,6 @@
 //! From settings to a connected client.
 
+mod entry;
 mod keys;
 
 use std::fmt;
@@ -14,7 +15,7 @@ use nym_credential_storage::Purse;
 use nym_ecash::SecretKeyUser;
 use nym_net::Route;
 use nym_network::{Network, NetworkError, NymNetworkDetails};
-use nym_topology::EntryGateway;
+use nym_topology::{Entries, EntryGateway, EntryList};
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
 use tokio::sync::OnceCell;
@@ -26,9 +27,9 @@ use super::bandwidth::top_up;
 use super::builder::Settings;
 use super::directory::{Directory, Listing, Listings, Provider};
 use super::driver::Driver;
+use super::ends::Ends;
 use super::engine::Engine;
 use super::gateway::{Access, Account, Connection};
-use super::registrations::Registrations;
 use super::stakes::StakeReports;
 use super::storage::{Keeper, Store, derived_keys};
 use super::transport::Transport;
@@ -39,7 +40,7 @@ use super::{
     MixnetClientStorage, NodeIdentity, relay,
 };
 use crate::bandwidth::{Acquirer, BandwidthAcquireClient, BandwidthImporter, TicketType};
-use crate::{ClientCoreError, Error, Result};
+use crate::{ClientCoreError, Error, ForgetMe, GatewayClientError, Result};
 
 /// Between looks for a network that is not there yet.
 const RETRY: Duration = Duration::from_secs(2);
@@ -57,6 +58,7 @@ pub(super) struct Plan {
     gateway: Option<NodeIdentity>,
     store: Arc<dyn Store>,
     access: Access,
+    entries: Entries,
     route: Route,
     purse: Purse,
     stakes: Arc<StakeReports>,
@@ -143,11 +145,6 @@ impl Plan {
                 }
                 network => network?,
             };
-        if settings.no_hostname && settings.choice.force_tls {
-            return Err(Error::new_unsupported(
-                "TLS needs the gateway's hostname: leave out `no_hostname` or `force_tls`",
-            ));
-        }
         let config = &mut settings.config;
         config.forget_me = settings.forget_me.unwrap_or(config.forget_me);
         config.remember_me = settings.remember_me.unwrap_or(config.remember_me);
@@ -157,12 +154,14 @@ impl Plan {
         let access = Access {
             store: Some(store.clone()),
             force_tls: settings.choice.force_tls,
+            no_hostname: settings.no_hostname,
             on_socket: settings.on_socket.clone(),
             ..Access::new(config.gateway_connection.gateway_response_timeout)
         };
-        let network = if settings.goes_direct { network.with_gateways(&[]) } else { network };
+        let entries = settings.entries.clone().unwrap_or_else(|| Entries::of_user(&network));
         Ok(Self {
-            route: relay::of(&settings, &network, store.topology_file())?,
+            route: relay::of(&settings, &network, &entries, store.topology_file())?,
+            entries,
             stakes: Arc::new(StakeReports::new(settings.requires_floors)),
             settings,
             network,
@@ -182,6 +181,7 @@ impl Plan {
             }
             let seed = Zeroizing::new(self.keys().await?.identity_keypair().private_key().to_bytes());
             let user = SecretKeyUser::from_seed(&seed[..]);
+            self.entries.prepare(&self.network, &self.route).await?;
             Acquirer::new(self.network.clone(), &mnemonic, user, ticket_type, self.purse.clone(), self.route.clone())
                 .await
         })
@@ -232,9 +232,14 @@ impl Plan {
             let (gateway, carrier) = (transceiver.gateway_identity(), Carrier::Program(Transport::new(transceiver)?));
             return self.start(gateway, carrier, keeper, directory, listing).await;
         }
+        if self.settings.pays && self.settings.provider.is_some() && self.settings.route.is_none() {
+            self.entries.prepare(&self.network, &self.route).await?;
+        }
         let (listing, mut account, mut connection) = self.find_gateway(&mut directory, listing).await?;
         let gateway = account.gateway.identity;
-        self.route.set_entry(&relay::addresses(&account.gateway, &self.access));
+        if self.settings.route.is_none() {
+            self.route.set_entry(&relay::addresses(&account.gateway, &self.access));
+        }
         directory.set_gateway(account.gateway.http(&self.access));
         // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
         let wallet = || Arc::new(GatewayWallet::new(self.purse.clone(), &account, self.network.clone(), &self.route));
@@ -249,6 +254,9 @@ impl Plan {
                 let connection = account.connect().await.map_err(|error| error.at(gateway))?;
                 paid = top_up(&account, connection, Some(wallet), true).await;
             }
+            if paid.as_ref().is_err_and(|error| !matches!(error, GatewayClientError::BandwidthControllerError(_))) {
+                self.note(gateway, EntryList::note_fault);
+            }
             connection = paid.map_err(|error| error.at(gateway))?;
         }
         self.start(gateway, Carrier::Websocket(Box::new(account), connection, wallet), keeper, directory, listing).await
@@ -261,7 +269,7 @@ impl Plan {
         if let Some(provider) = self.settings.provider.clone() {
             if matches!(provider, Provider::Asked(_)) && self.route.is_relayed() {
                 tracing::warn!(
-                    "no gateway relays a topology provider's requests: a server that it asks sees this machine's IP address"
+                    "the client cannot relay a topology provider's requests: a server that it asks may see this machine's IP address"
                 );
             }
             return Ok(Directory::of_program(provider, settings));
@@ -322,27 +330,6 @@ impl Plan {
         }
     }
 
-    /// The first that takes the client. The error is that of the first choice.
-    async fn try_gateways(&self, listing: &Listing, known: &Registrations) -> Result<(Account, Connection)> {
-        let mut failure = None;
-        let mut candidates = known.candidates(listing, self.gateway, self.settings.choice, &self.stakes)?;
-        if self.settings.pays && self.gateway.or(known.active).is_none() {
-            let barred = GatewayWallet::barred(&self.purse, &self.network, &self.route).await;
-            candidates.sort_by_key(|gateway| barred.contains(&gateway.identity.to_bytes().to_vec()));
-        }
-        for gateway in candidates {
-            let identity = gateway.identity;
-            match self.visit(gateway, known).await? {
-                Ok(entered) => return Ok(entered),
-                Err(error) => {
-                    tracing::info!(gateway = %identity, %error, "a gateway did not accept the client");
-                    failure.get_or_insert(error.at(identity));
-                }
-            }
-        }
-        Err(failure.unwrap_or(ClientCoreError::NoGatewaysOnNetwork.into()))
-    }
-
     async fn start(
         &self,
         gateway: NodeIdentity,
@@ -372,6 +359,8 @@ impl Plan {
             Work::new(engine, listings.subscribe(), keeper, stream_idle_timeout.unwrap_or(STREAM_IDLE_TIMEOUT));
         let forget_me = config.forget_me.any().then_some(ClientRequest::from(config.forget_me));
         let last_word = forget_me.or(config.remember_me.stats().then_some(config.remember_me.into()));
+        // Our gateways then let this address register another client. All clients of a pool come to one gateway.
+        let last_word = last_word.or(self.settings.is_one_of_many.then(|| ForgetMe::new_client().into()));
 
         let (token, ending) = (ended.clone(), ended.clone().drop_guard());
         let programs_token = ends_tracker.then(|| shutdown.clone_shutdown_token());
@@ -411,6 +400,18 @@ impl Plan {
             let (token, following) = (ended.clone(), directory.follow(listings.clone()).boxed());
             tasks.spawn(shutdown.track(async move { token.run_until_cancelled(following).await.unwrap_or_default() }));
         }
+        let ends = Arc::new(Ends {
+            entries: self.entries.clone(),
+            allows_related: self.settings.allows_related,
+            is_stored: self.store.is_stored(),
+            entry: gateway.to_bytes(),
+            connected_to: self.access.connected_to.clone(),
+            exits: Default::default(),
+        });
+        let (token, renewed) = (ended.clone(), ends.clone());
+        tasks.spawn(shutdown.track(async move {
+            token.run_until_cancelled(renewed.keep_renewing()).await;
+        }));
         let (identity, connection) = (keys.identity_keypair(), self.access.latest.clone());
         Ok(MixnetClient {
             address,
@@ -419,6 +420,7 @@ impl Plan {
             handles,
             has_listener: false,
             listings,
+            ends,
             nym_apis: sources.map(|sources| sources.nym_apis).unwrap_or_default(),
             route: self.route.clone(),
             shown: Box::default(),

@@ -77,6 +77,8 @@ pub(super) struct Gateway {
     pub(super) addresses: Vec<SocketAddr>,
     /// Host name and port for `wss://`.
     pub(super) tls: Option<(String, u16)>,
+    /// It has signed them, and is reached nowhere else.
+    pub(super) requires_tls: bool,
 }
 
 impl Directory {
@@ -107,8 +109,9 @@ impl Directory {
     /// A gateway of the stored list, if it could prove a newer one.
     pub(super) fn stored_gateway(&self, identity: NodeIdentity) -> Option<Gateway> {
         let Source::Network(follower) = &self.source else { return None };
-        let nodes = NymTopology::from(&*follower.stored()?);
-        nodes.entry_capable_nodes().find(|node| node.identity_key == identity).and_then(Gateway::new)
+        let network = follower.stored()?;
+        let nodes = NymTopology::from(&*network);
+        Gateway::of(nodes.entry_capable_nodes().find(|node| node.identity_key == identity)?, &network)
     }
 
     /// Reads the network through this gateway from now on.
@@ -218,10 +221,10 @@ impl Listing {
     fn new(network: Arc<nym_topology::Topology>, settings: &config::Topology) -> Result<Self> {
         let topology = routes(&network, settings)?;
         let nodes = NymTopology::from(&*network);
-        let gateways = nodes.nodes().filter_map(Gateway::new).collect();
+        let gateways = nodes.nodes().filter_map(|node| Gateway::of(node, &network)).collect();
         let entries = network.pool(Service::MixnetEntry, settings.minimum_gateway_performance);
         let entries = entries.narrowed(|node| settings.ignore_ingress_epoch_role || !node.supported_roles.mixnode);
-        let entries = entries.filter_map(|node| Gateway::new(nodes.find_node(node.node_id)?));
+        let entries = entries.filter_map(|node| Gateway::of(nodes.find_node(node.node_id)?, &network));
         Ok(Self { topology, nodes, gateways, entries, status: network.status, network: Some(network) })
     }
 
@@ -250,13 +253,27 @@ impl Gateway {
         let entry = node.entry.as_ref()?;
         let (port, tls) = (entry.clients_ws_port, entry.hostname.clone().zip(entry.clients_wss_port));
         let addresses: Vec<_> = entry.ip_addresses.iter().map(|ip| SocketAddr::new(*ip, port)).collect();
-        (!addresses.is_empty()).then_some(Self { identity: node.identity_key, addresses, tls })
+        (!addresses.is_empty()).then_some(Self { identity: node.identity_key, addresses, tls, requires_tls: false })
+    }
+
+    /// One of which nothing else is known yet.
+    pub(super) fn named(identity: NodeIdentity) -> Self {
+        Self { identity, addresses: Vec::new(), tls: None, requires_tls: false }
+    }
+
+    fn of(node: &RoutingNode, network: &nym_topology::Topology) -> Option<Self> {
+        let required = network.node(&node.identity_key.to_bytes()).and_then(|node| network.required_tls(node));
+        Some(Self { requires_tls: required.is_some(), ..Self::new(node)? })
+    }
+
+    pub(super) fn uses_tls(&self, access: &Access) -> bool {
+        self.requires_tls || access.force_tls
     }
 
     /// Its HTTP routes, at the endpoint that the WebSocket uses. A program that must be told of each socket to the gateway gets none: the
     /// requests would enter its tunnel, and show the exit who the gateway is.
     pub(super) fn http(&self, access: &Access) -> Option<EntryGateway> {
-        match access.force_tls {
+        match self.uses_tls(access) {
             _ if access.on_socket.is_some() => None,
             true => self.tls.as_ref().and_then(|(host, port)| EntryGateway::tls(self.identity.to_bytes(), host, *port)),
             false => EntryGateway::plain(self.identity.to_bytes(), &self.addresses),
@@ -265,6 +282,9 @@ impl Gateway {
 
     /// As stores keep them.
     pub(super) fn listeners(&self) -> Option<GatewayListeners> {
+        if let Some((host, port)) = self.tls.as_ref().filter(|_| self.requires_tls) {
+            return Some(GatewayListeners { primary: format!("wss://{host}:{port}").parse().ok()?, fallback: None });
+        }
         let mut urls = self.addresses.iter().filter_map(|address| format!("ws://{address}").parse().ok());
         Some(GatewayListeners { primary: urls.next()?, fallback: urls.next() })
     }

@@ -1,17 +1,26 @@
-//! The exits that a network lists.
+//! The exits that a client may use, and which of them it takes next (`docs/protocol/hops.md` §5).
+
+mod failures;
+mod wish;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use futures::future::{BoxFuture, FutureExt};
+use failures::Failures;
+use futures::future::BoxFuture;
 use nym_api_requests::NymApiClient;
-use nym_api_requests::directory::{DescribedNode, NodeRole};
+use nym_api_requests::directory::DescribedNode;
 use nym_net::Route;
 use nym_node_requests::Exits;
-use nym_topology::{ExitPorts, HopKind, Node, Pool};
+use nym_topology::{ExitStanding, HopKind, Node, Pool, Site};
+use tokio::time::Instant;
 use url::Url;
+pub use wish::ExitWish;
+use wish::is_unsigned_exit;
 
 use super::directory::Listings;
+use super::ends::Ends;
+use super::line::{Line, Mark};
 use super::topology::percent;
 use super::{MixnetClient, Recipient};
 use crate::Result;
@@ -25,73 +34,164 @@ pub enum ExitKind {
     IpPacketRouter,
 }
 
-/// Follows a client's list of nodes.
-pub(super) struct ExitDirectory {
+/// Follows a client's list of nodes, and the user's list of entries.
+#[derive(Debug)]
+pub(crate) struct ExitChoice {
+    wish: ExitWish,
     listings: Arc<Listings>,
+    ends: Arc<Ends>,
+    pub(crate) line: Line,
     /// What a nym-api says in the place of nodes that sign nothing about their exits, by identity.
     hearsay: HashMap<[u8; 32], Exits>,
     minimum_performance: u8,
+    failures: Failures,
 }
 
 impl MixnetClient {
-    /// The exits of the client's network, drawn one after another by stake; those that their scores exclude come last. There are none
-    /// where the program has chosen the nodes, or requires a stake floor that they miss. The published SDK does not have this.
+    /// The exits of the client's network, drawn one after another by stake; those that their scores exclude come last. None is an
+    /// entry of the user, or shares the operator or subnet of this client's gateway. The first counts as used, so it becomes no entry
+    /// for a day. There are none where the program has chosen the nodes, or requires a stake floor that they miss. The published SDK
+    /// does not have this.
     pub fn exits(&self, kind: ExitKind) -> BoxFuture<'_, Vec<Recipient>> {
-        self.try_exits(kind).map(Result::unwrap_or_default).boxed()
-    }
-
-    pub(crate) async fn try_exits(&self, kind: ExitKind) -> Result<Vec<Recipient>> {
-        ExitDirectory::of(self).await.list(kind, None)
+        Box::pin(async move {
+            let choice = ExitChoice::new(self, ExitWish::new(kind, Vec::new())).await;
+            let exits = choice.list().unwrap_or_default();
+            choice.note_use(exits.first().copied());
+            exits
+        })
     }
 }
 
-impl ExitDirectory {
-    pub(super) async fn of(client: &MixnetClient) -> Self {
-        let is_needed = client.network_nodes().is_some_and(|network| network.nodes.iter().any(is_unsigned_exit));
-        let hearsay = if is_needed { hearsay(&client.nym_apis, &client.route).await } else { HashMap::new() };
-        let minimum_performance = client.config.topology.minimum_gateway_performance;
-        Self { listings: client.listings.clone(), hearsay, minimum_performance }
+impl ExitChoice {
+    pub(crate) async fn new(client: &MixnetClient, wish: ExitWish) -> Self {
+        let has_unsigned = client.network_nodes().is_some_and(|network| network.nodes.iter().any(is_unsigned_exit));
+        let is_needed = has_unsigned && wish.named.is_empty();
+        let choice = Self {
+            wish,
+            listings: client.listings.clone(),
+            ends: client.ends.clone(),
+            line: client.handles.sender.line.clone(),
+            hearsay: if is_needed { hearsay(&client.nym_apis, &client.route).await } else { HashMap::new() },
+            minimum_performance: client.config.topology.minimum_gateway_performance,
+            failures: Failures::default(),
+        };
+        choice.warn_of_named();
+        choice
     }
 
-    /// In the order in which to try them.
-    pub(super) fn list(&self, kind: ExitKind, countries: Option<&[String]>) -> Result<Vec<Recipient>> {
-        Ok(self.pool(kind, countries)?.order(&mut rand::thread_rng()).into_iter().copied().collect())
+    /// The named exits, or else all that the client may use, in the order in which to try them.
+    pub(crate) fn list(&self) -> Result<Vec<Recipient>> {
+        if self.is_named() {
+            return Ok(self.wish.named.clone());
+        }
+        Ok(self.pool()?.order(&mut rand::thread_rng()).into_iter().copied().collect())
     }
 
-    pub(super) fn ports(&self) -> Arc<ExitPorts> {
-        self.listings.current().network.as_ref().map(|network| network.ports.clone()).unwrap_or_default()
+    /// The exit to take next. Call [`Self::note_use`] before it is used.
+    pub(crate) fn best(&self) -> Result<Option<Recipient>> {
+        Ok(self.failures.next(&self.list()?, Instant::now()))
     }
 
-    /// The exits with their stakes.
-    pub(super) fn pool(&self, kind: ExitKind, countries: Option<&[String]>) -> Result<Pool<Recipient>> {
+    /// These are the exits in use from now on.
+    pub(crate) fn note_use(&self, exits: impl IntoIterator<Item = Recipient>) {
+        let Some(network) = self.listings.current().network.clone() else { return };
+        let nodes = exits.into_iter().filter_map(|exit| self.wish.node_of(&exit, &network));
+        self.ends.note_exits(nodes.map(|node| node.identity).collect());
+    }
+
+    /// The client leaves an exit for a reason that its entry cannot cause.
+    pub(crate) fn pass_over(&mut self, exit: Recipient) {
+        self.failures.note(exit, false, Instant::now());
+    }
+
+    /// An exit has been silent since `mark`. A drawn one is left only if it is to blame. Returns whether it is kept.
+    pub(crate) fn judge_silence(&mut self, exit: Recipient, mark: Mark) -> bool {
+        let is_kept = !self.is_named() && !self.ends.blames_exit(&self.line, mark);
+        if !is_kept {
+            self.note_silent(exit);
+        }
+        is_kept
+    }
+
+    /// An exit has been silent while cover loops returned.
+    pub(super) fn note_silent(&mut self, exit: Recipient) {
+        self.failures.note(exit, !self.is_named(), Instant::now());
+        if !self.may_draw() {
+            self.ends.note_fault("several exits have been silent, so the client draws no other today");
+        }
+    }
+
+    pub(super) fn may_draw(&self) -> bool {
+        self.failures.may_draw(&self.list().unwrap_or_default(), Instant::now())
+    }
+
+    pub(super) fn has_just_failed(&self, exit: &Recipient) -> bool {
+        self.failures.has_just_failed(exit, Instant::now())
+    }
+
+    /// An exit that the user has named is used for every port.
+    pub(super) fn allows(&self, exit: Recipient, port: u16) -> bool {
+        let (listing, identity) = (self.listings.current(), exit.gateway().to_bytes());
+        self.is_named() || listing.network.as_ref().is_none_or(|network| network.ports.allows(&identity, port))
+    }
+
+    /// The exits that may be drawn, with their stakes.
+    ///
+    /// # Errors
+    /// The user's entries rule out all wanted exits, or the user requires a floor that they miss.
+    pub(super) fn pool(&self) -> Result<Pool<Recipient>> {
         let listing = self.listings.current();
         let nodes = listing.network.iter().flat_map(|network| &network.nodes);
-        let exits = nodes.filter_map(|node| Some((self.exit(node, kind)?, node.identity, node.performance)));
-        let reachable = exits.filter(|((address, _), ..)| listing.topology.check_gateway(address.gateway()).is_ok());
-        let is_wanted = |(_, location): &(Recipient, Option<&str>)| {
-            let is_in = |country: &String| nym_files::country(country).is_ok_and(|code| Some(code) == *location);
-            countries.is_none_or(|countries| countries.iter().any(is_in))
-        };
+        let exits = nodes.filter_map(|node| Some((self.exit(node)?, node.identity, node.performance)));
+        let reachable = exits.filter(|(exit, ..)| listing.topology.check_gateway(exit.address.gateway()).is_ok());
         let pool = listing.nodes.stakes().pool(HopKind::Exit, reachable, percent(self.minimum_performance));
-        let pool = pool.narrowed(is_wanted).filter_map(|(exit, _)| Some(exit));
-        self.listings.stakes.admit(pool.weights().next().map(|_| pool.report()))?;
-        Ok(pool)
+        let pool = pool.narrowed(|exit| exit.is_wanted);
+        let example = pool.choose(&mut rand::thread_rng()).map(|exit| exit.address);
+        self.listings.stakes.admit(example.map(|_| pool.report()))?;
+
+        let (list, now) = self.ends.entries.read();
+        let entry = self.ends.entry_site(listing.network.as_deref());
+        let pool = list.exits(pool, |exit| &exit.site, &entry, self.ends.allows_related, now);
+        if example.is_some() && pool.weights().next().is_none() {
+            return Err(self.wish.refusal(example));
+        }
+        Ok(pool.filter_map(|exit| Some(exit.address)))
     }
 
-    /// Its address, and the country that its operator names.
-    fn exit(&self, node: &Node, kind: ExitKind) -> Option<(Recipient, Option<&'static str>)> {
+    fn is_named(&self) -> bool {
+        !self.wish.named.is_empty()
+    }
+
+    fn exit(&self, node: &Node) -> Option<Listed> {
         let exits = if is_unsigned_exit(node) { self.hearsay.get(&node.identity)? } else { &node.exits };
-        let address: Recipient = match kind {
-            ExitKind::NetworkRequester => exits.network_requester.as_ref()?.parse().ok()?,
-            ExitKind::IpPacketRouter => exits.ip_packet_router.as_ref()?.parse().ok()?,
-        };
-        let location = exits.location.as_deref().and_then(|text| nym_files::country(text).ok());
-        (address.gateway().to_bytes() == node.identity).then_some((address, location))
+        Some(Listed { address: self.wish.address(node, exits)?, site: node.site(), is_wanted: self.wish.allows(exits) })
+    }
+
+    /// Naming an exit is the user's consent.
+    fn warn_of_named(&self) {
+        let Some(network) = self.listings.current().network.clone() else { return };
+        let (list, now) = self.ends.entries.read();
+        let entry = self.ends.entry_site(Some(&network));
+        for node in self.wish.named.iter().filter_map(|exit| self.wish.node_of(exit, &network)) {
+            if let Some(relation) = entry.relation(&node.site()).filter(|one| one.is_refused(self.ends.allows_related))
+            {
+                tracing::warn!(
+                    "the entry and the exit {relation}, so one party could link your IP address to your traffic"
+                );
+            } else if list.standing(&node.identity, now) >= ExitStanding::Contacted {
+                tracing::warn!(
+                    "the exit has recently been used as an entry, and could link your IP address to your traffic"
+                );
+            }
+        }
     }
 }
 
-fn is_unsigned_exit(Node { exits, role, supported_roles, .. }: &Node) -> bool {
-    exits.is_empty() && (*role == NodeRole::ExitGateway || supported_roles.exit_nr || supported_roles.exit_ipr)
+/// An exit of the node list.
+struct Listed {
+    address: Recipient,
+    site: Site,
+    is_wanted: bool,
 }
 
 async fn hearsay(nym_apis: &[Url], route: &Route) -> HashMap<[u8; 32], Exits> {

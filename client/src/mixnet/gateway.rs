@@ -2,6 +2,7 @@
 
 use std::borrow::BorrowMut;
 use std::fmt::Display;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -52,10 +53,13 @@ pub(super) struct Access {
     /// For each step.
     pub(super) patience: Duration,
     pub(super) force_tls: bool,
+    pub(super) no_hostname: bool,
     /// Bytes that are read at once, if not the library's default.
     pub(super) read_buffer: Option<usize>,
     pub(super) on_socket: Option<SocketCallback>,
     pub(super) latest: Arc<Mutex<GatewayConnection>>,
+    /// The address of the latest connection, unless that is a proxy's.
+    pub(super) connected_to: Arc<Mutex<Option<IpAddr>>>,
 }
 
 /// A client at its gateway.
@@ -200,14 +204,16 @@ impl Account {
 
     async fn open(&self, stage: &'static str) -> GatewayResult<Conversation> {
         let mut result = Err(GatewayClientError::Unreachable("it announces no address".to_owned()));
-        let addresses = if self.access.force_tls {
+        let (mut addresses, mut tls) = (Vec::from_iter(self.gateway.addresses.iter().map(ToString::to_string)), None);
+        if self.gateway.uses_tls(&self.access) {
             let (host, port) = self.gateway.tls.as_ref().ok_or(GatewayClientError::NoTls)?;
-            vec![format!("{host}:{port}")]
-        } else {
-            self.gateway.addresses.iter().map(ToString::to_string).collect()
-        };
+            let name = tls.insert(format!("{host}:{port}"));
+            let announced =
+                self.gateway.addresses.iter().map(|address| SocketAddr::new(address.ip(), *port).to_string());
+            addresses = if self.access.no_hostname { announced.collect() } else { vec![name.clone()] };
+        }
         for address in addresses {
-            result = open(address, &self.access).await;
+            result = open(address, tls.as_deref(), &self.access).await;
             if result.is_ok() {
                 break;
             }
@@ -249,13 +255,12 @@ impl std::fmt::Debug for Access {
     }
 }
 
-/// A websocket at a host and port.
-async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
+/// A websocket at a host and port, and with `tls` to the host and port of that name.
+async fn open(address: String, tls: Option<&str>, access: &Access) -> GatewayResult<Socket> {
     let failed = |error: &dyn Display| GatewayClientError::Unreachable(format!("{address}: {error}"));
-    let (scheme, connector) = if access.force_tls {
-        ("wss", Connector::Rustls(Arc::new(super::tls::client_config()?)))
-    } else {
-        ("ws", Connector::Plain)
+    let (url, connector) = match tls {
+        Some(name) => (format!("wss://{name}/"), Connector::Rustls(Arc::new(super::tls::client_config()?))),
+        None => (format!("ws://{address}/"), Connector::Plain),
     };
     let config = WebSocketConfig::default();
     let config = config
@@ -263,18 +268,22 @@ async fn open(address: String, access: &Access) -> GatewayResult<Socket> {
         .max_message_size(Some(LONGEST_MESSAGE))
         .max_frame_size(Some(LONGEST_MESSAGE));
     let opening = async {
-        let stream = match nym_net::Proxy::for_destination(&address, access.force_tls) {
+        let proxy = nym_net::Proxy::for_destination(&address, tls.is_some());
+        let is_direct = proxy.is_none();
+        let stream: TcpStream = match proxy {
             Some(proxy) => proxy.tunnel(access.dial(&proxy.address()).await?.into_system()?).await?.into(),
             None => access.dial(&address).await?,
         };
         stream.set_nodelay(true)?;
+        let peer = stream.as_system().filter(|_| is_direct).and_then(|stream| stream.peer_addr().ok());
+        *access.connected_to.lock() = peer.map(|peer| peer.ip());
         #[cfg(any(target_os = "linux", target_os = "android"))]
         if let Some(stream) = stream.as_system()
             && let Err(error) = socket2::SockRef::from(stream).set_tcp_notsent_lowat(MOST_UNSENT)
         {
             tracing::debug!(%error, "cannot limit the socket's queue");
         }
-        client_async_tls_with_config(format!("{scheme}://{address}/"), stream, Some(config), Some(connector)).await
+        client_async_tls_with_config(url, stream, Some(config), Some(connector)).await
     };
     match timeout(CONNECT_PATIENCE, Box::pin(opening)).await {
         Ok(Ok((socket, _))) => Ok(Box::new(socket)),

@@ -4,21 +4,36 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 use tokio::time::Instant;
 
 /// A gateway answers every packet. The line counts as down while an answer is later than this.
 const LATE: Duration = Duration::from_secs(1);
 /// Cover loops that are judged together: ten seconds' worth at the usual rate.
 const LOOPS: u64 = 500;
+/// Loops count as returning if one in so many does. With 30% of the mixnodes down, a third of them do.
+const MAX_LOOPS_PER_RETURN: u64 = 4;
 
 /// Clones see the same. Other transports than the websocket are never down.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Line(Arc<Mutex<Waits>>);
+pub(crate) struct Line {
+    waits: Arc<Mutex<Waits>>,
+    wants_loop: Arc<Notify>,
+}
+
+/// A moment, with the cover loops that were sent and had returned by then.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Mark {
+    pub(super) time: Instant,
+    loops: [u64; 2],
+}
 
 #[derive(Debug, Default)]
 struct Waits {
     since: Option<Instant>,
     restored: Option<Instant>,
+    /// Sent and returned.
+    loops: [u64; 2],
 }
 
 /// Notices when cover loops stay away although the gateway answers: mixnodes are failing, or somebody drops this client's packets.
@@ -33,22 +48,46 @@ pub(super) struct LoopWatch {
 impl Line {
     /// Something was sent, or the connection is lost.
     pub(super) fn expect_answer(&self) {
-        self.0.lock().since.get_or_insert_with(Instant::now);
+        self.waits.lock().since.get_or_insert_with(Instant::now);
     }
 
     pub(super) fn hear(&self) {
-        let mut waits = self.0.lock();
+        let mut waits = self.waits.lock();
         if waits.since.take().is_some_and(|since| since.elapsed() > LATE) {
             waits.restored = Some(Instant::now());
         }
     }
 
     pub(super) fn is_down(&self) -> bool {
-        self.0.lock().since.is_some_and(|since| since.elapsed() > LATE)
+        self.waits.lock().since.is_some_and(|since| since.elapsed() > LATE)
     }
 
-    fn was_down_since(&self, time: Instant) -> bool {
-        self.is_down() || self.0.lock().restored.is_some_and(|restored| restored > time)
+    pub(crate) fn mark(&self) -> Mark {
+        Mark { time: Instant::now(), loops: self.waits.lock().loops }
+    }
+
+    /// Has a cover loop sent, also by a client without cover traffic.
+    pub(crate) fn request_loop(&self) {
+        self.wants_loop.notify_one();
+    }
+
+    pub(super) async fn loop_requested(&self) {
+        self.wants_loop.notified().await;
+    }
+
+    /// Takes the totals of loops.
+    pub(super) fn note_loops(&self, totals: [u64; 2]) {
+        self.waits.lock().loops = totals;
+    }
+
+    pub(super) fn returns_loops_since(&self, mark: Mark) -> bool {
+        let [sent, returned] = self.waits.lock().loops;
+        let (sent, returned) = (sent - mark.loops[0], returned - mark.loops[1]);
+        returned > 0 && MAX_LOOPS_PER_RETURN * returned >= sent
+    }
+
+    pub(super) fn was_down_since(&self, time: Instant) -> bool {
+        self.is_down() || self.waits.lock().restored.is_some_and(|restored| restored > time)
     }
 }
 
@@ -77,7 +116,7 @@ mod tests {
     #[test]
     fn missing_loops_are_reported_once_and_not_for_an_outage() {
         let (line, mut watch) = (Line::default(), LoopWatch::new());
-        line.0.lock().since = Some(Instant::now() - 2 * LATE);
+        line.waits.lock().since = Some(Instant::now() - 2 * LATE);
         assert!(line.is_down());
         line.hear();
         let totals = [[499, 0], [500, 0], [1000, 480], [1500, 580], [2000, 580], [2500, 1080], [3000, 1080]];

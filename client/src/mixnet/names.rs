@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use nym_net::{RelayOptions, Route};
 use nym_network::NymNetworkDetails;
+use nym_topology::Entries;
 use nyxd_client::leases::names::types::outline;
 
 use super::Recipient;
@@ -19,10 +20,16 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// # Errors
 /// [`crate::ClientCoreError::UnknownRecipient`].
 pub async fn resolve_recipient(address_or_name: &str, network: &NymNetworkDetails) -> Result<Recipient> {
-    resolve(address_or_name, network, &Route::for_client(network, RelayOptions::default())).await
+    let entries = Entries::of_user(network);
+    resolve(address_or_name, network, &entries, &entries.route(network, RelayOptions::default())).await
 }
 
-pub(super) async fn resolve(address_or_name: &str, network: &NymNetworkDetails, route: &Route) -> Result<Recipient> {
+pub(super) async fn resolve(
+    address_or_name: &str,
+    network: &NymNetworkDetails,
+    entries: &Entries,
+    route: &Route,
+) -> Result<Recipient> {
     let unknown =
         |reason: String| Error::from(ClientCoreError::UnknownRecipient { text: address_or_name.to_owned(), reason });
     let read = |address: &str| address.parse::<Recipient>().map_err(|error| unknown(error.to_string()));
@@ -31,6 +38,7 @@ pub(super) async fn resolve(address_or_name: &str, network: &NymNetworkDetails, 
     }
     outline(address_or_name)
         .map_err(|error| unknown(format!("expected IDENTITY.ENCRYPTION@GATEWAY or a name: {error}")))?;
+    entries.prepare(network, route).await?;
     match nym_topology::address_of(address_or_name, network, PATIENCE, route).await {
         Ok(Some(address)) => read(&address),
         Ok(None) => Err(unknown("nobody has registered this name, or it has expired".to_owned())),

@@ -102,7 +102,7 @@ impl Probe {
     pub fn new(gateway: NodeIdentity, tickets: Option<Tickets>) -> Self {
         let keys = ClientKeys::generate_new(&mut OsRng);
         let (identity, format) = (keys.identity_keypair(), Sphinx::new(keys, gateway));
-        let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
+        let gateway = Gateway::named(gateway);
         let access = Access { read_buffer: Some(READ_BUFFER), ..Access::new(PATIENCE) };
         let account = Account::new(identity, gateway, None, access);
         let wallet = tickets.map(|Tickets(store, network)| {

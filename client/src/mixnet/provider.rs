@@ -4,16 +4,19 @@ use std::sync::Arc;
 
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::NodeRole;
-use nym_net::Route;
+use nym_net::{RelayOptions, Route};
 use nym_topology::provider_trait::async_trait;
-use nym_topology::{Follower, NymTopology, ReportedStakes, Settings, Sources, TopologyError, TopologyProvider};
+use nym_topology::{
+    Entries, Follower, NymTopology, ReportedStakes, Settings, Sources, TopologyError, TopologyProvider,
+};
 use url::Url;
 
+use super::relay::network_with;
 use super::topology::percent;
 use crate::config;
 
 /// The nodes as nym-apis list them. **Nothing is verified**, whereas a client without a provider asks the chain.
-/// Its requests go direct, so the nym-apis see this machine's IP address.
+/// The user's entry relays its requests if these are nym-apis of the environment's network. Others see this machine's IP address.
 #[derive(Debug)]
 pub struct NymApiTopologyProvider {
     config: NymApiTopologyProviderConfig,
@@ -51,7 +54,12 @@ impl NymApiTopologyProvider {
     async fn read(&mut self) -> Result<NymTopology, TopologyError> {
         let (sources, config) = (Sources { nym_apis: self.nym_apis.clone(), chain: None }, self.config);
         let settings = Settings::for_client(&sources);
-        let route = Route::direct();
+        let mut route = Route::direct();
+        if let Some(network) = network_with(&self.nym_apis) {
+            let entries = Entries::of_user(&network);
+            route = entries.route(&network, RelayOptions::default());
+            entries.prepare(&network, &route).await?;
+        }
         let mut network = Arc::unwrap_or_clone(Follower::new(sources, settings, &route)?.read().await?);
         let apis: Vec<NymApiClient> =
             self.nym_apis.iter().map(|url| NymApiClient::new(url.clone(), &route)).collect::<Result<_, _>>()?;

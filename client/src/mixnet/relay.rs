@@ -1,21 +1,31 @@
 //! The way of a client's requests to the chain and the signers (`docs/protocol/relay.md`).
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use nym_net::{RelayOptions, Route, SocketHook};
 use nym_network::{ListedGateway, NymNetworkDetails};
+use nym_topology::Entries;
+use url::Url;
 
 use super::builder::Settings;
+use super::connecting::network_of_environment;
 use super::directory::Gateway;
 use super::gateway::{Access, SocketCallback};
 use crate::{Error, Result};
 
 /// The entry is remembered beside the `topology_file`.
-pub(super) fn of(settings: &Settings, network: &NymNetworkDetails, topology_file: Option<PathBuf>) -> Result<Route> {
+pub(super) fn of(
+    settings: &Settings,
+    network: &NymNetworkDetails,
+    entries: &Entries,
+    topology_file: Option<PathBuf>,
+) -> Result<Route> {
     if let Some(shared) = &settings.route {
         return Ok(shared.clone());
+    }
+    if settings.goes_direct {
+        return Ok(Route::direct());
     }
     let tls = super::tls::client_config().map_err(|error| Error::new_unsupported(error.to_string()))?;
     let options = RelayOptions {
@@ -24,9 +34,14 @@ pub(super) fn of(settings: &Settings, network: &NymNetworkDetails, topology_file
         on_socket: settings.on_socket.clone().map(hook),
         tls: Some(Arc::new(tls)),
     };
-    let route = Route::for_client(network, options);
+    let route = entries.route(network, options);
     route.restrict(settings.choice.force_tls);
     Ok(route)
+}
+
+/// The environment's network, if these are its nym-apis.
+pub(crate) fn network_with(nym_apis: &[Url]) -> Option<NymNetworkDetails> {
+    network_of_environment().ok().filter(|network| nym_apis.iter().all(|url| network.nym_apis().any(|own| own == url)))
 }
 
 /// Where the client's WebSocket goes.

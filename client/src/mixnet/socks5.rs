@@ -22,7 +22,6 @@ use nym_service_providers_common::interface::ProviderInterfaceVersion;
 use nym_service_providers_common::socks5::{Socks5ProtocolVersion, Versions};
 use nym_topology::{NymTopology, NymTopologyError};
 use proxy::Proxy;
-use selector::Candidates;
 pub use selector::NetworkRequesterSelector;
 use serde::{Deserialize, Serialize};
 use session::Manners;
@@ -30,7 +29,7 @@ use tokio::task::JoinSet;
 
 use super::connecting::Plan;
 use super::inbox::Inbox;
-use super::{DisconnectedMixnetClient, LaneQueueLengths, MixnetClient, MixnetClientBuilder, Recipient};
+use super::{DisconnectedMixnetClient, ExitChoice, LaneQueueLengths, MixnetClient, MixnetClientBuilder, Recipient};
 use crate::{ClientCoreError, Error, Result};
 
 /// Where a proxy listens, and how it speaks to which exit.
@@ -118,6 +117,7 @@ impl<S> MixnetClientBuilder<S> {
     /// What [`DisconnectedMixnetClient::connect_to_mixnet_via_socks5`] needs.
     #[must_use]
     pub fn socks5_config(mut self, socks5: Socks5) -> Self {
+        self.settings.exit_wish = socks5.provider_mix_address.parse::<NetworkRequesterSelector>().ok().map(Into::into);
         self.settings.socks5 = Some(socks5);
         self
     }
@@ -164,7 +164,8 @@ impl Socks5MixnetClient {
     fn start(mut plan: Box<Plan>) -> BoxFuture<'static, Result<Self>> {
         async move {
             let socks5 = plan.settings.socks5.take().ok_or(Error::Socks5Config { set: false })?;
-            let (selector, address) = (socks5.provider_mix_address.parse()?, socks5.bind_address);
+            let selector: NetworkRequesterSelector = socks5.provider_mix_address.parse()?;
+            let address = socks5.bind_address;
             let is_optimistic = plan.settings.is_optimistic;
             // Before a ticket is spent.
             let listener = TcpListener::bind(address)
@@ -174,10 +175,11 @@ impl Socks5MixnetClient {
             if !address.ip().is_loopback() {
                 tracing::warn!(%address, "anyone who can reach the proxy can use it, and connections to it are not encrypted");
             }
-            let candidates = Candidates::new(selector, &client).await;
-            let first = candidates.best()?.ok_or(ClientCoreError::NoNetworkRequester(socks5.provider_mix_address))?;
+            let exits = ExitChoice::new(&client, selector.into()).await;
+            let first = exits.best()?.ok_or(ClientCoreError::NoNetworkRequester(socks5.provider_mix_address))?;
             let manners = Manners {
                 sender: client.split_sender(),
+                ends: client.ends.clone(),
                 versions: Versions {
                     interface: socks5.provider_interface_version,
                     protocol: socks5.socks5_protocol_version,
@@ -187,7 +189,7 @@ impl Socks5MixnetClient {
                 config: *client.config,
                 is_optimistic,
             };
-            let (proxy, mut serving) = (Arc::new(Proxy::new(manners, first, candidates)), JoinSet::new());
+            let (proxy, mut serving) = (Arc::new(Proxy::new(manners, first, exits)), JoinSet::new());
             serving.spawn(proxy.clone().run(listener, std::mem::replace(&mut client.handles.inbox, Inbox::ended())));
             Ok(Self { client, address, proxy, serving })
         }
@@ -209,7 +211,7 @@ impl Socks5MixnetClient {
         self.client.nym_address()
     }
 
-    /// The exit that was chosen last. Connections to ports that it does not allow may use others.
+    /// The exit that was chosen last. Connections to ports that it does not allow may use one other.
     pub fn network_requester(&self) -> Recipient {
         self.proxy.main_exit()
     }

@@ -73,6 +73,12 @@ pub trait MixnetClientStorage: Clone + Send + Sync + 'static {
     fn files(&self) -> Option<&OnDiskPersistent> {
         None
     }
+
+    /// Whether the client's address ends with the process.
+    #[doc(hidden)]
+    fn is_temporary(&self) -> bool {
+        false
+    }
 }
 
 /// Nothing survives. Clones share what there is, but each clone of a builder is another client.
@@ -120,6 +126,10 @@ impl MixnetClientStorage for Ephemeral {
     fn for_another_client(&self) -> Self {
         Self::default()
     }
+
+    fn is_temporary(&self) -> bool {
+        true
+    }
 }
 
 /// What the client needs of a storage, as an object, so that the client is compiled once.
@@ -145,6 +155,9 @@ pub(super) trait Store: Send + Sync {
     fn keeper(&self) -> Result<Keeper>;
 
     fn topology_file(&self) -> Option<PathBuf>;
+
+    /// Whether the client's address lasts, and with it the gateway that it publishes.
+    fn is_stored(&self) -> bool;
 }
 
 #[async_trait]
@@ -208,6 +221,10 @@ impl<S: MixnetClientStorage> Store for S {
 
     fn topology_file(&self) -> Option<PathBuf> {
         self.files().map(OnDiskPersistent::topology_file)
+    }
+
+    fn is_stored(&self) -> bool {
+        !self.is_temporary()
     }
 }
 

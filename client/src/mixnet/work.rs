@@ -144,6 +144,7 @@ impl Work {
                  was built without --release or `opt-level = 3` under `[profile.dev.package.\"*\"]`"
             );
         }
+        self.line.note_loops(self.engine.cover_loops());
         if let Some(lost_percent) = self.loops.look(self.engine.cover_loops(), &self.line) {
             tracing::warn!(
                 lost_percent,
@@ -158,7 +159,7 @@ impl Work {
     pub(super) fn deliver(&mut self, delivered: &[u8]) {
         match self.engine.receive_with_origin(delivered, self.now()) {
             Ok(Some(received)) => self.streams.deliver(received, &self.deliveries),
-            Ok(None) => {}
+            Ok(None) => self.line.note_loops(self.engine.cover_loops()),
             Err(error) => tracing::debug!(%error, "received a packet that is not a valid message"),
         }
     }
@@ -181,6 +182,7 @@ impl Work {
                 self.streams.table.lock().hand_over(&mut self.engine, now);
             }
             () = self.streams.ordered.notified() => {}
+            () = self.line.loop_requested() => self.engine.send_loop(),
             () = sleep_until(self.inspection) => {
                 self.inspection = Instant::now() + (self.stream_idle_timeout / 4).clamp(SHORTEST_INSPECTION, INSPECTION);
                 self.streams.table.lock().inspect(self.stream_idle_timeout, self.now());

@@ -257,6 +257,34 @@ async fn a_pool_is_filled_again_until_it_is_disconnected() {
 }
 
 #[tokio::test]
+async fn a_pool_has_one_entry_and_one_other_when_that_dies() {
+    let mut network = TestMixnet::start(10).await;
+    let pool = ClientPool::with_builder(4, quiet().network_details(network.details().into()));
+    let shared = pool.clone();
+    tokio::spawn(async move { shared.start().await });
+    let gateways_of = async |count: usize| {
+        let mut gateways = Vec::new();
+        while gateways.len() < count {
+            match pool.get_mixnet_client().await {
+                Some(client) => gateways.push(client.nym_address().gateway().to_bytes()),
+                None => tokio::time::sleep(Duration::from_millis(10)).await,
+            }
+        }
+        gateways
+    };
+    let before = crate::in_time(gateways_of(10)).await;
+    assert_eq!(before, [before[0]; 10]);
+
+    // Three of the ten are down.
+    network.nodes.retain(|node| node.identity() != before[0]);
+    network.nodes.truncate(network.nodes.len() - 2);
+    let mut after = crate::in_time(gateways_of(14)).await;
+    after.retain(|gateway| *gateway != before[0]);
+    assert!(after.len() >= 10 && after.iter().all(|gateway| *gateway == after[0]), "{after:?}");
+    pool.disconnect_pool().await;
+}
+
+#[tokio::test]
 async fn a_conversation_outlives_restarts_on_both_sides() {
     let network = TestMixnet::start(1).await;
     let folder = tempfile::tempdir().unwrap();

@@ -4,8 +4,9 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
-use futures::StreamExt;
+use futures::{FutureExt, StreamExt};
 use mixnet_rig::{TestMixnet, quiet};
+use nym_client_core::{Floors, NodeStake, Stakes};
 use nym_net::Route;
 use nym_sdk::mixnet::MixnetMessageSender;
 use nym_sdk::{ClientCoreError, Error};
@@ -26,7 +27,7 @@ async fn a_client_that_wants_tls_takes_nothing_less() {
     }
     let folder = tempfile::tempdir().unwrap();
     let request = "req -x509 -newkey ed25519 -nodes -keyout key.pem -out certificate.pem -subj /CN=localhost \
-                   -addext subjectAltName=DNS:localhost -addext basicConstraints=critical,CA:FALSE";
+                   -addext subjectAltName=DNS:localhost,DNS:gateway.invalid -addext basicConstraints=critical,CA:FALSE";
     let made = Command::new("openssl").args(request.split(' ')).current_dir(&folder).output().expect("install openssl");
     assert!(made.status.success(), "{made:?}");
     let mut again = Command::new(std::env::current_exe().unwrap());
@@ -41,6 +42,7 @@ async fn with_certificate(folder: &Path) {
     assert!(matches!(error, Error::ClientCoreError(ClientCoreError::NoWssGateways)), "{error}");
 
     let port = proxy(folder, network.directory.nodes[3].entry.as_ref().unwrap().ws_port).await;
+    a_signed_port_is_the_only_one(&network, port).await;
     let mut connect_to = async |hostname: &str| {
         let entry = network.directory.listed[3].basic.entry.as_mut().unwrap();
         (entry.hostname, entry.wss_port) = (Some(hostname.to_owned()), Some(port));
@@ -64,6 +66,27 @@ async fn with_certificate(folder: &Path) {
     nym_sdk::mixnet::use_bundled_tls_roots();
     let error = connect_to("localhost").await.unwrap_err();
     assert!(error.to_string().contains("UnknownIssuer"), "{error}");
+}
+
+/// With default settings.
+async fn a_signed_port_is_the_only_one(network: &TestMixnet, port: u16) {
+    let listed = network.connect(quiet()).await.unwrap().network_nodes().unwrap();
+    let plain = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let signed = |hostname: &str| {
+        let mut nodes = (*listed).clone();
+        let entry = nodes.nodes[3].entry.as_mut().unwrap();
+        (entry.hostname, entry.wss_port) = (Some(hostname.to_owned()), Some(port));
+        entry.ws_port = plain.local_addr().unwrap().port();
+        let stake = NodeStake { amount: 1, counts_in_layer: true, counts_as_entry: true, counts_as_exit: true };
+        nodes.stakes =
+            Arc::new(Stakes::committed(Floors::default(), listed.nodes.iter().map(|node| (node.identity, stake))));
+        quiet().follow_topology(tokio::sync::watch::channel(Some(Arc::new(nodes))).1)
+    };
+    network.connect(signed("localhost")).await.unwrap();
+    network.connect(signed("gateway.invalid").no_hostname(true)).await.unwrap();
+    let error = network.connect(signed("127.0.0.1")).await.unwrap_err();
+    assert!(error.to_string().contains("certificate"), "{error}");
+    assert!(plain.accept().now_or_never().is_none());
 }
 
 /// Returns its port.

@@ -162,9 +162,17 @@ impl<F: PacketFormat> Engine<F> {
         self.unacknowledged.len()
     }
 
-    /// How many cover packets it has sent, and for how many the ack has come. Only it can make those acks.
+    /// How many cover packets it has sent, and how many have come back. Their acks do not count: a gateway can tell those from
+    /// answers by their size.
     pub fn cover_loops(&self) -> [u64; 2] {
         [self.loops_sent, self.loops_returned]
+    }
+
+    /// Sends one cover packet, unless it sends such packets anyway.
+    pub fn send_loop(&mut self) {
+        if self.cover.is_none() {
+            self.lanes.push(TransmissionLane::Retransmission, Ready::Loop);
+        }
     }
 
     /// Whether all that it was given has arrived or was given up.
@@ -276,7 +284,7 @@ impl<F: PacketFormat> Engine<F> {
                 return Ok(None);
             }
             None => {
-                self.loops_returned += u64::from(delivered.len() == PacketSize::Ack.plaintext_len());
+                self.loops_returned += u64::from(delivered.len() != PacketSize::Ack.plaintext_len());
                 return Ok(None);
             }
         };

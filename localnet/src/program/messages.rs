@@ -124,11 +124,15 @@ pub fn client(network: &Localnet) -> Result<MixnetClientBuilder, LocalnetError> 
     Ok(client_of(network.details()?, traffic))
 }
 
-/// A client that notices at once when the chain's clock jumps to the next epoch.
+/// A client that notices at once when the chain's clock jumps to the next epoch. It is a user of its own, and leaves no entries
+/// in the home folder.
 pub fn client_of(network: NymNetworkDetails, traffic: Traffic) -> MixnetClientBuilder {
     let topology = Topology { topology_refresh_rate: Duration::from_secs(1), ..Topology::default() };
     let config = DebugConfig { topology, traffic, ..DebugConfig::default() };
-    MixnetClientBuilder::new_ephemeral().network_details(network.into()).debug_config(config)
+    MixnetClientBuilder::new_ephemeral()
+        .network_details(network.into())
+        .debug_config(config)
+        .with_entries(Default::default())
 }
 
 pub async fn next(client: &mut MixnetClient) -> Option<ReconstructedMessage> {

@@ -187,11 +187,15 @@ async fn upstream_nodes_on_their_own_ports_are_measured_and_used() {
 
     let builder = MixnetClientBuilder::new_ephemeral().network_details(details.into());
     let builder = builder.request_gateway(bs58::encode(gateway.node.identity()).into_string());
-    let mut second = builder.build().unwrap().connect_to_mixnet().await.unwrap();
+    let mut second = builder.clone().build().unwrap().connect_to_mixnet().await.unwrap();
     second.send_plain_message(*second.nym_address(), "at a gateway without a role").await.unwrap();
     assert_eq!(next_message(&mut second).await, b"at a gateway without a role");
+    let is_there = |exit: &nym_sdk::mixnet::Recipient| exit.gateway().to_bytes() == gateway.node.identity();
     let exits = second.exits(ExitKind::NetworkRequester).await;
-    assert!(exits.iter().any(|exit| exit.gateway().to_bytes() == gateway.node.identity()), "{exits:?}");
+    assert!(!exits.iter().any(is_there), "{exits:?}");
+    let stranger = builder.with_entries(Default::default()).request_gateway(exits[0].gateway().to_string());
+    let exits = stranger.build().unwrap().connect_to_mixnet().await.unwrap().exits(ExitKind::NetworkRequester).await;
+    assert!(exits.iter().any(is_there), "{exits:?}");
     second.disconnect().await;
     network.discard().await.unwrap();
 }

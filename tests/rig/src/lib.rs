@@ -90,7 +90,7 @@ pub fn quiet_config() -> DebugConfig {
     }
 }
 
-/// A client without storage, with [`quiet_config`].
+/// A client without storage, with [`quiet_config`]. Its user is a new one, whose entries are kept in memory.
 pub fn quiet() -> MixnetClientBuilder {
-    MixnetClientBuilder::new_ephemeral().debug_config(quiet_config())
+    MixnetClientBuilder::new_ephemeral().debug_config(quiet_config()).with_entries(Default::default())
 }

@@ -32,6 +32,8 @@ type Options struct {
 	Gateway     string `json:"gateway,omitempty"`     // its identity in base58
 	TicketStore string `json:"ticketStore,omitempty"` // a file of ticketbooks to pay with
 	NoCover     bool   `json:"noCover,omitempty"`     // faster, and an observer sees when something is sent
+
+	AllowRelated bool `json:"allowRelated,omitempty"` // an exit may share the gateway's operator or subnet; for test networks
 }
 
 // StartLog logs to standard error, as much as RUST_LOG says.

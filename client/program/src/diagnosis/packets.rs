@@ -14,7 +14,7 @@ use rand::seq::IteratorRandom;
 
 use super::Diagnosis;
 use super::report::Stage;
-use crate::setup::{base58, tls};
+use crate::setup::{base58, websocket};
 
 /// Nodes that are tried in each layer.
 const SAMPLE: usize = 8;
@@ -34,24 +34,31 @@ impl Diagnosis {
     /// The gateway's identity, if packets get from it through all layers.
     pub(super) async fn packets(&mut self, topology: &Topology) -> Option<[u8; 32]> {
         let client = &self.setup.config.client;
-        let is_wanted = |node: &Node| client.gateway.as_ref().is_none_or(|wanted| *wanted == base58(&node.identity));
         let gateways = self.setup.gateways(topology, &[]).map_err(|error| error.to_string());
         let gateways = self.report.unless_failed(Stage::Gateway, gateways)?;
-        let found = gateways.order(&mut rand::thread_rng()).into_iter().copied().find(|(node, _)| is_wanted(node));
+        let found = match &client.gateway {
+            Some(named) => topology.nodes.iter().find(|node| base58(&node.identity) == *named),
+            None => self.setup.entries.order(topology, gateways).first().copied(),
+        };
         let found =
-            found.and_then(|(node, websocket)| Some((node, websocket, NodeIdentity::from_bytes(&node.identity).ok()?)));
+            found.and_then(|node| Some((node, websocket(node)?, NodeIdentity::from_bytes(&node.identity).ok()?)));
         let found = found.ok_or_else(|| "the network lists no such gateway".to_owned());
         let (gateway, websocket, identity) = self.report.unless_failed(Stage::Gateway, found)?;
 
         let tickets = client.credentials_store.clone().map(|store| Tickets::new(store, self.setup.network.clone()));
         let (mut probe, mut name) = (Probe::new(identity, tickets), format!("{identity} at {websocket}"));
-        if let Some((host, port)) = tls(gateway).filter(|_| client.force_tls) {
+        if let Some((host, port)) = self.setup.tls(topology, gateway) {
             name = format!("{identity} at {host}:{port}");
             probe.force_tls(host, port);
         }
+        self.setup.entries.change(|list, now| list.note_contact(&gateway.identity, now));
         let entered = probe.enter(websocket).await.map_err(|error| format!("{name}: {}", sentence(&error)));
         let session = self.report.unless_failed(Stage::Gateway, entered)?;
         self.report.tried(Stage::Gateway, vec![Ok(format!("{name} accepts clients"))]);
+        if client.gateway.is_none() {
+            // Only the first entry is tested, whatever the others do.
+            let _ = self.setup.entries.change(|list, now| list.note_answer(&gateway.identity, now));
+        }
 
         let rotation = KeyRotation::from_id(topology.rotation.progress.current_key_rotation_id);
         let mut loops = Loops { session, gateway, rotation, patience: self.patience, sent: 0 };

@@ -38,6 +38,27 @@ async fn a_client_keeps_its_address_until_it_switches_gateways() {
 }
 
 #[tokio::test]
+async fn temporary_clients_share_the_entry_that_diagnose_tests_until_it_dies() {
+    let mut user = User::new(6).await;
+    let entry = async |user: &User, options: &str| {
+        let running = user.starts(&format!("nym-client -c network.env websocket run -p 0 {options}")).await;
+        let gateway = running.said("address").split_once('@').unwrap().1.to_owned();
+        running.stop().await;
+        gateway
+    };
+    let first = entry(&user, "--no-cover").await;
+    for options in ["--no-cover", "--latency-based-selection", "--allow-related"] {
+        assert_eq!(entry(&user, options).await, first);
+    }
+    let report = user.succeeds("nym-client -c network.env diagnose --no-cover --timeout 1m").await;
+    assert!(report.to_string().contains(&first), "{report}");
+
+    user.network.nodes.retain(|node| bs58::encode(node.identity()).into_string() != first);
+    let second = entry(&user, "--no-cover").await;
+    assert!(second != first && entry(&user, "--no-cover").await == second);
+}
+
+#[tokio::test]
 async fn settings_in_the_published_form_are_read() {
     let user = User::new(1).await;
     let folder = user.home.path().join(".nym/socks5-clients/old/config");

@@ -37,7 +37,7 @@ async fn a_socks5_client_keeps_its_address_and_configuration() {
     }
     let mut written = files(&folder);
     let config = written.get_mut(&folder.join("config/config.toml")).unwrap();
-    for default in ["optimistic = false\n", "require_stake_floors = false\n"] {
+    for default in ["allow_related = false\n", "optimistic = false\n", "require_stake_floors = false\n"] {
         *config = String::from_utf8_lossy(config).replace(default, "").into_bytes();
     }
     assert_eq!(written, expected);

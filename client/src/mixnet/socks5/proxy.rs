@@ -15,10 +15,10 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use super::exits::Sessions;
 use super::handshake;
 use super::relay::Sent;
-use super::selector::{Candidates, PortError};
+use super::selector::PortError;
 use super::session::{Connection, Manners, Session};
-use crate::mixnet::Recipient;
 use crate::mixnet::inbox::Inbox;
+use crate::mixnet::{ExitChoice, Recipient};
 
 /// Connections at a time; further ones wait. Exits of ours allow twice as many, since they learn of an end later.
 const MOST_CONNECTIONS: usize = 256;
@@ -37,8 +37,8 @@ pub(super) struct Proxy {
 }
 
 impl Proxy {
-    pub(super) fn new(manners: Manners, first: Recipient, candidates: Candidates) -> Self {
-        Self { sessions: Mutex::new(Sessions::new(manners, first, candidates)), leaving: Notify::new() }
+    pub(super) fn new(manners: Manners, first: Recipient, exits: ExitChoice) -> Self {
+        Self { sessions: Mutex::new(Sessions::new(manners, first, exits)), leaving: Notify::new() }
     }
 
     /// Until the client ends.
@@ -103,7 +103,12 @@ impl Proxy {
         socket: &mut TcpStream,
         port_error: &mut Option<PortError>,
     ) -> Result<(Connection, Sent), Failure> {
-        let port = target.rsplit(':').next().and_then(|port| port.parse().ok()).ok_or(Failure::Unreachable)?;
+        let (host, port) = target.rsplit_once(':').ok_or(Failure::Unreachable)?;
+        let port = port.parse().map_err(|_| Failure::Unreachable)?;
+        if nym_files::is_onion(host) {
+            tracing::warn!("an application has asked for an onion name, which only Tor can reach");
+            return Err(Failure::Unreachable);
+        }
         let choose = || self.sessions.lock().for_port(port);
         let mut tried = Vec::new();
         while tried.len() < MOST_EXITS

@@ -2,17 +2,11 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::time::Duration;
 
 use nym_topology::StakeShare;
-use tokio::time::Instant;
 
-use crate::mixnet::exits::ExitDirectory;
-use crate::mixnet::{ExitKind, MixnetClient, Recipient};
+use crate::mixnet::{ExitChoice, Recipient};
 use crate::{ClientCoreError, Error, Result};
-
-/// How long an exit that has fallen silent is not drawn for a port.
-const SILENCE_PENALTY: Duration = Duration::from_secs(600);
 
 /// The network requesters that a client may use. As text it is `any`, countries like `CH,IS`, or an address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,14 +18,6 @@ pub enum NetworkRequesterSelector {
     InCountries(Vec<String>),
     /// This one, listed or not.
     Exact(Box<Recipient>),
-}
-
-/// The exits that are left to a client.
-pub(super) struct Candidates {
-    selector: NetworkRequesterSelector,
-    directory: Option<ExitDirectory>,
-    /// Those that have fallen silent and when, the latest last.
-    silent: Vec<(Recipient, Instant)>,
 }
 
 /// Why no other exit is used for a port that the client's own does not allow.
@@ -48,7 +34,7 @@ pub(super) enum PortError {
     )]
     TooLittleStake { port: u16, percent: u128, exit: Recipient },
     #[error(
-        "the exit does not allow port {port}, and the client uses too many exits already. If you need this port, name an \
+        "the exit does not allow port {port}, and the client may draw no further exit. If you need this port, name an \
          exit that allows it: --provider {exit}"
     )]
     TooManyExits { port: u16, exit: Recipient },
@@ -107,56 +93,14 @@ impl fmt::Display for NetworkRequesterSelector {
     }
 }
 
-impl Candidates {
-    pub(super) async fn new(selector: NetworkRequesterSelector, client: &MixnetClient) -> Self {
-        let directory = match selector {
-            NetworkRequesterSelector::Exact(_) => None,
-            _ => Some(ExitDirectory::of(client).await),
-        };
-        Self { selector, directory, silent: Vec::new() }
-    }
-
-    /// The best that has not fallen silent, or else the one that did so first.
-    pub(super) fn best(&self) -> Result<Option<Recipient>> {
-        if let NetworkRequesterSelector::Exact(address) = &self.selector {
-            return Ok(Some(**address));
-        }
-        let Some(directory) = &self.directory else { return Ok(None) };
-        let listed = directory.list(ExitKind::NetworkRequester, self.countries())?;
-        Ok(listed.into_iter().min_by_key(|exit| self.silent.iter().position(|(silent, _)| silent == exit)))
-    }
-
-    pub(super) fn note_silent(&mut self, exit: Recipient) {
-        self.silent.retain(|(earlier, _)| *earlier != exit);
-        self.silent.push((exit, Instant::now()));
-    }
-
-    /// An exit that the user has named is used for every port.
-    pub(super) fn allows(&self, exit: Recipient, port: u16) -> bool {
-        self.directory.as_ref().is_none_or(|directory| directory.ports().allows(&exit.gateway().to_bytes(), port))
-    }
-
-    /// Draws one of the exits that allow this port. Silent ones do not count, or dead stake could make up the third.
-    pub(super) fn for_port(&self, port: u16) -> Result<Recipient, PortError> {
-        let directory = self.directory.as_ref().ok_or(PortError::NoExit { port })?;
-        let pool = directory.pool(ExitKind::NetworkRequester, self.countries());
-        let pool = pool.map_err(|source| PortError::Refused { port, source: Box::new(source) })?;
-        let is_usable = |exit: &Recipient| {
-            self.allows(*exit, port)
-                && !self.silent.iter().any(|(silent, since)| silent == exit && since.elapsed() < SILENCE_PENALTY)
-        };
-        let share = StakeShare::of(&pool, is_usable);
-        match pool.narrowed(is_usable).choose(&mut rand::thread_rng()) {
-            Some(&exit) if share.is_sufficient() => Ok(exit),
-            Some(&exit) => Err(PortError::TooLittleStake { port, percent: share.percent(), exit }),
-            None => Err(PortError::NoExit { port }),
-        }
-    }
-
-    fn countries(&self) -> Option<&[String]> {
-        match &self.selector {
-            NetworkRequesterSelector::InCountries(countries) => Some(countries),
-            NetworkRequesterSelector::Any | NetworkRequesterSelector::Exact(_) => None,
-        }
+/// Draws one of the exits that allow this port. Silent ones do not count, or dead stake could make up the third.
+pub(super) fn draw_for_port(exits: &ExitChoice, port: u16) -> Result<Recipient, PortError> {
+    let pool = exits.pool().map_err(|source| PortError::Refused { port, source: Box::new(source) })?;
+    let is_usable = |exit: &Recipient| exits.allows(*exit, port) && !exits.has_just_failed(exit);
+    let share = StakeShare::of(&pool, is_usable);
+    match pool.narrowed(is_usable).choose(&mut rand::thread_rng()) {
+        Some(&exit) if share.is_sufficient() => Ok(exit),
+        Some(&exit) => Err(PortError::TooLittleStake { port, percent: share.percent(), exit }),
+        None => Err(PortError::NoExit { port }),
     }
 }

@@ -19,6 +19,7 @@ use tokio::time::{Instant, timeout};
 use super::Socks5Debug;
 use super::relay::{Inbound, KEEP_ALIVE, PACKET_BYTES, Peer, Sent, UPLOAD_WINDOW, WINDOW_STEP, carry};
 use crate::DebugConfig;
+use crate::mixnet::ends::Ends;
 use crate::mixnet::engine::Received;
 use crate::mixnet::{InputMessage, MixnetClientSender, MixnetMessageSender, Recipient, TransmissionLane};
 
@@ -49,6 +50,7 @@ const DISPENSABLE: Duration = Duration::from_secs(10);
 #[derive(Clone)]
 pub(super) struct Manners {
     pub(super) sender: MixnetClientSender,
+    pub(super) ends: Arc<Ends>,
     pub(super) versions: Versions,
     /// `None` for an anonymous client.
     pub(super) return_address: Option<Recipient>,
@@ -232,23 +234,32 @@ impl Session {
     }
 
     /// Acks come from its gateway, and a quiet server is no dead exit: so it is greeted whenever it is needed and says nothing.
-    /// Silence does not count while this client's own line is down.
+    /// Silence does not count while this client's own line is down, or its cover loops do not return.
     async fn falls_silent(&self) {
         let (patience, mut silences, mut outage) = (patience(&self.manners.config), 0, 0_u32);
+        let line = &self.manners.sender.line;
+        let mut mark = line.mark();
         self.greet(FIRST_BLOCKS).await;
         loop {
             if timeout(patience, self.heard.notified()).await.is_ok() {
                 (silences, outage) = (0, 0);
             } else if silences == 0 && self.connections.lock().is_empty() && *self.kind.borrow() != Kind::Unknown {
                 self.used.notified().await;
-            } else if self.manners.sender.line.is_down() {
+            } else if line.is_down() {
                 outage = outage.saturating_add(1);
             } else {
                 // One such wait may only be a long round trip. After more, the count starts anew.
                 silences = if std::mem::take(&mut outage) > 1 { 1 } else { silences + 1 };
                 if silences == SILENCES {
-                    return;
+                    if self.manners.ends.blames_exit(line, mark) {
+                        return;
+                    }
+                    silences = 1;
                 }
+                if silences == 1 {
+                    mark = line.mark();
+                }
+                line.request_loop();
                 self.greet(FITTING_BLOCKS).await;
             }
         }
@@ -404,8 +415,15 @@ mod tests {
             streams: Arc::default(),
         };
         let blocks = Socks5Debug::default();
-        let manners =
-            Manners { sender, versions: Versions::CURRENT, return_address: None, blocks, config, is_optimistic: false };
+        let manners = Manners {
+            sender,
+            ends: Arc::default(),
+            versions: Versions::CURRENT,
+            return_address: None,
+            blocks,
+            config,
+            is_optimistic: false,
+        };
         let exit = Recipient::try_from_bytes([1; Recipient::LEN]).expect("these bytes are keys");
         (Session::begin(exit, manners), sent)
     }
@@ -442,16 +460,28 @@ mod tests {
         assert_eq!(first_blocks(false).await, [3, 17]);
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn an_exit_is_kept_while_too_few_loops_return() {
+        let (session, mut sent) = session(DebugConfig::default());
+        for greetings in 0..20 * u64::from(SILENCES) {
+            let greeting = sent.recv().await.expect("the session goes on");
+            session.manners.sender.line.note_loops([100 * greetings, 20 * greetings]);
+            assert!(greeting.queued.send(Ok(())).is_ok() && !session.has_ended());
+        }
+    }
+
     /// It waits once after each greeting. These are counted with a short patience, and reckoned with the usual one.
     #[tokio::test]
     async fn a_silent_exit_is_given_up_within_ten_seconds() {
         let mut config = DebugConfig::default();
         config.acknowledgements.ack_wait_addition = Duration::ZERO;
         let (session, mut sent) = session(config);
+        let line = session.manners.sender.line.clone();
         let opening = tokio::spawn(session.open("example.org:80".to_owned()));
         let mut greetings = 0;
         while let Some(greeting) = sent.recv().await {
             greetings += 1;
+            line.note_loops([greetings.into(); 2]);
             assert!(greeting.queued.send(Ok(())).is_ok() && greetings <= SILENCES);
         }
         assert!(matches!(opening.await, Ok(Err(Failure::Silent))) && greetings == SILENCES);

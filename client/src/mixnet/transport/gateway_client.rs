@@ -73,7 +73,7 @@ impl InitGatewayClient {
         identity: Arc<ed25519::KeyPair>,
         #[cfg(unix)] on_socket: Option<Arc<dyn Fn(RawFd) + Send + Sync>>,
     ) -> Self {
-        let gateway = Gateway { identity: gateway, addresses: Vec::new(), tls: None };
+        let gateway = Gateway::named(gateway);
         let access = Access {
             #[cfg(unix)]
             on_socket,

@@ -17,6 +17,8 @@ pub(super) enum Ready {
     Part(FragmentId, Way),
     /// The application has made it, and sees to it that it arrives.
     Premade(ForwardRequest),
+    /// A cover packet outside the schedule.
+    Loop,
 }
 
 /// How a part gets to where it should.
@@ -53,6 +55,7 @@ impl<F: PacketFormat> Engine<F> {
             let (part, way) = match ready {
                 Ready::Part(part, way) => (part, way),
                 Ready::Premade(packet) => return Some(packet),
+                Ready::Loop => return self.cover_packet(),
             };
             match self.packet(part, way) {
                 Ok(Some((packet, travel))) => {

@@ -2,6 +2,7 @@
 //! Also the VPN's tunnels.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
+mod ends;
 mod faults;
 mod limits;
 mod mixnet;

@@ -58,7 +58,7 @@ pub async fn proxy(network: &TestMixnet, socks5: Socks5) -> Result<Socks5MixnetC
     builder.build()?.connect_to_mixnet_via_socks5().await
 }
 
-async fn say<const N: usize>(proxy: &Socks5MixnetClient, request: &[&[u8]]) -> (TcpStream, [u8; N]) {
+pub async fn say<const N: usize>(proxy: &Socks5MixnetClient, request: &[&[u8]]) -> (TcpStream, [u8; N]) {
     let (mut socket, mut answer) = (TcpStream::connect(proxy.local_address()).await.unwrap(), [0; N]);
     socket.write_all(&request.concat()).await.unwrap();
     soon(socket.read_exact(&mut answer)).await.unwrap();

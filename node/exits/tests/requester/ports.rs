@@ -99,7 +99,7 @@ impl tracing::Subscriber for Warnings {
 }
 
 /// On the simulated network, where any port is free.
-async fn echo_at(port: u16) -> SocketAddr {
+pub async fn echo_at(port: u16) -> SocketAddr {
     let address = SocketAddr::from(([127, 0, 0, 1], port));
     let listener = TcpListener::bind(address).await.unwrap();
     tokio::spawn(async move {
@@ -147,6 +147,17 @@ fn only_the_missing_port_moves_and_it_stays_at_one_exit_until_that_dies() {
         echoes(sockets.remove(0), 10).await;
         echoes(connect(&client, ssh).await.unwrap(), 10).await;
         assert_eq!(client.network_requester(), main);
+    });
+}
+
+#[test]
+fn a_website_gets_one_other_exit_and_no_more() {
+    simulate(1, async |_| {
+        let world = World::start(&["443", "22", "80"]).await;
+        let client = world.client_at(0..1).await;
+        let _open = connect(&client, echo_at(22).await).await.unwrap();
+        assert_eq!(connect(&client, echo_at(80).await).await.unwrap_err(), FORBIDDEN);
+        assert_eq!(world.connections(), [0, 1, 0]);
     });
 }
 

@@ -101,7 +101,7 @@ async fn floors_are_reported_or_required(network: &Localnet, named: &str) {
     let running = connect(strict().request_gateway(named.to_owned())).await.unwrap();
     assert_eq!(running.exits(ExitKind::NetworkRequester).await, []);
     let lenient = connect(builder(network)).await.unwrap();
-    assert_eq!(lenient.exits(ExitKind::NetworkRequester).await.len(), 6);
+    assert_eq!(lenient.exits(ExitKind::NetworkRequester).await.len(), 5, "all but its entry");
     let mut reports = lenient.hop_stakes();
     let warned = |reports: &[nym_sdk::mixnet::topology::HopStake]| {
         Vec::from_iter(reports.iter().filter(|hop| hop.warning().is_some()).map(|hop| hop.hop))
@@ -158,7 +158,8 @@ fn builder(network: &Localnet) -> MixnetClientBuilder {
     config.topology.topology_refresh_rate = Duration::from_secs(1);
     config.cover_traffic.disable_loop_cover_traffic_stream = true;
     config.traffic.disable_main_poisson_packet_distribution = true;
-    MixnetClientBuilder::new_ephemeral().network_details(network.details().unwrap().into()).debug_config(config)
+    let new_user = MixnetClientBuilder::new_ephemeral().with_entries(Default::default());
+    new_user.network_details(network.details().unwrap().into()).debug_config(config)
 }
 
 async fn with_tickets(network: &Localnet) -> Person {
