@@ -8,9 +8,10 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nym_api_requests::KeyGeneration;
 use nym_ecash::{EcashDay, EpochVerificationKey, IssuedTicketBook, SecretKeyUser, TicketType};
+use nym_network::TrustAnchor;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
-use nyxd_client::{Ledger, machine_time};
+use nyxd_client::{Ledger, QueryClient, machine_time};
 use rand::rngs::OsRng;
 use tokio::time::timeout;
 use url::Url;
@@ -65,6 +66,8 @@ pub struct Buyer<L, A> {
     pub apis: A,
     /// APIs besides the signers' that may have the public signatures.
     pub other_apis: Vec<Url>,
+    /// A client of the chain with its trust anchor, by which the setting of the shared key is proved.
+    pub anchored: Option<(QueryClient, TrustAnchor)>,
     /// How long things may take.
     pub deadlines: Deadlines,
     /// The machine's clock in Unix seconds. Nothing is given up because of it.
@@ -78,7 +81,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// A buyer with the usual deadlines.
     pub fn new(store: Store, ecash: Ecash<L>, dkg: Dkg<L>, apis: A) -> Self {
         let (other_apis, deadlines) = (Vec::new(), Deadlines::default());
-        Self { store, ecash, dkg, apis, other_apis, deadlines, clock: machine_time }
+        Self { store, ecash, dkg, apis, other_apis, anchored: None, deadlines, clock: machine_time }
     }
 
     /// Gets a ticketbook: an interrupted purchase of this user and type is finished, and only if there is none a new
@@ -109,7 +112,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuedTicketBook> {
-        self.issue_to(user, PurchaseKey::default_on(&self.ecash).await?, ticket_type, progress).await
+        self.issue_to(user, self.default_key().await?, ticket_type, progress).await
     }
 
     async fn issue_to(

@@ -13,7 +13,6 @@ use serde_json::json;
 
 use crate::collection::Collection;
 use crate::proxy::quote;
-use crate::purchase_key::PurchaseKey;
 use crate::store::Purchase;
 use crate::{Apis, Buyer, CredentialProxy, ProxyError, Result, TicketbookError};
 
@@ -111,7 +110,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let (_, expiration) = (credit?, today?.default_expiration().map_err(TicketbookError::from)?);
         self.public_data_from(proxy, generation, expiration).await?;
         // An order belongs to the account, not to a user.
-        let key = PurchaseKey::default_on(&self.ecash).await?;
+        let key = self.default_key().await?;
         let order = key.purchase(&SecretKeyUser::random(&mut OsRng), ticket_type, expiration);
         Ok(self.store.keep_order(&proxy.account, order).await?)
     }

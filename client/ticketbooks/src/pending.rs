@@ -42,7 +42,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuanceTicketBook> {
-        self.deposit_for(user, PurchaseKey::default_on(&self.ecash).await?, ticket_type, progress).await
+        self.deposit_for(user, self.default_key().await?, ticket_type, progress).await
     }
 
     async fn deposit_for(

@@ -12,6 +12,7 @@ mod orders;
 mod published;
 mod purchases;
 mod refusals;
+mod shared_key;
 mod stamp;
 mod unanswered;
 
@@ -144,6 +145,9 @@ CREATE TABLE IF NOT EXISTS stamp (
     ticketbook INTEGER PRIMARY KEY REFERENCES ticketbook(id) ON DELETE CASCADE,
     total INTEGER NOT NULL,
     stamp TEXT
+) STRICT;
+CREATE TABLE IF NOT EXISTS shared_key (
+    contract TEXT PRIMARY KEY
 ) STRICT;
 CREATE TABLE IF NOT EXISTS gateway_refusal (
     gateway BLOB NOT NULL,

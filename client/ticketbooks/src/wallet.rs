@@ -84,7 +84,9 @@ impl Wallet {
         let apis = HttpApis::new(HTTP_TIMEOUT, &self.route)
             .map_err(|error| TicketbookError::NoHttpClient(error.to_string()))?;
         let buyer = Buyer::new(self.store.clone(), Ecash::new(chain.clone(), ecash), Dkg::new(chain, dkg), apis);
-        Ok(Buyer { other_apis: details.nym_api_urls.iter().flatten().map(|api| api.url.clone()).collect(), ..buyer })
+        let other_apis = details.nym_api_urls.iter().flatten().map(|api| api.url.clone()).collect();
+        let anchored = details.trust_anchor().map(|anchor| self.chain().map(|chain| (chain, anchor))).transpose()?;
+        Ok(Buyer { other_apis, anchored, ..buyer })
     }
 
     /// The account of `key` at a credential proxy.

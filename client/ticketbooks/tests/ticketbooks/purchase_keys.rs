@@ -27,6 +27,9 @@ async fn a_default_purchase_takes_the_shared_key_only_once_it_is_adopted_and_nam
     assert_eq!(quorum.deposits().await, 2, "a failed read does not mean a new key");
     quorum.state.lock().is_storage_unreachable = false;
     assert_eq!([buy(1).await.unwrap(), buy(2).await.unwrap()], [SHARED_PUBLIC_KEY; 2]);
+    quorum.state.lock().is_storage_unreachable = true;
+    assert_eq!(buy(1).await.unwrap(), SHARED_PUBLIC_KEY, "no later answer of the chain is asked for");
+    quorum.state.lock().is_storage_unreachable = false;
 
     let was_sent = |key: &str| quorum.state.lock().queries.iter().any(|query| query.contains(key));
     assert!(![first.as_str(), second.as_str(), own.as_str(), SHARED_PUBLIC_KEY].into_iter().any(was_sent));
