@@ -67,7 +67,7 @@ pub mod advice {
 
     use url::Url;
 
-    use crate::founding::values::Reach;
+    use crate::founding::values::{NEEDS_TLS, Reach, lacks_tls};
     use crate::founding::{Founding, Home, Join, Plan};
 
     /// Doubtful values of a plan.
@@ -88,7 +88,7 @@ pub mod advice {
             }
             Reach::Nobody => Some(("nobody can reach it", true)),
             Reach::Local => Some(("it is a local address, which others cannot reach", false)),
-            Reach::Everybody => None,
+            Reach::Everybody => lacks_tls(url).then_some((NEEDS_TLS, true)),
         }
     }
 

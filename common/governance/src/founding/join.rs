@@ -14,7 +14,7 @@ use crate::founding::home::Home;
 use crate::founding::parameters::PREFIX;
 use crate::founding::plan::{NAME_RULE, Plan, canonical, is_name};
 use crate::founding::validator::{Gentx, Validator};
-use crate::founding::values::Reach;
+use crate::founding::values::{NEEDS_TLS, Reach, lacks_tls};
 
 const P2P_PORT: u16 = 26656;
 
@@ -85,6 +85,9 @@ impl Join {
                 url,
                 "nobody can reach it: write one URL with the server's public name",
             ));
+        }
+        if let Some(url) = operator.rpc.iter().chain(&operator.signer).find(|url| lacks_tls(url)) {
+            return Err(invalid("the address", nyxd_client::redacted(url), NEEDS_TLS));
         }
         let host = validator.as_ref().map(|(host, _)| host).or(remote_validator.as_ref().map(|[host, ..]| host));
         if let Some(host) = host {

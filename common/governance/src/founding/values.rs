@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use cosmwasm_std::Decimal;
 pub(crate) use nym_files::Reach;
+use url::Url;
 
 use crate::founding::parameters::{shares_needed, votes_needed};
 
@@ -14,6 +15,14 @@ pub const EPOCH_SECS: RangeInclusive<u64> = 20..=86_400;
 pub const MAX_PLACES: u32 = 1000;
 /// Decimals of a share that is written as a fraction. Votes are rounded up, so two thirds must be rounded down.
 const FRACTION_SCALE: u64 = 1_000_000_000;
+
+pub(crate) const NEEDS_TLS: &str =
+    "no gateway relays clients' requests to a public http:// server: write an https:// URL";
+
+/// Whether this is a public server that clients cannot use.
+pub(crate) fn lacks_tls(url: &Url) -> bool {
+    url.scheme() == "http" && Reach::of_url(url) == Reach::Everybody
+}
 
 /// Reads a duration such as `90s`, `1H` or `3 Days`. `M` means months.
 ///
@@ -84,7 +93,7 @@ mod tests {
         for host in ["localhost", "192.168.1.20", "[::1]", "[fd00::7]", "127.0.0.1"] {
             assert_eq!(Reach::of_host(host), Reach::Local, "{host}");
         }
-        let of = |url: &str| Reach::of_url(&url.parse::<url::Url>().unwrap());
+        let of = |url: &str| Reach::of_url(&url.parse::<Url>().unwrap());
         assert_eq!([of("https://a.example/rpc/"), of("http://203.0.113.5:8000")], [Reach::Everybody; 2]);
         assert_eq!([of("https://$HOST/"), of("https://a.example/,https://b.example/")], [Reach::Nobody; 2]);
     }

@@ -199,6 +199,7 @@ fn slips_in_a_founding_are_refused_or_warned_of() {
     for role in ["--rpc https://$HOST/", "--signer http://0.0.0.0:8000/", "--rpc https://a.test/,https://b.test/"] {
         join(role, 9, "nobody can reach it");
     }
+    join("--signer http://a.test/", 9, "write an https:// URL");
     join("--signer http://192.168.1.20/", 0, "is a local address");
     founders.genesis(&format!("plan.toml {JOINS} --home rpc"), 0, "of o2 is a local address");
     assert!(founders.read("rpc/config/config.toml").contains(r#"cors_allowed_origins = ["*"]"#));
