@@ -157,11 +157,14 @@ impl Relay {
     }
 
     /// Connects to the very addresses that it has checked, so that a name cannot change in between.
-    async fn connect(&self, Destination { host, port }: &Destination) -> Result<TcpStream, Refusal> {
-        let host = host.to_string();
-        let mut addresses = lookup(&host, *port).await.map_err(|_| Refusal::Unreachable)?;
+    async fn connect(&self, destination: &Destination) -> Result<TcpStream, Refusal> {
+        let host = destination.host.to_string();
+        let mut addresses = lookup(&host, destination.port).await.map_err(|_| Refusal::Unreachable)?;
         let guard = (!self.is_local).then(|| Policy::new(ExitPolicy::open()).on_machine(&self.own_addresses));
-        addresses.retain(|address| servers::may_connect(address.ip(), guard.as_ref()));
+        // A founder's servers may share this machine. A signer's announcement, which the operator has not seen, cannot name it.
+        let is_in_file = servers::decide(&self.listed, self.is_local, destination).is_some();
+        let own = if is_in_file { &self.own_addresses[..] } else { &[] };
+        addresses.retain(|address| servers::may_connect(address.ip(), guard.as_ref(), own));
         if addresses.is_empty() {
             // Another gateway may be allowed to, and clients try one after this status.
             return Err(Refusal::NotAllowed);

@@ -64,8 +64,10 @@ pub(super) fn decide<'a>(
 }
 
 /// Whether a server's name may lead to this address. The `guard` closes what an exit closes; a test network has none.
-pub(super) fn may_connect(address: IpAddr, guard: Option<&Policy>) -> bool {
-    is_allowed(address, guard.is_none()) && guard.is_none_or(|guard| guard.check(address, None).is_ok())
+/// Of this machine's addresses it leaves the public ones that are `opened`.
+pub(super) fn may_connect(address: IpAddr, guard: Option<&Policy>, opened: &[IpAddr]) -> bool {
+    let passes = |guard: &Policy| opened.contains(&address) || guard.check(address, None).is_ok();
+    is_allowed(address, guard.is_none()) && guard.is_none_or(passes)
 }
 
 #[cfg(test)]
@@ -143,8 +145,11 @@ mod tests {
             ("64:ff9b::a00:7", false, false),
             ("0.0.0.0", false, false),
         ] {
-            let decided = [Some(&guard), None].map(|guard| may_connect(address.parse().unwrap(), guard));
+            let decided = [Some(&guard), None].map(|guard| may_connect(address.parse().unwrap(), guard, &[]));
             assert_eq!(decided, [on_public, on_local], "{address}");
         }
+        let opened: [IpAddr; 3] = ["11.0.0.1", "127.0.0.1", "10.0.0.7"].map(|text| text.parse().unwrap());
+        assert_eq!(opened.map(|address| may_connect(address, Some(&guard), &opened)), [true, false, false]);
+        assert!(!may_connect(own[1], Some(&guard), &opened));
     }
 }
