@@ -1,11 +1,13 @@
 //! What a command works with: the network, the chain, the account. Each is looked for when it is first needed, so a
 //! command that needs no network runs without one.
 
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use cosmwasm_std::Coin;
-use nym_net::Route;
+use nym_net::{RelayOptions, Route};
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
+use nym_topology::Entries;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::mixnet::Mixnet;
@@ -42,7 +44,7 @@ pub struct Session {
     pub network: NetworkChoice,
     /// What was said about the account.
     pub secret: SecretSource,
-    /// The way of its requests to the chain and the signers. It is direct unless the command sets another.
+    /// The way of its requests to the chain and the signers. It is direct unless the command calls [`Self::relay`].
     pub route: Route,
     pub mode: Mode,
     pub unused: Unused,
@@ -63,6 +65,26 @@ impl Session {
     ) -> Self {
         let route = Route::direct();
         Self { network, secret, route, mode, unused, gas_price, journal: OnceLock::new(), previews: Arc::default() }
+    }
+
+    /// Sends all further requests through a gateway, for a command that ties the account to a Nym address or a ticketbook. That is
+    /// the entry of the client in `folder`, or else the user's.
+    pub(crate) async fn relay(&mut self, folder: Option<PathBuf>) {
+        // A command that needs the network reports this itself.
+        let Ok((Network { details, .. }, _)) = self.resolve() else { return };
+        let entries = Entries::of_user(&details);
+        self.route = entries.route(&details, RelayOptions { folder, ..RelayOptions::default() });
+        // The route then refuses all requests, and some commands need none.
+        if let Err(error) = Box::pin(entries.prepare(&details, &self.route)).await {
+            tracing::warn!(%error, "cannot find a gateway that relays requests");
+        }
+    }
+
+    /// The same for a transfer with this memo. A credential proxy credits it to the account that the memo names.
+    pub(crate) async fn relay_for_memo(&mut self, memo: &str) {
+        if memo.trim().parse::<AccountId>().is_ok() {
+            self.relay(None).await;
+        }
     }
 
     /// A client of a network's endpoints, with the price of `--gas-prices`.

@@ -8,10 +8,12 @@ mod tunnel;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 
-use failover::{Cause, Choice, Failure, Paths};
-use known::Known;
+use failover::{Choice, Failure, Paths};
+use known::{EntryStore, Known};
 use nym_files::is_private_host;
 use nym_network::{ListedGateway, NymNetworkDetails};
 use rand::seq::SliceRandom as _;
@@ -36,9 +38,9 @@ pub type SocketHook = Arc<dyn Fn(&TcpSocket) + Send + Sync>;
 /// How a client wants to reach the network's servers.
 #[derive(Clone, Default)]
 pub struct RelayOptions {
-    /// The client's folder, where the entry is remembered for its other commands.
+    /// The folder of a stored identity, where its own entry is remembered for its other commands.
     pub folder: Option<PathBuf>,
-    /// The identity, in base58, of the entry that the user has chosen. If it is listed, it goes before the remembered one.
+    /// The identity, in base58, of the entry that the user has chosen. It goes first once its address is known.
     pub preferred: Option<String>,
     /// For a program that must exempt these sockets from its own tunnel.
     pub on_socket: Option<SocketHook>,
@@ -50,6 +52,8 @@ pub struct RelayOptions {
 pub(crate) struct Relay {
     options: RelayOptions,
     is_local: bool,
+    /// The network's gateways do not relay, as on upstream's contracts.
+    pub(crate) is_direct: AtomicBool,
     /// The servers with a private address that the user has named, as `HOST:PORT`.
     pub(crate) own_servers: Mutex<BTreeSet<String>>,
     pub(crate) known: Mutex<Known>,
@@ -61,23 +65,41 @@ pub(crate) struct Relay {
 #[derive(Debug, PartialEq, Eq)]
 enum Reach {
     Direct,
+    /// As an HTTP client without a relay would, and so through the proxy that the environment names.
+    Unrelayed,
     /// With its `HOST:PORT`.
     Relayed(String),
     Refused(&'static str),
 }
 
 impl Relay {
-    pub(crate) fn new(mut listed: Vec<ListedGateway>, options: RelayOptions) -> Self {
+    pub(crate) fn new(store: Arc<dyn EntryStore>, mut listed: Vec<ListedGateway>, options: RelayOptions) -> Self {
         let is_local = is_local_network(&listed);
         listed.shuffle(&mut rand::thread_rng());
-        let known = Mutex::new(Known::load(listed, options.folder.as_deref(), options.preferred.clone()));
-        Self { options, is_local, own_servers: Mutex::default(), known, paths: Mutex::default() }
+        let known = Mutex::new(Known::load(store, listed, options.folder.as_deref(), options.preferred.as_deref()));
+        let (own_servers, paths) = (Mutex::default(), Mutex::default());
+        Self { options, is_local, is_direct: AtomicBool::new(false), own_servers, known, paths }
+    }
+
+    /// Whether requests go direct. The user may expect a relay, and is told once.
+    pub(crate) fn goes_direct(&self) -> bool {
+        static WARNING: Once = Once::new();
+        let is_direct = self.is_direct.load(SeqCst);
+        if is_direct {
+            WARNING.call_once(|| {
+                tracing::warn!(
+                    "this network's gateways relay no requests, so its servers see this machine's IP address"
+                );
+            });
+        }
+        is_direct
     }
 
     fn reach(&self, url: &Url) -> Reach {
         let Some(server) = host_and_port(url) else { return Reach::Refused("it has no host") };
         let is_private = url.host().is_some_and(|host| is_private_host(&host));
         match is_private {
+            _ if self.goes_direct() => Reach::Unrelayed,
             _ if self.is_local => Reach::Relayed(server),
             true if lock(&self.own_servers).contains(&server) => Reach::Direct,
             true => Reach::Refused(
@@ -89,32 +111,19 @@ impl Relay {
     }
 
     fn choose(&self, server: &str) -> Option<Choice> {
-        let now = now();
-        let order = lock(&self.known).order(now);
-        self.with_paths(server, |paths| paths.choose(&order, now))
+        let order = lock(&self.known).order();
+        self.with_paths(server, |paths| paths.choose(&order, now()))
     }
 
     /// Whether a gateway has failed for all servers, while another has not.
     fn has_failed(&self, gateway: &ListedGateway) -> bool {
-        let order = lock(&self.known).order(now());
+        let order = lock(&self.known).order();
         order.iter().skip(1).any(|(other, failed_at)| other == gateway && failed_at.is_some())
-    }
-
-    fn note_answer(&self, server: &str) {
-        let gateway = self.with_paths(server, |paths| {
-            paths.note_answer();
-            paths.gateway.clone()
-        });
-        gateway.iter().for_each(|gateway| lock(&self.known).note_answer(gateway));
     }
 
     fn note_failure(&self, server: &str, failure: Failure) -> Failure {
         tracing::debug!(server, %failure, "a request was not relayed");
-        match failure.cause {
-            Cause::Address => lock(&self.known).note_unreachable(&failure.gateway),
-            Cause::Gateway => lock(&self.known).note_failure(&failure.gateway),
-            Cause::Refusal | Cause::Silence => {}
-        }
+        lock(&self.known).note_failure(&failure.gateway, failure.cause);
         self.with_paths(server, |paths| paths.note_failure(failure.clone(), now()));
         failure
     }

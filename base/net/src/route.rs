@@ -1,21 +1,19 @@
 //! Whether a client's requests go direct or through a gateway (`docs/protocol/relay.md`).
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
-use std::sync::{Arc, Once};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use nym_files::is_private_host;
 use nym_network::{ListedGateway, NymNetworkDetails};
 use reqwest::ClientBuilder;
 use url::Url;
 
-use crate::relay::{Relay, RelayOptions, connector, known, listed_servers, lock, now};
+use crate::relay::known::{self, EntryStore};
+use crate::relay::{Relay, RelayOptions, connector, listed_servers, lock, now};
 use crate::transport::{self, WebSocket, host_and_port};
 
-/// Any value but an empty one, `0` or `false` makes a client's requests go direct.
-const DIRECT_REQUESTS: &str = "NYM_DIRECT_REQUESTS";
 /// For a relayed request: enough to give up one gateway, and to get the answer through another.
 const MIN_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -23,34 +21,36 @@ const MIN_TIMEOUT: Duration = Duration::from_secs(15);
 ///
 /// There is no default, because a direct request shows the server this machine's IP address.
 #[derive(Clone)]
-pub struct Route(Mode);
+pub struct Route(Option<Arc<Relay>>);
 
-#[derive(Clone)]
-enum Mode {
-    Direct,
-    /// The user may expect a relay, and is told once.
-    DirectWithWarning,
-    Relayed(Arc<Relay>),
+/// What a route knows of gateways, for the reader of the node list.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+#[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
+pub struct RelayState {
+    /// Whether the network's file lists gateways. The node list is then never read directly.
+    pub file_lists_gateways: bool,
+    /// Whether any gateway can be used.
+    pub has_gateway: bool,
+    /// Whether one of the user's list can.
+    pub has_member: bool,
+    /// Whether only `wss://` gateways can.
+    pub needs_tls: bool,
+    /// The gateways that it knows apart from the user's list.
+    pub others: Vec<[u8; 32]>,
 }
 
 impl Route {
-    /// For a program that has no address to hide, such as a server.
+    /// For a program that has no address to hide, such as a server, and for a user who has chosen that.
     pub fn direct() -> Self {
-        Self(Mode::Direct)
+        Self(None)
     }
 
-    /// For a program that runs for a user. Requests go direct only if the network lists no gateways, or the user has set
-    /// `NYM_DIRECT_REQUESTS`. Nothing is sent yet.
-    pub fn for_client(network: &NymNetworkDetails, options: RelayOptions) -> Self {
-        let listed = network.gateways();
-        let is_private = |url: &Url| url.host().is_some_and(|host| is_private_host(&host));
-        let is_on = |value: &String| !matches!(value.to_lowercase().as_str(), "" | "0" | "false");
-        if listed.is_empty() || nym_io::environment::variables().get(DIRECT_REQUESTS).is_some_and(is_on) {
-            // A network on the user's own machines hides nobody.
-            let is_own = network.endpoints.iter().all(|endpoint| is_private(&endpoint.nyxd_url));
-            return Self(if is_own { Mode::Direct } else { Mode::DirectWithWarning });
-        }
-        let route = Self(Mode::Relayed(Arc::new(Relay::new(listed, options))));
+    /// Through these entries, or else the gateways of the network's file. Without any, requests fail. Nothing is sent yet.
+    ///
+    /// A client calls `nym_topology::Entries::route` instead, which knows where requests go direct.
+    pub fn through(entries: Arc<dyn EntryStore>, network: &NymNetworkDetails, options: RelayOptions) -> Self {
+        let route = Self(Some(Arc::new(Relay::new(entries, network.gateways(), options))));
         listed_servers(network).for_each(|url| route.add_own_server(url));
         route
     }
@@ -58,19 +58,11 @@ impl Route {
     /// The start of an HTTP client that takes this route. It trusts the system's roots, or those in `SSL_CERT_FILE`, and obeys
     /// `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and `NO_PROXY`. Do not change its proxies: the relay is one of them.
     pub fn http(&self) -> ClientBuilder {
-        static WARNING: Once = Once::new();
         let builder = crate::fronting::prepare(nym_io::http::builder());
-        match &self.0 {
-            Mode::Relayed(relay) => return connector::prepare(relay, builder),
-            Mode::DirectWithWarning => WARNING.call_once(|| {
-                tracing::warn!(
-                    "the chain's nodes and the signers see this machine's IP address, because the network lists no gateways \
-                     that relay (NYM_GATEWAYS), or direct requests are turned on"
-                );
-            }),
-            Mode::Direct => {}
+        match self.0.as_ref().filter(|relay| !relay.goes_direct()) {
+            Some(relay) => connector::prepare(relay, builder),
+            None => builder,
         }
-        builder
     }
 
     /// Opens a WebSocket to a server.
@@ -84,9 +76,9 @@ impl Route {
         transport::websocket(url).await
     }
 
-    /// Whether requests go through a gateway.
+    /// Whether requests go through a gateway, or fail. That ends if the first node list shows that the network has no relay.
     pub fn is_relayed(&self) -> bool {
-        self.relay().is_some()
+        self.relay().is_some_and(|relay| !relay.is_direct.load(SeqCst))
     }
 
     /// The timeout of a request that would have this one without a relay.
@@ -103,7 +95,7 @@ impl Route {
 
     /// The gateway that is tried first.
     pub fn gateway(&self) -> Option<ListedGateway> {
-        lock(&self.relay()?.known).order(now()).into_iter().next().map(|(gateway, _)| gateway)
+        lock(&self.relay()?.known).order().into_iter().next().map(|(gateway, _)| gateway)
     }
 
     /// From now on only `wss://` gateways are used if the client `needs_tls`.
@@ -120,21 +112,43 @@ impl Route {
         }
     }
 
-    /// Whether a client has left its entry or its contacts in this folder.
+    /// Whether a client has left its entry in this folder.
     pub fn is_remembered_in(folder: &Path) -> bool {
         folder.join(known::FILE).exists()
     }
 
-    /// Records that the gateway with this identity sees this machine's address now.
-    pub fn note_contact(&self, identity: &[u8; 32]) {
+    /// The user's list, unless the route is [`Self::direct`].
+    pub fn entries(&self) -> Option<Arc<dyn EntryStore>> {
+        Some(lock(&self.relay()?.known).store.clone())
+    }
+
+    /// `None` for [`Self::direct`].
+    pub fn state(&self) -> Option<RelayState> {
+        let known = lock(&self.relay()?.known);
+        let relays = known.relays();
+        Some(RelayState {
+            file_lists_gateways: !known.listed.is_empty(),
+            has_gateway: !known.order_with(&relays, now()).is_empty(),
+            has_member: relays.members.iter().any(|(member, _)| member.uses_tls || !known.needs_tls),
+            needs_tls: known.needs_tls,
+            others: known.others(),
+        })
+    }
+
+    /// The network's contracts are known. Requests go direct if neither its file nor any reading has shown gateways that relay.
+    pub fn allow_direct_if_unsupported(&self) {
         if let Some(relay) = self.relay() {
-            lock(&relay.known).note_contact(identity);
+            let known = lock(&relay.known);
+            relay.is_direct.store(known.listed.is_empty() && !known.relays().is_supported, SeqCst);
         }
     }
 
-    /// The gateways that any command of the client's folder has contacted in the last hour: identities in base58, with Unix times.
-    pub fn contacts(&self) -> BTreeMap<String, i64> {
-        self.relay().map(|relay| lock(&relay.known).contacts()).unwrap_or_default()
+    /// Whether all gateways have failed since the last call, and the network's file lists none.
+    pub fn take_outage(&self) -> bool {
+        self.relay().is_some_and(|relay| {
+            let mut known = lock(&relay.known);
+            std::mem::take(&mut known.has_outage) && known.listed.is_empty()
+        })
     }
 
     /// What has gone wrong on the way to a relayed server, unless it has answered since.
@@ -149,10 +163,7 @@ impl Route {
     }
 
     fn relay(&self) -> Option<&Relay> {
-        match &self.0 {
-            Mode::Relayed(relay) => Some(relay),
-            Mode::Direct | Mode::DirectWithWarning => None,
-        }
+        self.0.as_deref()
     }
 }
 

@@ -37,13 +37,8 @@ pub fn innermost(error: &dyn std::error::Error) -> String {
 /// # Errors
 /// What to write instead.
 pub fn check_proxy(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Result<(), String> {
-    let read = |name: &'static str| {
-        let value = variable(name).or_else(|| variable(&name.to_lowercase()));
-        value.filter(|value| !value.is_empty()).map(|value| (name, value))
-    };
-    let own = if url.scheme() == "https" { "HTTPS_PROXY" } else { "HTTP_PROXY" };
-    let Some((name, value)) = read(own).or_else(|| read("ALL_PROXY")) else { return Ok(()) };
-    let exempt = read("NO_PROXY").map(|(_, hosts)| hosts).unwrap_or_default();
+    let Some((name, value)) = proxy_variable(url, &variable) else { return Ok(()) };
+    let exempt = read_variable("NO_PROXY", &variable).unwrap_or_default();
     let any_proxy = Matcher::builder().all("http://proxy").no(exempt).build();
     let applies = url.as_str().parse::<Uri>().is_ok_and(|destination| any_proxy.intercept(&destination).is_some());
     let proxy = Url::parse(&if value.contains("://") { value } else { format!("http://{value}") });
@@ -52,6 +47,22 @@ pub fn check_proxy(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Resu
         return Err(format!("{name} is not a proxy's URL: write http://HOST:PORT or socks5h://HOST:PORT"));
     }
     Ok(())
+}
+
+/// The URL of the proxy that an HTTP client takes for `url`, with its password.
+pub(crate) fn proxy_url(url: &Url) -> Option<String> {
+    let variables = nym_io::environment::variables();
+    Proxy::for_url(url).and(proxy_variable(url, |name| variables.get(name).cloned())).map(|(_, value)| value)
+}
+
+/// The name and value of the variable for the URL's scheme.
+fn proxy_variable(url: &Url, variable: impl Fn(&str) -> Option<String>) -> Option<(&'static str, String)> {
+    let own = if url.scheme() == "https" { "HTTPS_PROXY" } else { "HTTP_PROXY" };
+    [own, "ALL_PROXY"].into_iter().find_map(|name| Some((name, read_variable(name, &variable)?)))
+}
+
+fn read_variable(name: &str, variable: impl Fn(&str) -> Option<String>) -> Option<String> {
+    variable(name).or_else(|| variable(&name.to_lowercase())).filter(|value| !value.is_empty())
 }
 
 /// The proxy that the environment names for one destination. WebSockets use it; HTTP clients find it by themselves.

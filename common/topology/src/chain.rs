@@ -128,6 +128,13 @@ impl Chain {
         Ok(Self { endpoints, order: Mutex::new(order), contract: source.contract, light })
     }
 
+    /// Goes on from the block that an `earlier` client of this chain has verified.
+    pub(crate) fn trusting(self, earlier: std::sync::Arc<Self>) -> Self {
+        let witnesses = self.order.lock().iter().map(|index| self.endpoints[*index].clone()).collect();
+        let light = std::sync::Arc::into_inner(earlier).and_then(|earlier| earlier.light);
+        Self { light: light.map(|light| light.with_witnesses(witnesses)).or(self.light), ..self }
+    }
+
     pub(crate) fn has_anchor(&self) -> bool {
         self.light.is_some()
     }

@@ -1,5 +1,7 @@
 //! The file in which all native clients of a user keep their entries (`docs/protocol/hops.md` §6).
 
+mod relaying;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,14 +9,14 @@ use std::time::Duration;
 
 use nym_client_core::entries::{Candidate, EntryList, Site};
 use nym_files::FileLock;
-use nym_net::{RelayOptions, Route};
 use nym_network::NymNetworkDetails;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use self::relaying::Relaying;
 use crate::topology::now;
-use crate::{Node, Pool, Service, Sources, Topology, TopologyError};
+use crate::{Node, Pool, Service, Sources, Topology};
 
 const FORMAT: u32 = 1;
 
@@ -29,14 +31,27 @@ pub struct Entries {
 
 #[derive(Debug, Default)]
 struct Cached {
-    list: EntryList,
+    kept: Kept,
     is_unsaved: bool,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Kept {
+    list: EntryList,
+    #[serde(default)]
+    relaying: Relaying,
+}
+
+#[derive(Serialize)]
 struct Stored<T> {
     format: u32,
-    list: T,
+    #[serde(flatten)]
+    kept: T,
+}
+
+#[derive(Deserialize)]
+struct Format {
+    format: u32,
 }
 
 impl Entries {
@@ -54,51 +69,14 @@ impl Entries {
         Self::shared(Some(folder), network)
     }
 
-    /// The way of a client's requests: through these entries, unless the user has set `NYM_DIRECT_REQUESTS`. Nothing is sent yet.
-    ///
-    /// A file without gateways does not make it direct. For a user who has chosen direct requests, take [`Route::direct`].
-    pub fn route(&self, network: &NymNetworkDetails, options: RelayOptions) -> Route {
-        Route::for_client(network, options)
-    }
-
-    /// Reads the node list and draws entries, if the route has none yet. Call it before the first request, unless a
-    /// [`Follower`](crate::Follower) with this route has read the list.
-    ///
-    /// # Errors
-    /// The node list cannot be read.
-    pub async fn prepare(&self, _network: &NymNetworkDetails, _route: &Route) -> Result<(), TopologyError> {
-        Ok(())
-    }
-
     /// Applies a change to the latest list at the present time, and stores the result.
     pub fn change<T>(&self, change: impl FnOnce(&mut EntryList, u64) -> T) -> T {
-        let mut cached = self.cached.lock();
-        let Some(file) = &self.file else { return change(&mut cached.list, now()) };
-        let lock = FileLock::wait_beside(file);
-        let is_newer = cached.load(file);
-        let before = cached.list.clone();
-        let result = change(&mut cached.list, now());
-        if cached.list != before {
-            let text = serde_json::to_vec(&Stored { format: FORMAT, list: &cached.list }).expect("its keys are text");
-            let written = match lock {
-                _ if is_newer => Err(format!("a newer release has written {}", file.display())),
-                lock => lock.and_then(|_lock| nym_files::write_private(file, &text)).map_err(|error| error.to_string()),
-            };
-            if let (Err(error), false) = (&written, cached.is_unsaved) {
-                tracing::warn!(error, "cannot store the entry gateways, so the next run will draw others");
-            }
-            cached.is_unsaved = written.is_err();
-        }
-        result
+        self.change_all(|kept, now| change(&mut kept.list, now))
     }
 
     /// The latest list, with the present time.
     pub fn read(&self) -> (EntryList, u64) {
-        let mut cached = self.cached.lock();
-        if let Some(file) = &self.file {
-            cached.load(file);
-        }
-        (cached.list.clone(), now())
+        (self.read_all().list, now())
     }
 
     /// The nodes of `pool` that the client tries as its entry, in the order of [`EntryList::order`].
@@ -122,6 +100,35 @@ impl Entries {
         order.into_iter().filter_map(|candidate| network.node(&candidate.site.identity)).collect()
     }
 
+    fn change_all<T>(&self, change: impl FnOnce(&mut Kept, u64) -> T) -> T {
+        let mut cached = self.cached.lock();
+        let Some(file) = &self.file else { return change(&mut cached.kept, now()) };
+        let lock = FileLock::wait_beside(file);
+        let is_newer = cached.load(file);
+        let before = cached.kept.clone();
+        let result = change(&mut cached.kept, now());
+        if cached.kept != before {
+            let text = serde_json::to_vec(&Stored { format: FORMAT, kept: &cached.kept }).expect("its keys are text");
+            let written = match lock {
+                _ if is_newer => Err(format!("a newer release has written {}", file.display())),
+                lock => lock.and_then(|_lock| nym_files::write_private(file, &text)).map_err(|error| error.to_string()),
+            };
+            if let (Err(error), false) = (&written, cached.is_unsaved) {
+                tracing::warn!(error, "cannot store the entry gateways, so the next run will draw others");
+            }
+            cached.is_unsaved = written.is_err();
+        }
+        result
+    }
+
+    fn read_all(&self) -> Kept {
+        let mut cached = self.cached.lock();
+        if let Some(file) = &self.file {
+            cached.load(file);
+        }
+        cached.kept.clone()
+    }
+
     fn shared(folder: Option<&Path>, network: &NymNetworkDetails) -> Self {
         static LISTS: Mutex<BTreeMap<PathBuf, Arc<Mutex<Cached>>>> = Mutex::new(BTreeMap::new());
         let path = folder.unwrap_or(Path::new("")).join(file_name(network));
@@ -133,10 +140,10 @@ impl Cached {
     /// Returns whether the file has a later format. A damaged file is as good as none.
     fn load(&mut self, file: &Path) -> bool {
         let text = nym_files::read(file).ok().flatten().unwrap_or_default();
-        let format = serde_json::from_slice::<Stored<serde::de::IgnoredAny>>(&text).map(|stored| stored.format);
+        let format = serde_json::from_slice::<Format>(&text).map(|stored| stored.format);
         let is_newer = format.is_ok_and(|format| format > FORMAT);
         if !self.is_unsaved && !is_newer {
-            self.list = serde_json::from_slice(&text).map(|stored: Stored<EntryList>| stored.list).unwrap_or_default();
+            self.kept = serde_json::from_slice(&text).unwrap_or_default();
         }
         is_newer
     }

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use nym_api_requests::client::USER_AGENT;
-use nym_net::Route;
+use nym_net::{GatewayEvent, Route};
 use nym_network::ListedGateway;
 use url::{Host, Url};
 
@@ -20,6 +20,8 @@ pub struct EntryGateway {
     http: reqwest::Client,
     /// They are tried in this order.
     addresses: Vec<ListedGateway>,
+    /// It stands for whichever gateway the relay tries first.
+    pub(crate) is_of_relay: bool,
 }
 
 impl EntryGateway {
@@ -37,8 +39,8 @@ impl EntryGateway {
     /// The gateway that relays a client's requests until it has chosen an entry.
     pub fn of_relay(route: &Route) -> Option<Self> {
         let gateway = route.gateway()?;
-        route.note_contact(&gateway.identity);
-        Self::new(gateway.identity, vec![gateway])
+        route.entries()?.note(&gateway.identity, GatewayEvent::Contact);
+        Some(Self { is_of_relay: true, ..Self::new(gateway.identity, vec![gateway])? })
     }
 
     /// For [`Route::set_entry`].
@@ -57,10 +59,10 @@ impl EntryGateway {
         self.addresses.iter().filter_map(mirror).collect()
     }
 
-    fn new(identity: [u8; 32], addresses: Vec<ListedGateway>) -> Option<Self> {
+    pub(crate) fn new(identity: [u8; 32], addresses: Vec<ListedGateway>) -> Option<Self> {
         // A gateway closes a connection that was idle for ten seconds.
         let http = Mirror::client(TIMEOUT, USER_AGENT, &Route::direct()).pool_idle_timeout(TIMEOUT);
-        Some(Self { identity, addresses, http: http.http1_only().build().ok()? })
+        Some(Self { identity, addresses, is_of_relay: false, http: http.http1_only().build().ok()? })
     }
 }
 
@@ -82,7 +84,12 @@ impl Topology {
             Some((name, port)) => {
                 Vec::from_iter(Host::parse(&name).map(|name| ListedGateway::new(node.identity, name, port, true)))
             }
-            None => node.ip_addresses.iter().map(plain).collect(),
+            None => {
+                // In the order of `Node::site_as_entry`.
+                let mut addresses = node.ip_addresses.clone();
+                addresses.sort_by_key(|address| address.to_canonical().is_ipv6());
+                addresses.iter().map(plain).collect()
+            }
         }
     }
 }

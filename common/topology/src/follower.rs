@@ -6,13 +6,14 @@ mod gateway;
 mod ports;
 mod reading;
 mod stakes;
+mod way;
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
-use nym_api_requests::client::{USER_AGENT, http_client_as};
+use nym_api_requests::client::USER_AGENT;
 use nym_api_requests::directory::{AnnouncedNode, KeyRotationInfo, KeyRotationProgress};
 use nym_contracts_common::Percent;
 use nym_net::Route;
@@ -24,6 +25,7 @@ use self::decision::{Freshness, Role};
 use self::gateway::{OwnGateway, ProofSchedule};
 use self::ports::HeldPorts;
 use self::stakes::HeldStakes;
+use self::way::{Clients, Way};
 use crate::asking::Asker;
 use crate::body::List;
 use crate::chain::{Chain, Epoch};
@@ -32,7 +34,7 @@ use crate::families::Families;
 use crate::known::{Known, Stored};
 use crate::mirrors::Mirrors;
 use crate::topology::now;
-use crate::{Cache, Node, Sources, Topology, TopologyError, lists};
+use crate::{Cache, EntryGateway, Node, Sources, Topology, TopologyError, lists};
 
 /// Between two looks, however short epochs are.
 const MIN_LOOK: Duration = Duration::from_millis(200);
@@ -73,6 +75,11 @@ pub struct Settings {
 /// Reads the network's nodes, and remembers them.
 #[derive(Debug)]
 pub struct Follower {
+    sources: Sources,
+    route: Route,
+    way: Way,
+    /// The client's gateway, as it was last set.
+    gateway: Option<EntryGateway>,
     apis: Vec<NymApiClient>,
     mirrors: Mirrors,
     source: Source,
@@ -146,7 +153,8 @@ impl Settings {
 
 impl Follower {
     /// Remembers what was verified before the last stop, and asks nobody yet. Requests to the chain and the nym-apis take `route`.
-    /// Those to nodes go direct, because gateways do not relay to them.
+    /// Those to nodes go direct, because gateways do not relay to them. So does a reading for a client's route that has no gateway,
+    /// unless the network's file lists some. Each reading gives such a route its entries.
     ///
     /// # Errors
     /// [`TopologyError::NoSource`], endpoints that are no URLs of an RPC.
@@ -155,16 +163,16 @@ impl Follower {
             return Err(TopologyError::NoSource);
         }
         let asker = Asker::new(USER_AGENT, settings.local || sources.are_local());
-        let http =
-            http_client_as(settings.request_timeout, settings.user_agent.as_deref().unwrap_or(USER_AGENT), route)?;
-        let trust_file = settings.file.as_ref().map(|file| file.with_extension("trust.json"));
-        let chain =
-            sources.chain.map(|source| Chain::new(source, settings.request_timeout, trust_file, route).map(Arc::new));
-        let role = Role::new(settings.asks_nodes, route.is_relayed());
+        let way = Way::of(route);
+        let Clients { apis, mirrors, chain, role } = way.clients(&sources, &settings, route)?;
         let mut follower = Self {
-            mirrors: Mirrors::new(&sources.nym_apis, &settings, role.is_anonymous(), route)?,
-            apis: sources.nym_apis.into_iter().map(|url| NymApiClient::over(http.clone(), url)).collect(),
-            source: chain.transpose()?.map_or(Source::NymApis(None), Source::Chain),
+            sources,
+            route: route.clone(),
+            way,
+            gateway: None,
+            mirrors,
+            apis,
+            source: chain.map(Arc::new).map_or(Source::NymApis(None), Source::Chain),
             role,
             asker,
             pause: settings.look,
@@ -179,12 +187,17 @@ impl Follower {
             proof_schedule: None,
             list: HeldList::default(),
             lacks_list: false,
-            stakes: None,
+            // Entries are drawn by stake.
+            stakes: route.entries().map(|_| HeldStakes::default()),
             ports: HeldPorts::default(),
             read: None,
             changes: Changes::default(),
         };
         follower.remember();
+        if let Some(known) = follower.known.as_ref().filter(|known| known.stakes.is_some() && route.is_relayed()) {
+            follower.inform_route(&follower.complete(follower.topology_of(known)));
+            follower.follow_route()?;
+        }
         Ok(follower)
     }
 
@@ -236,7 +249,21 @@ impl Follower {
     /// The chain is out of reach, its endpoints disagree or a proof fails, and nothing was verified before. The nym-apis leave out
     /// too many nodes. In networks without the chain: no nym-api knows the network.
     pub async fn read(&mut self) -> Result<Arc<Topology>, TopologyError> {
+        self.follow_route()?;
+        // Only an outage during this reading counts.
+        self.route.take_outage();
+        let mut read = Box::pin(self.read_as_usual()).await;
+        if (read.is_err() || self.freshness == Freshness::Stale) && self.way != Way::Direct && self.route.take_outage()
+        {
+            read = Box::pin(self.read_directly()).await;
+        }
+        self.take_way(Way::of(&self.route))?;
+        read
+    }
+
+    async fn read_as_usual(&mut self) -> Result<Arc<Topology>, TopologyError> {
         Box::pin(self.start_light_client()).await?;
+        self.follow_relay();
         if let Some(topology) = Box::pin(self.read_privately()).await {
             return Ok(topology);
         }
@@ -249,12 +276,16 @@ impl Follower {
     /// # Errors
     /// As [`Self::read`].
     pub async fn look(&mut self) -> Result<Option<Arc<Topology>>, TopologyError> {
+        self.take_way(Way::of(&self.route))?;
         let is_large = self.known.as_ref().is_some_and(|known| known.registry.bonds.len() > SMALL_NETWORK);
         let waits_for_epoch = is_large && self.has_digest && self.is_fresh() && self.role.is_anonymous();
         let is_due = self.read.is_none_or(|read| !waits_for_epoch && read.elapsed() >= self.settings.refresh);
         let has_news = match self.source {
             Source::Gateway(..) if self.is_gateway_due(is_due) => return self.read().await.map(Some),
             Source::Gateway(..) => return Ok(None),
+            Source::Chain(_) if self.way != Way::Direct && self.freshness == Freshness::Stale => {
+                return self.read().await.map(Some);
+            }
             Source::NymApis(listed) => {
                 lists::rotation(&self.apis).await.is_ok_and(|now| listed != Some(now.current_absolute_epoch_id))
             }
@@ -344,7 +375,9 @@ impl Follower {
         self.read = Some(Instant::now());
         // Local networks have short epochs.
         self.pause = self.settings.look.min(topology.rotation.epoch_duration / 4).max(MIN_LOOK);
-        self.complete(topology)
+        let topology = self.complete(topology);
+        self.inform_route(&topology);
+        topology
     }
 
     async fn describe_known(&mut self, known: &Known) -> Result<Topology, TopologyError> {
@@ -353,6 +386,7 @@ impl Follower {
         self.descriptions.current = self.is_fresh().then_some(current);
         // The gateways of a contract without a digest are too old to serve the topology.
         let asks_gateways = role != Role::Node && (self.has_digest || !registry.scores.is_empty());
+        self.mirrors.set_stakes(known.stakes.as_ref());
         let are_served =
             self.mirrors.describe(&mut self.descriptions, (registry, current), &self.asker, asks_gateways).await?;
         let rotation = self.assumed_rotation(known);

@@ -12,7 +12,7 @@
 //!
 //! # async fn example(details: &nym_network::NymNetworkDetails) -> Result<(), nym_topology::TopologyError> {
 //! let sources = Sources::of(details)?;
-//! let route = nym_net::Route::for_client(details, nym_net::RelayOptions::default());
+//! let route = nym_topology::Entries::of_user(details).route(details, nym_net::RelayOptions::default());
 //! let topology = Follower::new(sources, Settings::default(), &route)?.read().await?;
 //! println!("{} nodes; {}", topology.nodes.len(), topology.status);
 //! # Ok(())
@@ -57,7 +57,7 @@ pub use entry_gateway::EntryGateway;
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};
 pub use names::address_of;
-pub use nym_client_core::entries::{EntryList, ExitStanding, Relation, Site, Verdict};
+pub use nym_client_core::entries::{Candidate, EntryList, ExitStanding, Relation, Site, Verdict};
 pub use nym_client_core::topology::{HopKind, HopStake};
 pub use nym_client_core::{Floors, Pool, Stakes};
 pub use nyxd_client::mixnet::contract::types::{NodeId, Role};

@@ -7,10 +7,10 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
 use nym_api_requests::{ClientError, NymApiClient};
-use nym_net::Route;
+use nym_net::{EntryStore as _, GatewayEvent, Route};
 use nyxd_client::mixnet::contract::directory::{Hash, decode_scores};
 use nyxd_client::mixnet::contract::types::{NodeId, NymNode, Role};
-use rand::seq::{IteratorRandom as _, SliceRandom as _};
+use rand::seq::SliceRandom as _;
 use url::Url;
 
 use crate::approved::DescriptionList;
@@ -21,7 +21,7 @@ use crate::descriptions::Descriptions;
 use crate::entry_gateway::EntryGateway;
 use crate::mirror::{Base, Mirror, MirrorError};
 use crate::stakes::StakeTable;
-use crate::{Asker, Node, Settings, TopologyError, conflicts};
+use crate::{Asker, Entries, Node, Settings, TopologyError, conflicts};
 
 /// Gateways that are asked when the nym-apis leave nodes out. A follower keeps them, so that few ever see its address.
 const GATEWAYS: usize = 3;
@@ -41,6 +41,11 @@ pub(crate) struct Mirrors {
     own: Vec<Mirror>,
     own_identity: Option<[u8; 32]>,
     gateways: BTreeMap<NodeId, Mirror>,
+    /// Those that have not answered. They are the last to be chosen again.
+    silent: BTreeSet<NodeId>,
+    /// The user's list, if the client's route has one.
+    entries: Option<Entries>,
+    stakes: Option<StakeTable>,
     request_timeout: Duration,
     is_client: bool,
 }
@@ -53,7 +58,13 @@ pub(crate) enum Search {
 }
 
 impl Mirrors {
-    pub(crate) fn new(urls: &[Url], settings: &Settings, is_client: bool, route: &Route) -> Result<Self, ClientError> {
+    pub(crate) fn new(
+        urls: &[Url],
+        settings: &Settings,
+        is_client: bool,
+        route: &Route,
+        entries: Option<Entries>,
+    ) -> Result<Self, ClientError> {
         let (agent, request_timeout) = (settings.user_agent.as_deref().unwrap_or(USER_AGENT), settings.request_timeout);
         let downloads = Mirror::client(request_timeout, agent, route).build();
         let downloads = downloads.map_err(|error| ClientError::Build(error.to_string()))?;
@@ -61,7 +72,21 @@ impl Mirrors {
         let apis = urls.iter().map(|url| NymApiClient::over(http.clone(), url.clone()));
         let mut apis: Vec<_> = apis.map(|api| (api.clone(), Mirror::new(downloads.clone(), api.base()))).collect();
         apis.shuffle(&mut rand::thread_rng());
-        Ok(Self { apis, own: Vec::new(), own_identity: None, gateways: BTreeMap::new(), request_timeout, is_client })
+        Ok(Self {
+            apis,
+            own: Vec::new(),
+            own_identity: None,
+            gateways: BTreeMap::new(),
+            silent: BTreeSet::new(),
+            entries,
+            stakes: None,
+            request_timeout,
+            is_client,
+        })
+    }
+
+    pub(crate) fn set_stakes(&mut self, table: Option<&StakeTable>) {
+        self.stakes = table.cloned();
     }
 
     pub(crate) fn set_own(&mut self, gateway: Option<&EntryGateway>) {
@@ -247,6 +272,7 @@ impl Mirrors {
         let is_unconfirmed = 2 * (lists.len() - from_apis) <= self.gateways.len() + usize::from(!self.own.is_empty());
         if is_unconfirmed && lacks(descriptions, DOUBTFUL) {
             self.gateways.retain(|node_id, _| !silent.contains(node_id));
+            self.silent.extend(silent);
         }
         match self.apis.first() {
             Some((_, mirror)) if is_unconfirmed && from_apis > 0 && lacks(descriptions, UNACCEPTABLE) => {
@@ -258,24 +284,50 @@ impl Mirrors {
         }
     }
 
-    /// At random from the chain's list, so that no server decides who checks it.
+    /// The user's entries if there are any. Otherwise by stake from the chain's list, so that no server decides who checks it.
     pub(crate) fn choose_gateways(&mut self, registry: &Registry, asker: &Asker) {
         // The client's own gateway must not confirm itself.
         let own = self.own_identity;
         let is_other = |bond: &NymNode| own.is_none() || identity(&bond.identity_key) != own;
         self.gateways.retain(|node_id, _| registry.bonds.get(node_id).is_some_and(is_other));
-        let entries = registry
-            .roles
-            .iter()
-            .filter(|(node_id, role)| **role == Role::EntryGateway && !self.gateways.contains_key(node_id));
-        let bonds = entries.filter_map(|(node_id, _)| Some((*node_id, registry.bonds.get(node_id)?)));
-        let bonds = bonds.filter(|(_, bond)| is_other(bond));
-        let chosen: Vec<(NodeId, &NymNode)> =
-            bonds.choose_multiple(&mut rand::thread_rng(), GATEWAYS - self.gateways.len());
-        let timeout = self.request_timeout;
-        self.gateways
-            .extend(chosen.into_iter().filter_map(|(node_id, bond)| Some((node_id, asker.mirror(bond, timeout)?))));
+        self.silent.retain(|node_id| registry.bonds.contains_key(node_id));
+        let members = self.entries.as_ref().map(|entries| entries.relays(&[]).members).unwrap_or_default();
+        let mut members = Vec::from_iter(members.into_iter().map(|(member, _)| member));
+        members.dedup_by_key(|member| member.identity);
+        let mut order: Vec<_> = if members.is_empty() {
+            let amounts = self.stakes.as_ref().map(StakeTable::amounts).unwrap_or_default();
+            by_stake(&registry.roles, &amounts, &mut rand::thread_rng()).into_iter().map(|id| (id, None)).collect()
+        } else {
+            let bonds = registry.bonds.iter().map(|(node_id, bond)| (identity(&bond.identity_key), *node_id));
+            let ids: BTreeMap<_, _> = bonds.collect();
+            members.into_iter().filter_map(|one| Some((*ids.get(&Some(one.identity))?, Some(one)))).collect()
+        };
+        order.sort_by_key(|(node_id, _)| self.silent.contains(node_id));
+        for (node_id, member) in order {
+            let is_wanted = self.gateways.len() < GATEWAYS && !self.gateways.contains_key(&node_id);
+            let Some(bond) = registry.bonds.get(&node_id).filter(|bond| is_wanted && is_other(bond)) else { continue };
+            let mirror = match member {
+                Some(member) => EntryGateway::new(member.identity, vec![member]).and_then(|one| one.mirrors().pop()),
+                None => asker.mirror(bond, self.request_timeout),
+            };
+            if let Some((entries, identity)) = self.entries.as_ref().zip(identity(&bond.identity_key)) {
+                entries.note(&identity, GatewayEvent::Contact);
+            }
+            self.gateways.extend(mirror.map(|mirror| (node_id, mirror)));
+        }
     }
+}
+
+/// The entry gateways in a random order, in which each comes first with its share of the stake.
+fn by_stake(roles: &BTreeMap<NodeId, Role>, amounts: &BTreeMap<NodeId, u64>, rng: &mut impl rand::Rng) -> Vec<NodeId> {
+    let entries = roles.iter().filter(|(_, role)| **role == Role::EntryGateway).map(|(node_id, _)| *node_id);
+    let amount =
+        |node_id: &NodeId| u32::try_from(amounts.get(node_id).copied().unwrap_or(0)).unwrap_or(u32::MAX).max(1);
+    // Each waits for an exponential time, whose rate is its stake.
+    let wait = |node_id: NodeId| (-(1.0 - rng.r#gen::<f64>()).ln() / f64::from(amount(&node_id)), node_id);
+    let mut waits = Vec::from_iter(entries.map(wait));
+    waits.sort_by(|one, other| one.0.total_cmp(&other.0));
+    waits.into_iter().map(|(_, node_id)| node_id).collect()
 }
 
 async fn fetch(mirror: &mut Mirror, base: Base<'_>) -> Result<(Latest, Arc<Contents>), MirrorError> {
@@ -345,6 +397,16 @@ fn is_thin(groups: &[BTreeSet<NodeId>], nodes: &[Node], one_in: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn confirming_gateways_are_drawn_by_stake() {
+        let roles = [(1, Role::EntryGateway), (2, Role::EntryGateway), (3, Role::ExitGateway)].into();
+        let amounts = [(1, 100), (2, 900), (3, 9000)].into();
+        let mut rng = <rand::rngs::StdRng as rand::SeedableRng>::seed_from_u64(1);
+        let orders = Vec::from_iter((0..2000).map(|_| by_stake(&roles, &amounts, &mut rng)));
+        let count = |order: [NodeId; 2]| orders.iter().filter(|drawn| **drawn == order).count();
+        assert!((150..250).contains(&count([1, 2])) && count([1, 2]) + count([2, 1]) == 2000);
+    }
 
     #[test]
     fn unconfirmed_nodes_of_one_group_do_not_end_the_check_of_the_others() {

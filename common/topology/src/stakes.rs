@@ -44,6 +44,11 @@ impl StakeTable {
         Sha256::digest(&self.0).into()
     }
 
+    /// In NYM.
+    pub(crate) fn amounts(&self) -> std::collections::BTreeMap<crate::NodeId, u64> {
+        stake_table::decode(&self.0).map(|(_, amounts)| amounts).unwrap_or_default()
+    }
+
     pub(crate) fn compress(&self) -> Vec<u8> {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
         encoder.write_all(&self.0).and_then(|()| encoder.finish()).expect("a vector takes all bytes")

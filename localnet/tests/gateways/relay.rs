@@ -5,9 +5,10 @@ use std::sync::atomic::Ordering;
 
 use localnet::{Localnet, Setup, free_port};
 use nym_api_requests::NymApiClient;
-use nym_net::{RelayOptions, Route};
+use nym_net::RelayOptions;
 use nym_network::ListedGateway;
 use nym_node::{Config, Mode, Node, NodeKeys};
+use nym_topology::Entries;
 use nyxd_client::QueryClient;
 use rand::rngs::OsRng;
 use test_support::{Interference, eventually};
@@ -36,7 +37,7 @@ async fn gateways_with_and_without_tickets_relay_to_the_chain_and_to_a_new_signe
 
     let mut apis = Vec::new();
     for (_, details, front) in &gateways {
-        let relay = Route::for_client(details, RelayOptions::default());
+        let relay = Entries::default().route(details, RelayOptions::default());
         let chain = QueryClient::from_network_via(&details.clone().into(), &relay).unwrap();
         assert!(chain.height().await.unwrap() > 0 && front.bytes().load(Ordering::SeqCst) > 0);
         let api = NymApiClient::new(network.signers[0].url().clone(), &relay).unwrap();

@@ -153,8 +153,9 @@ async fn a_relayed_client_needs_only_its_gateway(network: &Localnet, api: &Accom
     let address = std::net::SocketAddr::new(node.ip_addresses[0], node.entry.as_ref().unwrap().ws_port);
     // With a public name in its list, a relay is active but leaves requests to loopback alone. So that name is never contacted.
     let listed = nym_network::ListedGateway::new([0; 32], url::Host::Domain("gateway.invalid".into()), 9000, false);
-    let relay = Route::for_client(&network.details().unwrap().with_gateways(&[listed]), RelayOptions::default());
+    let details = network.details().unwrap().with_gateways(&[listed]);
     let asks_only_its_gateway = async || {
+        let relay = nym_topology::Entries::default().route(&details, RelayOptions::default());
         api.requests.lock().unwrap().clear();
         let mut client =
             nym_topology::Follower::new(through(network, &[url]), nym_topology::Settings::default(), &relay).unwrap();
@@ -163,6 +164,18 @@ async fn a_relayed_client_needs_only_its_gateway(network: &Localnet, api: &Accom
         api.requests.lock().unwrap().is_empty()
     };
     eventually("the client's own gateway to serve the list and the body", asks_only_its_gateway).await;
+
+    // A file without gateways: one reading gives the user entries, and a later command needs no server for its route.
+    let (entries, details) = (nym_topology::Entries::default(), network.details().unwrap().with_gateways(&[]));
+    let route = || Route::through(std::sync::Arc::new(entries.clone()), &details, RelayOptions::default());
+    let first = route();
+    assert_eq!(first.gateway(), None);
+    entries.prepare(&details, &first).await.unwrap();
+    let entry = first.gateway().unwrap();
+    assert!(first.is_relayed() && truth.node(&entry.identity).unwrap().entry.as_ref().unwrap().ws_port == entry.port);
+    let (later, no_servers) = (route(), nym_network::NymNetworkDetails::new("none"));
+    entries.prepare(&no_servers, &later).await.unwrap();
+    assert_eq!(later.gateway(), Some(entry));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,10 +5,11 @@ use std::net::{Ipv4Addr, SocketAddr};
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
 use mixnet_rig::directory;
 use nym_admission::MAX_TUNNELS_PER_SERVER;
-use nym_net::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, RelayOptions, Route};
+use nym_net::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, RelayOptions};
 use nym_network::{ApiUrl, ListedGateway, Network, NymNetworkDetails};
 use nym_node::{Config, Mode, Node, NodeKeys};
 use nym_node_requests::{Announcement, Signed};
+use nym_topology::Entries;
 use rand::rngs::OsRng;
 use test_support::{eventually, in_time};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -121,7 +122,7 @@ async fn a_refused_tunnel_reaches_no_server() {
     assert_eq!(public.open(address, None).await.err(), Some(403), "loopback, outside a test network");
 
     let client_network = network(&[address]).with_gateways(&[listed(gateway.node.identity(), gateway.address)]);
-    let http = Route::for_client(&client_network, RelayOptions::default()).http().build().unwrap();
+    let http = Entries::default().route(&client_network, RelayOptions::default()).http().build().unwrap();
     let error = nyxd_client::innermost(&http.get(format!("http://{unlisted}/")).send().await.unwrap_err());
     assert!(error.contains("not one of the network's servers"), "{error}");
     assert!(server.accept().now_or_never().is_none() && other.accept().now_or_never().is_none());
@@ -134,7 +135,7 @@ async fn a_gateway_that_is_down_or_too_old_is_passed_over() {
     let old = tokio::spawn(async move { accept_async(old.accept().await.unwrap().0).await.is_ok() });
     let gateway = Gateway::start(network(&[address])).await;
     let network = network(&[address]).with_gateways(&[listed(gateway.node.identity(), gateway.address)]);
-    let relay = Route::for_client(&network, RelayOptions::default());
+    let relay = Entries::default().route(&network, RelayOptions::default());
     relay.set_entry(&[listed([1; 32], down), listed([2; 32], old_address)]);
 
     let http = relay.http().build().unwrap();

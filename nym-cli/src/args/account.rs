@@ -68,7 +68,7 @@ pub(super) enum Command {
 }
 
 impl Command {
-    pub(super) async fn run(self, session: &Session) -> Ran {
+    pub(super) async fn run(self, session: &mut Session) -> Ran {
         match self {
             Self::Create { word_count } => Output::of(&account::create(word_count, &session.prefix()?)?),
             Self::Balance { address, denom, hide_denom, raw } => {
@@ -97,12 +97,14 @@ impl Command {
                 }
             }
             Self::Send { recipient, amount, denom, memo } => {
+                session.relay_for_memo(&memo).await;
                 let client = session.signing()?;
                 let recipient = client.queries().address(recipient.trim())?;
                 let coin = session.coin_in(amount, denom)?;
                 Output::of(&account::send(session, &client, &recipient, coin, &memo).await?)
             }
             Self::SendMultiple { input, memo, repeat, options } => {
+                session.relay_for_memo(&memo).await;
                 bulk::payouts::run(session, &input, &memo, repeat, &options).await
             }
         }

@@ -72,7 +72,7 @@ impl BlockCommand {
 }
 
 impl TxCommand {
-    pub(super) async fn run(self, session: &Session) -> Ran {
+    pub(super) async fn run(self, session: &mut Session) -> Ran {
         if matches!(self, Self::Sign(_) | Self::Broadcast { .. } | Self::Forget { .. }) {
             session.refuse_preview("this command builds no transaction")?;
         }

@@ -9,7 +9,7 @@ use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, SecretKeyUser, Stored,
     TICKETBOOK_SIZE, TicketType,
 };
-use nym_net::{RelayOptions, Route};
+use nym_net::Route;
 use nym_ticketbooks::{Include, Progress, Store, Wallet};
 use stores::{Generate, Import, List};
 use zeroize::Zeroizing;
@@ -167,10 +167,18 @@ impl Command {
         if !matches!(self, Self::TopUpDeposit { .. } | Self::ListTicketBooks(_)) {
             session.refuse_preview("this command changes a ticket store or contacts the signers")?;
         }
-        // Only a node's operator has no address to hide from the signers.
-        let network = session.network().ok().filter(|_| !matches!(self, Self::StatePayee(_)));
-        let options = RelayOptions { folder: self.client_folder(), ..RelayOptions::default() };
-        session.route = network.map_or_else(Route::direct, |network| Route::for_client(&network.details, options));
+        // A node's operator has no address to hide from the signers, and the others contact nobody.
+        let is_direct = matches!(
+            self,
+            Self::StatePayee(_)
+                | Self::ListTicketBooks(_)
+                | Self::ImportCoinIndexSignatures(_)
+                | Self::ImportExpirationDateSignatures(_)
+                | Self::ImportMasterVerificationKey(_)
+        );
+        if !is_direct {
+            session.relay(self.client_folder()).await;
+        }
         self.dispatch(session).await
     }
 
@@ -179,9 +187,7 @@ impl Command {
         let (store, config) = match self {
             Self::IssueTicketBook(command) => (None, command.client_config.as_ref()),
             Self::RecoverTicketBook(command) => (command.credentials_store.as_ref(), command.client_config.as_ref()),
-            Self::ListTicketBooks(command) | Self::CheckTickets(command) => {
-                (command.credentials_store.as_ref(), command.client_config.as_ref())
-            }
+            Self::CheckTickets(command) => (command.credentials_store.as_ref(), command.client_config.as_ref()),
             Self::GenerateTicket(command) => (command.credential_storage.as_ref(), command.client_config.as_ref()),
             Self::ImportTicketBook(command) => (Some(&command.credentials_store), None),
             _ => return None,

@@ -111,8 +111,11 @@ pub(super) struct Generate {
 }
 
 impl NameCommand {
-    pub(super) async fn run(self, session: &Session) -> Ran {
+    pub(super) async fn run(self, session: &mut Session) -> Ran {
         let contract = session.names_contract()?;
+        if !matches!(&self, Self::Shared(command) if command.names_nobody()) {
+            session.relay(None).await;
+        }
         match self {
             Self::Register { name, entry } => {
                 let details = NameDetails::new(&name, &entry.nym_address);
@@ -128,8 +131,11 @@ impl NameCommand {
 }
 
 impl ServiceCommand {
-    pub(super) async fn run(self, session: &Session) -> Ran {
+    pub(super) async fn run(self, session: &mut Session) -> Ran {
         let contract = session.services_contract()?;
+        if !matches!(&self, Self::Shared(command) if command.names_nobody()) {
+            session.relay(None).await;
+        }
         match self {
             Self::Announce(entry) => {
                 let details = ServiceDetails::new(ServiceType::NetworkRequester, &entry.nym_address);
@@ -167,6 +173,10 @@ impl Entry {
 }
 
 impl Shared {
+    fn names_nobody(&self) -> bool {
+        matches!(self, Self::Terms | Self::Sweep | Self::UpdateDeposit { .. })
+    }
+
     async fn run<S: Leased>(self, session: &Session, contract: AccountId, title: fn(&S) -> &str) -> Ran {
         let reading = Leases::<S>::new(session.queries()?, contract.clone());
         let sending = || session.signing().map(|client| Leases::<S, _>::new(client, contract));

@@ -109,19 +109,29 @@ fn proposed(message: &str) -> Vec<String> {
 }
 
 /// Needs no journal: the file itself takes effect at most once.
-pub(crate) async fn broadcast(session: &Session, file: &Path, allow_high_fee: bool) -> Result<Output, CliError> {
+pub(crate) async fn broadcast(session: &mut Session, file: &Path, allow_high_fee: bool) -> Result<Output, CliError> {
     #[derive(Serialize)]
     struct Broadcast {
         already_sent: bool,
         #[serde(flatten)]
         receipt: Receipt,
     }
-    let (queries, transaction) = (session.queries()?, read(file)?);
+    let contracts = session.network_using(&[])?.details.contracts;
+    let transaction = read(file)?;
     if !transaction.is_signed() {
         return Err(CliError::value("the transaction", file.display(), "it is not signed: use `tx sign` first"));
     }
     check_fee(&transaction, allow_high_fee)?;
-    let sent = queries.broadcast_offline(&transaction).await?;
+    // The commands that would send it themselves are relayed.
+    let leases = [contracts.name_service_contract_address, contracts.service_provider_directory_contract_address];
+    let deposits = contracts.ecash_contract_address;
+    let text = transaction.to_json();
+    if leases.iter().chain([&deposits]).flatten().any(|address| text.contains(&format!(r#""contract":"{address}""#))) {
+        session.relay(None).await;
+    } else {
+        session.relay_for_memo(transaction.memo()).await;
+    }
+    let sent = session.queries()?.broadcast_offline(&transaction).await?;
     let receipt = Receipt::from(&sent.transaction);
     let note = if sent.was_known { "this transaction was already sent; it took effect once\n" } else { "" };
     let text = format!("{note}{receipt}");

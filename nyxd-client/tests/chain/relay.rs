@@ -12,6 +12,7 @@ use futures::future::{join_all, pending};
 use futures::{FutureExt as _, SinkExt as _, StreamExt as _};
 use nym_net::{RELAY_HEADER, RelayOptions, Route};
 use nym_network::{ApiUrl, ListedGateway, Network, NymNetworkDetails};
+use nym_topology::{Candidate, Entries, ExitStanding, HopKind, Site, Stakes, Verdict};
 use nyxd_client::{QueryClient, innermost};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -133,16 +134,38 @@ fn network(rpc: &str, gateways: &[ListedGateway]) -> NymNetworkDetails {
     Network::local(rpc, rpc).unwrap().details.with_gateways(gateways)
 }
 
-/// A new command of the client with this folder. The first gateway is its entry.
+/// The list of the user with this folder.
+fn entries(folder: &Path) -> Entries {
+    Entries::in_folder(folder, &network("http://127.0.0.1:1", &[]))
+}
+
+/// Makes the first gateway the user's entry, and the others its spares in their order.
+fn draw(entries: &Entries, gateways: &[ListedGateway]) {
+    entries.change(|list, now| {
+        for gateway in gateways {
+            let site = Site { identity: gateway.identity, operator: None, addresses: Vec::new() };
+            let candidate = Candidate { site, stake: 0, offers_all: true, relays_at: vec![gateway.to_string()] };
+            let pool = Stakes::even().pool(HopKind::Entry, [(candidate, gateway.identity, ())], ());
+            assert_eq!(list.order(&pool, &[], now, &mut rand::thread_rng()).len(), 1);
+        }
+        assert_eq!(list.note_answer(&gateways[0].identity, now), Verdict::Proceed);
+    });
+}
+
+fn is_entry(entries: &Entries, gateway: &Gateway) -> bool {
+    let (list, now) = entries.read();
+    list.standing(&gateway.listed.identity, now) == ExitStanding::Entry
+}
+
+/// A new command of the user with this folder, whose list is drawn from these gateways at the first.
 fn relay(gateways: &[Gateway], folder: &Path, preferred: Option<&Gateway>) -> Route {
     let listed: Vec<_> = gateways.iter().map(|gateway| gateway.listed.clone()).collect();
     let preferred = preferred.map(|gateway| bs58::encode(gateway.listed.identity).into_string());
-    let entry = format!(r#"{{"entry":["{}"]}}"#, listed[0]);
-    if !Route::is_remembered_in(folder) {
-        nym_files::write_private(&folder.join("relay.json"), entry.as_bytes()).unwrap();
+    let entries = entries(folder);
+    if !is_entry(&entries, &gateways[0]) {
+        draw(&entries, &listed);
     }
-    let options = RelayOptions { folder: Some(folder.to_owned()), preferred, ..RelayOptions::default() };
-    Route::for_client(&network("http://127.0.0.1:1", &listed), options)
+    entries.route(&network("http://127.0.0.1:1", &listed), RelayOptions { preferred, ..RelayOptions::default() })
 }
 
 async fn gateways(behaviours: &[Behaviour], server: SocketAddr) -> Vec<Gateway> {
@@ -162,19 +185,22 @@ fn connections(gateways: &[Gateway]) -> Vec<usize> {
 #[tokio::test]
 async fn a_request_gets_past_an_entry_that_fails_in_any_way() {
     let server = tls_server(|| {});
-    let own_faults = [Hangs, Mute, HangsLater, Status(429)].map(|fault| (fault, true));
-    let others = [OnlyPongs, AnswersItself, ResetsLater, Status(502), Status(403)].map(|fault| (fault, false));
-    join_all(own_faults.into_iter().chain(others).map(async |(fault, is_remembered)| {
+    // With its connections after two requests and after the next command, and whether the next gateway becomes an entry.
+    let own_faults = [Hangs, Mute, Status(503)].map(|fault| (fault, [1, 1], true));
+    // This machine may have been offline, so the entry gets a second try.
+    let hang = [(HangsLater, [2, 2], true)];
+    let others = [OnlyPongs, AnswersItself, ResetsLater, Status(502), Status(403), Status(429)];
+    let faults = own_faults.into_iter().chain(hang).chain(others.map(|fault| (fault, [1, 2], false)));
+    join_all(faults.map(async |(fault, tries, is_replaced)| {
         let (gateways, folder) = (gateways(&[fault, Honest, Honest], server.0).await, tempfile::tempdir().unwrap());
         let first = relay(&gateways, folder.path(), None);
         for _ in 0..2 {
             assert_eq!(get(&first, &server).await.as_deref(), Ok("answer"), "{fault:?}");
         }
-        assert_eq!(connections(&gateways)[0], 1, "{fault:?}: the next request does not wait for it");
+        assert_eq!(connections(&gateways)[0], tries[0], "{fault:?}: the next request");
         assert_eq!(get(&relay(&gateways, folder.path(), None), &server).await.as_deref(), Ok("answer"), "{fault:?}");
-        let mut seen = connections(&gateways);
-        seen[1..].sort_unstable();
-        assert_eq!(seen, [if is_remembered { 1 } else { 2 }, 0, 3], "{fault:?}: the next command");
+        assert_eq!(connections(&gateways), [tries[1], 3, 0], "{fault:?}: the next command");
+        assert_eq!(is_entry(&entries(folder.path()), &gateways[1]), is_replaced, "{fault:?}");
     }))
     .await;
 }
@@ -232,6 +258,55 @@ async fn a_server_that_is_down_shows_the_client_to_one_more_gateway() {
         assert!(error.ends_with("cannot reach it"), "{error}");
     }
     assert_eq!(connections(&gateways).iter().filter(|count| **count > 0).count(), 2);
+    assert!(gateways[1..].iter().all(|gateway| !is_entry(&entries(folder.path()), gateway)));
+}
+
+#[tokio::test]
+async fn the_files_gateways_are_the_last_resort_and_neither_an_exit_nor_a_new_entry() {
+    let server = tls_server(|| {});
+    let gateways = gateways(&[Honest, Status(503), Honest, Honest], server.0).await;
+    let listed = Vec::from_iter(gateways.iter().map(|gateway| gateway.listed.clone()));
+    let network = network("http://127.0.0.1:1", &listed[2..]);
+    for (entry, expected) in [(0, [8, 0, 0, 0]), (1, [8, 1, 0, 8])] {
+        let entries = Entries::default();
+        draw(&entries, &listed[entry..=entry]);
+        entries.change(|list, now| list.note_exit(&listed[2].identity, now));
+        for _ in 0..8 {
+            get(&entries.route(&network, RelayOptions::default()), &server).await.unwrap();
+        }
+        assert_eq!(connections(&gateways), expected);
+        assert!(!is_entry(&entries, &gateways[3]));
+    }
+}
+
+#[tokio::test]
+async fn a_route_without_gateways_refuses_and_one_that_has_relayed_never_goes_direct() {
+    let (entries, network) = (Entries::default(), network("https://rpc.invalid", &[]));
+    let route = Route::through(Arc::new(entries.clone()), &network, RelayOptions::default());
+    let error = innermost(&route.http().build().unwrap().get("https://rpc.invalid").send().await.unwrap_err());
+    assert!(error.starts_with("no gateway is known"), "{error}");
+    route.allow_direct_if_unsupported();
+    assert!(!route.is_relayed(), "as on upstream's contracts");
+
+    draw(&entries, &[ListedGateway::new([1; 32], url::Host::Domain("gateway.invalid".to_owned()), 9000, false)]);
+    route.allow_direct_if_unsupported();
+    assert!(route.is_relayed() && entries.route(&network, RelayOptions::default()).is_relayed());
+}
+
+#[test]
+fn a_signed_tls_port_replaces_the_plain_one_of_the_file_and_of_an_earlier_releases_folder() {
+    let at = |port, uses_tls| ListedGateway::new([1; 32], url::Host::Domain("gateway.invalid".into()), port, uses_tls);
+    let (plain, tls, folder) = (at(9000, false), at(9001, true), tempfile::tempdir().unwrap());
+    let stored = format!(r#"{{"entry":["{plain}"],"contacts":{{"a":1}},"answers":{{"a":1}},"failures":{{}}}}"#);
+    nym_files::write_private(&folder.path().join("relay.json"), stored.as_bytes()).unwrap();
+    let other = ListedGateway::new([2; 32], plain.host.clone(), 9002, false);
+    for (listed, folder) in [(plain.clone(), None), (other, Some(folder.path().to_owned()))] {
+        let (entries, options) = (Entries::default(), RelayOptions { folder, ..RelayOptions::default() });
+        let route = entries.route(&network("https://rpc.invalid", &[listed]), options);
+        assert_eq!(route.gateway().as_ref(), Some(&plain));
+        draw(&entries, std::slice::from_ref(&tls));
+        assert_eq!(route.gateway().as_ref(), Some(&tls));
+    }
 }
 
 #[tokio::test]
@@ -246,7 +321,7 @@ async fn a_named_entry_goes_before_the_remembered_one() {
 async fn an_error_names_the_gateway_and_does_not_blame_the_node() {
     let gateways = gateways(&[Mute], tls_server(|| {}).0).await;
     let network = network("http://127.0.0.1:1", &[gateways[0].listed.clone()]);
-    let route = Route::for_client(&network, RelayOptions::default());
+    let route = Entries::default().route(&network, RelayOptions::default());
     let chain = QueryClient::from_network_via(&network.into(), &route);
     let error = chain.unwrap().height().await.unwrap_err().to_string();
     assert!(
@@ -263,7 +338,7 @@ async fn a_client_that_a_spawned_task_builds_is_relayed_and_so_are_those_made_fr
     // The network names this port, where nothing answers. Only the gateway knows the way to the node.
     let named = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let network = network(&format!("http://{}", named.local_addr().unwrap()), &[gateways[0].listed.clone()]);
-    let route = Route::for_client(&network, RelayOptions::default());
+    let route = Entries::default().route(&network, RelayOptions::default());
     let task = tokio::spawn(async move {
         let pool = QueryClient::from_network_via(&network.into(), &route).unwrap();
         for client in [pool.cacheable(), pool.single_clients().remove(0), pool] {
@@ -290,11 +365,11 @@ async fn only_the_users_own_private_servers_are_contacted_directly() {
     for listener in [own, typed] {
         tokio::spawn(axum::serve(listener, routes.clone()).into_future());
     }
-    // A name makes it a public network. Every gateway is excluded, so nothing looks it up.
+    // A name makes it a public network. It lacks TLS, so nothing looks it up.
     let public = ListedGateway::new([1; 32], url::Host::Domain("gateway.invalid".to_owned()), 9000, false);
     let network =
         network("https://rpc.invalid", &[public]).with_nym_api_urls(vec![ApiUrl::plain(own_url.parse().unwrap())]);
-    let relay = Route::for_client(&network, RelayOptions::default());
+    let relay = Entries::default().route(&network, RelayOptions::default());
     relay.restrict(true);
     let http = relay.http().build().unwrap();
     let get = async |url: &str| {

@@ -16,10 +16,11 @@ use tower::layer::layer_fn;
 use tower::{BoxError, Service};
 use url::Url;
 
-use super::failover::{Cause, Failure};
+use super::failover::{Cause, Failure, Paths};
 use super::socks::Port;
 use super::{Reach, Relay, tunnel};
 use crate::innermost;
+use crate::transport::proxy_url;
 
 /// Attempts of one request after its first.
 const MAX_RETRIES: u32 = 2;
@@ -59,12 +60,15 @@ pub(crate) fn prepare(relay: &Arc<Relay>, builder: ClientBuilder) -> ClientBuild
     let [for_proxy, for_layer, for_retries] = [(); 3].map(|()| relay.clone());
     let proxy = reqwest::Proxy::custom(move |url| {
         let reach = for_proxy.reach(url);
-        let is_direct = reach == Reach::Direct;
+        let (is_direct, is_unrelayed) = (reach == Reach::Direct, reach == Reach::Unrelayed);
         let proxy = CALL.with_borrow_mut(|call| {
             let call = call.as_mut()?;
             call.reach = reach;
             Some(call.proxy.clone())
         });
+        if is_unrelayed {
+            return proxy_url(url);
+        }
         (!is_direct).then(|| proxy.unwrap_or_else(|| NO_PROXY.to_owned()))
     });
     let retries =
@@ -84,7 +88,7 @@ pub(crate) fn prepare(relay: &Arc<Relay>, builder: ClientBuilder) -> ClientBuild
 /// Records the end of an attempt. A server may have got the request already, but all that clients send can be repeated.
 fn should_retry(relay: &Relay, server: &str, error: Option<&(dyn Error + 'static)>) -> bool {
     let Some(error) = error else {
-        relay.note_answer(server);
+        relay.with_paths(server, Paths::note_answer);
         return false;
     };
     let recorded =
@@ -103,7 +107,7 @@ fn should_retry(relay: &Relay, server: &str, error: Option<&(dyn Error + 'static
 }
 
 fn no_answer(gateway: nym_network::ListedGateway, reason: &str) -> Failure {
-    Failure { gateway, cause: Cause::Silence, reason: format!("has passed on no valid answer from it: {reason}") }
+    Failure { gateway, cause: Cause::Server, reason: format!("has passed on no valid answer from it: {reason}") }
 }
 
 impl<S, Request> Service<Request> for Connector<S>
@@ -126,7 +130,7 @@ where
         let (reach, relay) = (CALL.take().map_or(Reach::Direct, |call| call.reach), self.relay.clone());
         Box::pin(async move {
             let server = match reach {
-                Reach::Direct => return connecting.await,
+                Reach::Direct | Reach::Unrelayed => return connecting.await,
                 Reach::Refused(reason) => return Err(reason.into()),
                 Reach::Relayed(server) => server,
             };

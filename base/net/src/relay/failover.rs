@@ -7,9 +7,7 @@ use nym_network::ListedGateway;
 use super::known::FAILURE_LIFETIME;
 
 /// Gateways that are tried for a server that does not answer. It must not make the client show its address to more.
-const MAX_FOR_SILENCE: usize = 2;
-/// The same for a server to which a gateway refuses to relay.
-const MAX_FOR_REFUSAL: usize = 3;
+const MAX_FOR_SERVER: usize = 2;
 /// Seconds for which a request is not repeated through a gateway that has failed.
 const RETRY_PAUSE: u64 = 15;
 
@@ -29,10 +27,10 @@ pub(crate) enum Cause {
     Address,
     /// The gateway does not relay, whatever the server.
     Gateway,
-    /// The gateway does not relay to this server.
-    Refusal,
-    /// The server is down, or the gateway pretends so.
-    Silence,
+    /// An open tunnel has stopped, as it also does when this machine goes offline.
+    Hang,
+    /// The gateway refuses this server, or the server is down, or the gateway pretends so.
+    Server,
 }
 
 /// What a client knows of its ways to one server.
@@ -42,8 +40,8 @@ pub(crate) struct Paths {
     pub(crate) gateway: Option<ListedGateway>,
     /// The latest failure since the last connection or answer.
     pub(crate) failure: Option<Failure>,
-    /// The gateways that have failed for this server alone, with the cause and the Unix time.
-    failed: BTreeMap<[u8; 32], (Cause, i64)>,
+    /// The gateways that have failed for this server alone, with the Unix time.
+    failed: BTreeMap<[u8; 32], i64>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -56,9 +54,9 @@ pub(crate) struct Choice {
 
 impl Paths {
     pub(crate) fn note_failure(&mut self, failure: Failure, now: i64) {
-        self.failed.retain(|_, (_, at)| now.abs_diff(*at) < FAILURE_LIFETIME);
-        if matches!(failure.cause, Cause::Refusal | Cause::Silence) {
-            self.failed.insert(failure.gateway.identity, (failure.cause, now));
+        self.failed.retain(|_, at| now.abs_diff(*at) < FAILURE_LIFETIME);
+        if failure.cause == Cause::Server {
+            self.failed.insert(failure.gateway.identity, now);
         }
         self.failure = Some(failure);
     }
@@ -77,19 +75,16 @@ impl Paths {
 
     /// Among the first gateways of `order`, which has their own failures, the one whose latest failure is the oldest.
     pub(crate) fn choose(&self, order: &[(ListedGateway, Option<i64>)], now: i64) -> Option<Choice> {
-        let failed = |identity: &[u8; 32]| {
-            self.failed.get(identity).copied().filter(|(_, at)| now.abs_diff(*at) < FAILURE_LIFETIME)
-        };
-        let is_refused = self.failed.keys().filter_map(failed).any(|(cause, _)| cause == Cause::Refusal);
-        let limit = if is_refused { MAX_FOR_REFUSAL } else { MAX_FOR_SILENCE };
+        let failed =
+            |identity: &[u8; 32]| self.failed.get(identity).copied().filter(|at| now.abs_diff(*at) < FAILURE_LIFETIME);
         let mut identities = BTreeSet::new();
         let (gateway, failed_at) = order
             .iter()
             .filter(|(gateway, _)| {
                 identities.contains(&gateway.identity)
-                    || identities.len() < limit && identities.insert(gateway.identity)
+                    || identities.len() < MAX_FOR_SERVER && identities.insert(gateway.identity)
             })
-            .map(|(gateway, failed_at)| (gateway, failed(&gateway.identity).map(|(_, at)| at).max(*failed_at)))
+            .map(|(gateway, failed_at)| (gateway, failed(&gateway.identity).max(*failed_at)))
             .min_by_key(|(_, failed_at)| *failed_at)?;
         Some(Choice {
             gateway: gateway.clone(),
@@ -109,15 +104,15 @@ mod tests {
         ListedGateway::new([number; 32], url::Host::Domain("gateway.example".to_owned()), port, false)
     }
 
-    /// The gateways that a server meets which fails in this way at every request, with some seconds between the requests.
-    fn contacted(cause: Cause, pause: usize) -> Vec<u8> {
+    /// The gateways that a server meets which fails at every request, with some seconds between the requests.
+    fn contacted(pause: usize) -> Vec<u8> {
         let entry = [gateway(0, 1), gateway(0, 2)];
         let order: Vec<_> = entry.into_iter().chain((1..9).map(|n| gateway(n, 1))).map(|one| (one, None)).collect();
         let (mut paths, mut contacted) = (Paths::default(), BTreeSet::new());
         for now in (0..5000).step_by(pause) {
             let gateway = paths.choose(&order, now).unwrap().gateway;
             contacted.insert(gateway.identity[0]);
-            paths.note_failure(Failure { gateway, cause, reason: String::new() }, now);
+            paths.note_failure(Failure { gateway, cause: Cause::Server, reason: String::new() }, now);
         }
         contacted.into_iter().collect()
     }
@@ -125,16 +120,15 @@ mod tests {
     #[test]
     fn a_server_cannot_lead_the_client_through_the_list() {
         for pause in [1, 20, 400] {
-            assert_eq!(contacted(Cause::Silence, pause), [0, 1]);
+            assert_eq!(contacted(pause), [0, 1]);
         }
-        assert_eq!(contacted(Cause::Refusal, 1), [0, 1, 2]);
-        assert_eq!(contacted(Cause::Silence, 700), [0]);
+        assert_eq!(contacted(700), [0]);
     }
 
     #[test]
     fn a_request_is_repeated_until_every_choice_has_just_failed() {
         let (mut paths, order) = (Paths::default(), [(gateway(0, 1), None), (gateway(1, 1), Some(0))]);
-        paths.note_failure(Failure { gateway: gateway(0, 1), cause: Cause::Silence, reason: String::new() }, 5);
+        paths.note_failure(Failure { gateway: gateway(0, 1), cause: Cause::Server, reason: String::new() }, 5);
         let choice = |now| paths.choose(&order, now).map(|choice| (choice.gateway.identity[0], choice.is_untried));
         assert_eq!([choice(5), choice(100), choice(700)], [Some((1, false)), Some((1, true)), Some((0, true))]);
         assert_eq!(paths.choose(&[], 0), None);

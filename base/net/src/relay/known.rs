@@ -1,50 +1,74 @@
-//! The gateways that a relay can use, and what the client's folder remembers of them.
+//! The gateways that a relay can use, in their order (`docs/protocol/relay.md` §1.1).
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::any::Any;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use nym_network::ListedGateway;
 use serde::{Deserialize, Serialize};
 
+use super::failover::Cause;
 use super::now;
 
 pub(crate) const FILE: &str = "relay.json";
-/// Seconds for which a contact or an answer is remembered.
-const CONTACT_LIFETIME: u64 = 3600;
 /// Seconds for which a failure changes the order of the gateways.
 pub(crate) const FAILURE_LIFETIME: u64 = 600;
-/// Seconds after which a repeated event is written to the file again.
-const STORED_PRECISION: u64 = 60;
 
-/// The Unix time of the latest event, by a gateway's identity in base58 or by one of its addresses.
-type Times = BTreeMap<String, i64>;
+/// Addresses of gateways, each with the Unix time of its latest failure.
+pub type RelayOrder = Vec<(ListedGateway, Option<i64>)>;
 
-#[derive(Default)]
-pub(crate) struct Known {
-    /// The addresses of the client's entry.
-    entry: Vec<ListedGateway>,
-    /// Those of the network's file, the one that has worked last first.
-    listed: Vec<ListedGateway>,
-    /// The identity of an entry that the user has named, and that the client has not used yet.
-    preferred: Option<String>,
-    events: Events,
-    /// Addresses that have taken no connection. They become failures once another takes one, which shows that this machine is online.
-    unreachable: Times,
-    file: Option<PathBuf>,
-    pub(crate) needs_tls: bool,
-    pub(crate) excluded: BTreeSet<String>,
+/// The user's list of entries, as a relay needs it. `nym_topology::Entries` is one.
+pub trait EntryStore: Any + Send + Sync {
+    /// The list's gateways, and what it knows of these `others`.
+    fn relays(&self, others: &[[u8; 32]]) -> Relays;
+
+    /// Records an event. Returns whether an earlier entry, which has failed, must be tried again.
+    fn note(&self, identity: &[u8; 32], event: GatewayEvent) -> bool;
 }
 
-#[derive(Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-struct Events {
-    /// The gateway has seen this machine's address.
-    contacts: Times,
-    /// A server has answered through it.
-    answers: Times,
-    /// It has failed, whatever the server.
-    failures: Times,
+/// What an [`EntryStore`] knows.
+#[derive(Clone, Debug, Default)]
+pub struct Relays {
+    /// The list's gateways that relay, in the order in which they are tried.
+    pub members: RelayOrder,
+    /// The addresses that gateways have signed in the latest node list.
+    pub signed: Vec<ListedGateway>,
+    /// The gateways that have been exits of the user within a day.
+    pub exits: Vec<[u8; 32]>,
+    /// Whether the network's gateways are known to relay.
+    pub is_supported: bool,
+}
+
+/// What a gateway has done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GatewayEvent {
+    /// It has seen this machine's address.
+    Contact,
+    /// It was the list's first choice, and works.
+    Answer,
+    /// It has not answered. This machine may be offline.
+    Silence,
+    /// It has failed although the line works.
+    Fault,
+}
+
+pub(crate) struct Known {
+    pub(crate) store: Arc<dyn EntryStore>,
+    /// The addresses of the entry in use, or of a stored identity's.
+    entry: Vec<ListedGateway>,
+    /// Those of the network's file.
+    pub(crate) listed: Vec<ListedGateway>,
+    /// An entry that the user has named, and that the client has not used yet.
+    preferred: Option<[u8; 32]>,
+    /// Unix times by address. The store has them only for its members.
+    failures: BTreeMap<String, i64>,
+    /// Addresses that have taken no connection. They become failures once another takes one, which shows that this machine is online.
+    unreachable: BTreeMap<String, i64>,
+    file: Option<PathBuf>,
+    pub(crate) needs_tls: bool,
+    /// Every gateway has failed, and none has answered since.
+    pub(crate) has_outage: bool,
 }
 
 /// A damaged file is as good as none.
@@ -52,43 +76,67 @@ struct Events {
 #[serde(default)]
 struct Stored {
     entry: Vec<String>,
-    #[serde(flatten)]
-    events: Events,
-}
-
-pub(crate) fn identity(gateway: &ListedGateway) -> String {
-    bs58::encode(gateway.identity).into_string()
 }
 
 impl Known {
-    pub(crate) fn load(mut listed: Vec<ListedGateway>, folder: Option<&Path>, preferred: Option<String>) -> Self {
-        let mut known = Self { preferred, file: folder.map(|folder| folder.join(FILE)), ..Self::default() };
-        known.entry = known.stored().entry.iter().filter_map(|text| text.parse().ok()).collect();
-        known.events = known.merged_events();
-        // So that successive commands show the machine's address to few gateways.
-        let Events { contacts, answers, .. } = &known.events;
-        listed.sort_by_cached_key(|gateway| {
-            Reverse([answers, contacts].map(|times| times.get(&identity(gateway)).copied()))
-        });
-        Self { listed, ..known }
+    pub(crate) fn load(
+        store: Arc<dyn EntryStore>,
+        listed: Vec<ListedGateway>,
+        folder: Option<&Path>,
+        preferred: Option<&str>,
+    ) -> Self {
+        let file = folder.map(|folder| folder.join(FILE));
+        let read = |file: &PathBuf| serde_json::from_slice(&nym_files::read(file).ok()??).ok();
+        let stored: Stored = file.as_ref().and_then(read).unwrap_or_default();
+        Self {
+            store,
+            entry: stored.entry.iter().filter_map(|text| text.parse().ok()).collect(),
+            listed,
+            preferred: preferred.and_then(|text| bs58::decode(text).into_vec().ok()?.try_into().ok()),
+            failures: BTreeMap::new(),
+            unreachable: BTreeMap::new(),
+            file,
+            needs_tls: false,
+            has_outage: false,
+        }
     }
 
-    /// The usable gateways, each with the time of its latest failure. Those with one come last, and the entry first.
-    pub(crate) fn order(&self, now: i64) -> Vec<(ListedGateway, Option<i64>)> {
-        let is_usable = |gateway: &&ListedGateway| {
-            (gateway.uses_tls || !self.needs_tls) && !self.excluded.contains(&identity(gateway))
-        };
-        let with_failure = |gateway: &ListedGateway| {
-            let (failures, address) = (&self.events.failures, gateway.to_string());
-            let times = [failures.get(&identity(gateway)), failures.get(&address), self.unreachable.get(&address)];
-            (
-                gateway.clone(),
-                times.into_iter().flatten().copied().filter(|at| now.abs_diff(*at) < FAILURE_LIFETIME).max(),
-            )
-        };
-        let others = self.listed.iter().filter(|gateway| !self.entry.contains(gateway));
-        let mut order: Vec<_> = self.entry.iter().chain(others).filter(is_usable).map(with_failure).collect();
-        order.sort_by_cached_key(|(gateway, failed_at)| (*failed_at, Some(identity(gateway)) != self.preferred));
+    /// The gateways that it knows apart from the user's list.
+    pub(crate) fn others(&self) -> Vec<[u8; 32]> {
+        let known = self.entry.iter().chain(&self.listed).map(|gateway| gateway.identity);
+        self.preferred.into_iter().chain(known).collect()
+    }
+
+    pub(crate) fn relays(&self) -> Relays {
+        self.store.relays(&self.others())
+    }
+
+    pub(crate) fn order(&self) -> RelayOrder {
+        self.order_with(&self.relays(), now())
+    }
+
+    /// The usable addresses. Those that have failed come last.
+    pub(crate) fn order_with(&self, relays: &Relays, now: i64) -> RelayOrder {
+        // An entry of upstream's network takes the request for a client's connection.
+        if !relays.is_supported && self.listed.is_empty() {
+            return Vec::new();
+        }
+        let members = || relays.members.iter().map(|(gateway, _)| gateway);
+        let named = relays.signed.iter().filter(|gateway| Some(gateway.identity) == self.preferred);
+        let listed = self.listed.iter().filter(|gateway| !relays.exits.contains(&gateway.identity));
+        let mut order = RelayOrder::new();
+        for gateway in self.entry.iter().chain(named).chain(members()).chain(listed) {
+            let is_same = |other: &&ListedGateway| other.identity == gateway.identity;
+            let gateway = members().chain(&relays.signed).filter(is_same).find(|one| one.uses_tls).unwrap_or(gateway);
+            if self.needs_tls && !gateway.uses_tls || order.iter().any(|(earlier, _)| earlier == gateway) {
+                continue;
+            }
+            let stored = relays.members.iter().find(|(member, _)| is_same(&member)).and_then(|(_, at)| *at);
+            let own = [&self.failures, &self.unreachable].map(|times| times.get(&gateway.to_string()).copied());
+            let times = own.into_iter().chain([stored]).flatten();
+            order.push((gateway.clone(), times.filter(|at| now.abs_diff(*at) < FAILURE_LIFETIME).max()));
+        }
+        order.sort_by_key(|(gateway, failed_at)| (*failed_at, Some(gateway.identity) != self.preferred));
         order
     }
 
@@ -97,82 +145,67 @@ impl Known {
             return;
         }
         self.preferred = None;
-        if self.entry != addresses {
-            self.entry = addresses.to_vec();
-            self.store();
+        if self.entry == addresses {
+            return;
+        }
+        self.entry = addresses.to_vec();
+        let Some(file) = &self.file else { return };
+        let stored = Stored { entry: addresses.iter().map(ToString::to_string).collect() };
+        let text = serde_json::to_vec(&stored).expect("it is a plain structure");
+        if let Err(error) = nym_files::write_private(file, &text) {
+            tracing::debug!(%error, "cannot save the gateway that relays requests");
         }
     }
 
-    pub(crate) fn note_contact(&mut self, identity: &[u8; 32]) {
-        if !self.unreachable.is_empty() {
-            self.events.failures.append(&mut self.unreachable);
-            self.store();
+    /// The gateway has taken a connection, so the addresses that have taken none are at fault.
+    pub(crate) fn note_connection(&mut self, gateway: &ListedGateway) {
+        self.unreachable.remove(&gateway.to_string());
+        let order = self.order();
+        for (failed, _) in order.iter().filter(|(one, _)| self.unreachable.contains_key(&one.to_string())) {
+            let mut addresses = order.iter().filter(|(other, _)| other.identity == failed.identity);
+            if addresses.all(|(other, failed_at)| other != gateway && failed_at.is_some()) {
+                self.store.note(&failed.identity, GatewayEvent::Silence);
+            }
         }
-        self.note(|events| &mut events.contacts, bs58::encode(identity).into_string());
+        self.failures.append(&mut self.unreachable);
+        self.store.note(&gateway.identity, GatewayEvent::Contact);
     }
 
+    /// The gateway has responded as a relay. One that only stands in for a single server does not become an entry by that.
     pub(crate) fn note_answer(&mut self, gateway: &ListedGateway) {
-        self.note(|events| &mut events.answers, identity(gateway));
+        let relays = self.relays();
+        let is_member = relays.members.iter().any(|(member, _)| member.identity == gateway.identity);
+        let order = self.order_with(&relays, now());
+        let is_first = order.first().is_some_and(|(first, _)| first.identity == gateway.identity);
+        self.has_outage = false;
+        self.failures.remove(&gateway.to_string());
+        if is_member && is_first && self.store.note(&gateway.identity, GatewayEvent::Answer) {
+            // The store knows which of its members still count as failed.
+            for (member, _) in relays.members.iter().filter(|(member, _)| member.identity != gateway.identity) {
+                self.failures.remove(&member.to_string());
+            }
+        }
     }
 
-    pub(crate) fn note_failure(&mut self, gateway: &ListedGateway) {
-        self.note(|events| &mut events.failures, identity(gateway));
-    }
-
-    pub(crate) fn note_unreachable(&mut self, address: &ListedGateway) {
-        self.unreachable.insert(address.to_string(), now());
+    pub(crate) fn note_failure(&mut self, gateway: &ListedGateway, cause: Cause) {
+        let event = match cause {
+            Cause::Server => return,
+            Cause::Address => None,
+            Cause::Hang => Some(GatewayEvent::Silence),
+            Cause::Gateway => Some(GatewayEvent::Fault),
+        };
+        if let Some(event) = event {
+            let addresses = self.order().into_iter().filter(|(other, _)| other.identity == gateway.identity);
+            self.failures.extend(addresses.map(|(address, _)| (address.to_string(), now())));
+            self.store.note(&gateway.identity, event);
+        } else {
+            self.unreachable.insert(gateway.to_string(), now());
+        }
+        self.has_outage |= self.order().iter().all(|(_, failed_at)| failed_at.is_some());
     }
 
     /// No address has taken a connection, which says nothing about any of them.
     pub(crate) fn note_offline(&mut self) {
         self.unreachable.clear();
-    }
-
-    pub(crate) fn contacts(&self) -> Times {
-        self.merged_events().contacts
-    }
-
-    fn note(&mut self, times: fn(&mut Events) -> &mut Times, key: String) {
-        let now = now();
-        let before = times(&mut self.events).insert(key, now);
-        let period = |time: i64| time.unsigned_abs() / STORED_PRECISION;
-        if before.map(period) != Some(period(now)) {
-            self.store();
-        }
-    }
-
-    /// Those of this process and of the folder's other commands.
-    fn merged_events(&self) -> Events {
-        let (stored, now) = (self.stored().events, now());
-        let merge = |mut times: Times, own: &Times, lifetime: u64| {
-            let is_current = |at: i64| now.abs_diff(at) < lifetime;
-            times.retain(|_, at| is_current(*at));
-            for (key, at) in own.iter().filter(|(_, at)| is_current(**at)) {
-                let latest = times.entry(key.clone()).or_insert(*at);
-                *latest = (*at).max(*latest);
-            }
-            times
-        };
-        Events {
-            contacts: merge(stored.contacts, &self.events.contacts, CONTACT_LIFETIME),
-            answers: merge(stored.answers, &self.events.answers, CONTACT_LIFETIME),
-            failures: merge(stored.failures, &self.events.failures, FAILURE_LIFETIME),
-        }
-    }
-
-    fn stored(&self) -> Stored {
-        let read = |file: &PathBuf| serde_json::from_slice(&nym_files::read(file).ok()??).ok();
-        self.file.as_ref().and_then(read).unwrap_or_default()
-    }
-
-    fn store(&mut self) {
-        self.events = self.merged_events();
-        let Some(file) = &self.file else { return };
-        let stored =
-            Stored { entry: self.entry.iter().map(ToString::to_string).collect(), events: self.events.clone() };
-        let text = serde_json::to_vec(&stored).expect("it is a plain structure");
-        if let Err(error) = nym_files::write_private(file, &text) {
-            tracing::debug!(%error, "cannot save the gateway that relays requests");
-        }
     }
 }

@@ -41,8 +41,8 @@ pub(super) struct Tunnel {
 
 /// Asks one gateway for a tunnel: the first that takes a connection.
 pub(super) async fn open(relay: &Relay, server: &str) -> Result<Tunnel, BoxError> {
-    let advice =
-        "no gateway in NYM_GATEWAYS can be used with these settings: add one with wss://, or turn on direct requests";
+    let advice = "no gateway is known that relays requests with these settings: try again when the node list can be read \
+                  and has one, or turn on direct requests (NYM_DIRECT_REQUESTS=1), which show the servers your IP address";
     let mut choice = relay.choose(server).ok_or(advice)?;
     loop {
         let Choice { gateway, is_last, .. } = choice;
@@ -51,16 +51,23 @@ pub(super) async fn open(relay: &Relay, server: &str) -> Result<Tunnel, BoxError
         let (cause, reason) = match stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
             Err(error) => (Cause::Address, format!("cannot be reached: {error}")),
             Ok(stream) => {
-                lock(&relay.known).note_contact(&gateway.identity);
+                lock(&relay.known).note_connection(&gateway);
                 let upgrade = timeout(limit(RESPONSE_TIMEOUT), request(stream, &gateway, server, &relay.options));
-                match upgrade.await {
+                let opened = match upgrade.await {
                     Ok(Ok(mut socket)) => match timeout(PONG_TIMEOUT, ping(&mut socket)).await {
-                        Ok(Some(())) => return Ok(Tunnel { gateway, socket }),
-                        Ok(None) => (Cause::Silence, "has closed the connection to it".to_owned()),
-                        Err(_) => (Cause::Gateway, NO_RESPONSE.to_owned()),
+                        Ok(Some(())) => Ok(socket),
+                        Ok(None) => Err((Cause::Server, "has closed the connection to it".to_owned())),
+                        Err(_) => Err((Cause::Gateway, NO_RESPONSE.to_owned())),
                     },
-                    Ok(Err(refusal)) => refusal,
-                    Err(_) => (Cause::Gateway, NO_RESPONSE.to_owned()),
+                    Ok(Err(refusal)) => Err(refusal),
+                    Err(_) => Err((Cause::Gateway, NO_RESPONSE.to_owned())),
+                };
+                if matches!(opened, Ok(_) | Err((Cause::Server, _))) {
+                    lock(&relay.known).note_answer(&gateway);
+                }
+                match opened {
+                    Ok(socket) => return Ok(Tunnel { gateway, socket }),
+                    Err(failure) => failure,
                 }
             }
         };
@@ -138,8 +145,8 @@ impl Tunnel {
         };
         // An idle tunnel also ends when this machine changes its network, which is not the gateway's fault.
         let (cause, reason) = match end_wait() {
-            Some(_) if has_hung => (Cause::Gateway, NO_RESPONSE),
-            Some(since) if since.elapsed() >= MIN_ABANDONED_WAIT => (Cause::Silence, "has passed on no answer from it"),
+            Some(_) if has_hung => (Cause::Hang, NO_RESPONSE),
+            Some(since) if since.elapsed() >= MIN_ABANDONED_WAIT => (Cause::Server, "has passed on no answer from it"),
             _ => return,
         };
         // Before the stream is closed, because that makes the HTTP client look for another gateway.
@@ -187,8 +194,10 @@ async fn request(
         Ok(_) => "its release is too old".to_owned(),
         Err(Error::Http(response)) if response.headers().contains_key(RELAY_HEADER) => {
             match response.status().as_u16() {
-                502 => return Err((Cause::Silence, "cannot reach it".to_owned())),
-                403 => return Err((Cause::Refusal, not_allowed.to_owned())),
+                502 => return Err((Cause::Server, "cannot reach it".to_owned())),
+                403 => return Err((Cause::Server, not_allowed.to_owned())),
+                // A server can fill the places for itself at every gateway.
+                429 => return Err((Cause::Server, "has no room for a connection to it".to_owned())),
                 status => format!("it answers with HTTP status {status}"),
             }
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use nyxd_client::{Evidence, ProofError, machine_time};
 use tokio::time::{Instant, timeout};
 
+use super::way::Way;
 use super::{Follower, Source};
 use crate::body::{Latest, ProvedVersion};
 use crate::chain::{Agreed, Chain, Head, Registry};
@@ -57,6 +58,7 @@ impl Follower {
     /// The current topology, if the gateway proves it. No other server is contacted, except the chain at a first start.
     pub fn read_from_gateway(&mut self) -> futures::future::BoxFuture<'_, Option<Arc<Topology>>> {
         Box::pin(async move {
+            self.take_way(Way::of(&self.route)).ok()?;
             self.start_light_client().await.ok()?;
             self.refresh_from_gateway().await
         })
@@ -75,6 +77,7 @@ impl Follower {
     /// From now on, other servers are contacted only if this gateway fails and the last list is too old. That takes a trust anchor.
     /// A follower with a relayed route also asks this gateway first for the files that the chain names.
     pub fn set_gateway(&mut self, gateway: Option<EntryGateway>) {
+        self.gateway.clone_from(&gateway);
         self.mirrors.set_own(gateway.as_ref().filter(|_| self.role.is_relayed()));
         let Some(chain) = self.source.chain().cloned() else { return };
         let is_usable = self.takes_proofs() || chain.has_anchor() && self.known.is_none();

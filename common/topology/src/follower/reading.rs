@@ -43,6 +43,7 @@ impl Follower {
     /// `None` if nobody has the registry of the chain's digest.
     async fn update(&mut self, chain: &Chain, rereads: bool) -> Result<Option<()>, TopologyError> {
         let head = chain.head(None).await?;
+        self.follow_relay();
         let decision = self.state().decide(&head, rereads, self.list.of(&head.value).is_some());
         let (origin, takes_list) = match decision {
             Decision::Refuse(objection) => return Err(TopologyError::Disagreement(objection.to_owned())),
@@ -69,6 +70,7 @@ impl Follower {
             return Ok(Some(()));
         }
         let stakes = self.require_stakes(chain, &head).await?;
+        self.mirrors.set_stakes(stakes.as_ref());
         if takes_list {
             let list = self.require_list(&head.value, &registry.value).await?;
             self.descriptions = Descriptions::of(&list.contents.list, &registry.value, &self.asker);

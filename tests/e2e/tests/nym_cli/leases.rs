@@ -67,4 +67,19 @@ async fn names_and_services_are_entered_moved_renewed_and_removed() {
     assert_eq!(ok("service list"), json!([]));
     let register = format!("name register cafe --deposit 365nym --nym-address {old} --private-key {key}");
     world.types(0, &register, 0, r#"the name "cafe" is registered with ID 3 until "#);
+
+    // The file's only gateway is down. What ties the account to an address fails, and does not go to the chain instead.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let gateway = format!("ws://{}@{}", bs58::encode([1; 32]).into_string(), closed.local_addr().unwrap());
+    let file = std::fs::read_to_string(world.path("network.env")).unwrap();
+    std::fs::write(world.path("network.env"), format!("{file}NYM_GATEWAYS={gateway}\n")).unwrap();
+    let run = |line: &str| world.typed(0, line).output().unwrap();
+    let send = format!("account send {} 1nym", world.account(1));
+    for line in ["name renew 3 --deposit 365nym", "service list", &format!("{send} --memo {}", world.account(2))] {
+        let output = run(line);
+        let is_refused = String::from_utf8_lossy(&output.stderr).contains("the gateway at 127.0.0.1");
+        assert!(!output.status.success() && is_refused, "{line}: {output:?}");
+    }
+    assert!(["name terms", "account balance", &send].into_iter().all(|line| run(line).status.success()));
 }

@@ -31,7 +31,7 @@ pub enum Fault {
 pub struct Books {
     /// The ports to which the client has connected.
     pub contacts: BTreeSet<u16>,
-    /// What the relay of the first gateway that is asked does, once it has carried so many requests.
+    /// What the relay of the gateway that is asked next does, once all have carried so many requests.
     pub fault: Option<(Fault, usize)>,
     /// The connections that the fault has met.
     pub disturbed: usize,
@@ -58,8 +58,8 @@ pub async fn client_ports(network: &Localnet) -> BTreeSet<u16> {
 impl Books {
     /// The fault that a new tunnel or a new request meets at this port.
     fn meet(&mut self, port: u16, is_request: bool) -> Option<Fault> {
-        let (fault, after) = self.fault.filter(|_| *self.failing_port.get_or_insert(port) == port)?;
-        let is_due = self.requests >= after;
+        let (fault, after) = self.fault?;
+        let is_due = self.requests >= after && *self.failing_port.get_or_insert(port) == port;
         self.requests += usize::from(is_request);
         self.disturbed += usize::from(is_due);
         is_due.then_some(fault)
