@@ -16,6 +16,7 @@ use nym_net::fronting::{self, Policy};
 use nym_net::{RelayOptions, Route};
 use nym_netstack::dns::{Family, Question};
 use nym_network::{Network, NymNetworkDetails};
+use parking_lot::Mutex;
 use rand::seq::IteratorRandom;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use tokio::time::timeout;
@@ -40,6 +41,9 @@ pub(crate) static MARK: OnceLock<u32> = OnceLock::new();
 /// Set while the system's resolver leads into the tunnel. The exit could answer with an address of its own, and would then see
 /// this machine connect to it directly.
 pub(crate) static IS_CONFINED: AtomicBool = AtomicBool::new(false);
+/// The name of the entry's `wss://` port, with the addresses that the entry has signed. They stand in for the system's resolver, so that
+/// no encrypted DNS server learns of the entry, or is needed to reach it.
+pub(crate) static ENTRY_NAME: Mutex<Option<(String, Vec<IpAddr>)>> = Mutex::new(None);
 
 #[derive(Clone)]
 struct Resolver {
@@ -170,6 +174,10 @@ impl Resolver {
             true => timeout(PATIENCE, by_system(name)).await.unwrap_or_else(|late| Err(late.into())),
             false => by_system(name).await,
         };
+        let entry = ENTRY_NAME.lock().clone().filter(|(host, _)| host.eq_ignore_ascii_case(name));
+        if let Some((_, signed)) = entry.filter(|_| found.is_err()) {
+            return Ok(signed);
+        }
         if found.is_err() && !self.encrypted.is_empty() {
             let asking = self.encrypted.iter().map(|server| Box::pin(by_https(server, name)));
             found = select_ok(asking).await.map(|(addresses, _)| addresses).or(found);

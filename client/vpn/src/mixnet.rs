@@ -131,7 +131,7 @@ pub(crate) async fn enter(
         let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
         let builder =
             builder.network_details(wallet.network().details.clone().into()).request_gateway(entry.identity());
-        // A hostname would be resolved through the tunnel.
+        // The name of a `wss://` port would be resolved through the tunnel.
         let builder = builder.no_hostname(true).debug_config(config).follow_topology(client.topology.clone());
         let builder = if pays { builder.with_shared_ticket_store(wallet.store.clone()) } else { builder };
         let builder = builder.with_route(wallet.route().clone()).require_stake_floors(requires_floors);

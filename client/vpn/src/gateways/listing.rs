@@ -17,7 +17,7 @@ use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
 
 use super::{Choice, Directory, Gateway, Wish};
-use crate::access::has_route;
+use crate::access::{ENTRY_NAME, has_route};
 use crate::options::Route;
 use crate::{Error, Kind, Result};
 
@@ -94,6 +94,7 @@ impl Directory {
 
     /// Makes [`Self::follow`] and all other requests go through this entry.
     pub(crate) fn use_entry(&mut self, entry: &Listed, route: &Route) {
+        *ENTRY_NAME.lock() = entry.required_tls.clone().map(|(host, _)| (host, entry.gateway.addresses.clone()));
         let http = entry.http(route.uses_bridge);
         self.route.set_entry(http.as_ref().map(EntryGateway::addresses).unwrap_or_default());
         self.follower.set_gateway(http);
