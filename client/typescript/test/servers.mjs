@@ -19,8 +19,8 @@ export async function startServers() {
   const { root, ...identity } = certificates();
   const [plain, secure] = [http.createServer(answer), https.createServer(identity, answer)];
   secure.keepAliveTimeout = 60_000;
-  // What the secure server and the name server have seen.
-  const seen = { handshakes: 0, requests: [], questions: [] };
+  // What the secure server has seen.
+  const seen = { handshakes: 0, requests: [] };
   secure.on("secureConnection", () => seen.handshakes++);
   secure.prependListener("request", ({ method, url }) => seen.requests.push(`${method} ${url}`));
   new WebSocketServer({ server: secure }).on("connection", (socket, request) => {
@@ -33,7 +33,8 @@ export async function startServers() {
     });
   });
   const names = createSocket("udp4", (question, { port, address }) => names.send(nameAnswer(question), port, address));
-  names.on("message", (question) => seen.questions.push(question.toString("latin1")));
+  const questions = [];
+  names.on("message", (question) => questions.push(question.toString("latin1")));
   const listening = [plain.listen(0, "127.0.0.1"), secure.listen(0, "127.0.0.1"), names.bind(0, "127.0.0.1")];
   await Promise.all(listening.map((server) => once(server.unref(), "listening")));
   const [plainPort, securePort, namesPort] = listening.map((server) => server.address().port);
@@ -45,6 +46,7 @@ export async function startServers() {
   return {
     root,
     seen,
+    questions,
     plain: `http://site.test:${plainPort}`,
     secure: `https://site.test:${securePort}`,
     closed: `http://127.0.0.1:${closedPort}`,

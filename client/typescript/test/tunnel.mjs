@@ -5,7 +5,7 @@ import { startServers } from "./servers.mjs";
 import { network, newPage, watchSockets } from "./support.mjs";
 
 const PACKAGES = ["mix-fetch", "mix-dns", "mix-websocket"];
-const { root, plain, secure, closed, dns, seen, stop } = await startServers();
+const { root, plain, secure, closed, dns, questions, stop } = await startServers();
 
 const setUp = (page, options) =>
   page.evaluate((options) => setupMixTunnel(options), { primaryDns: dns, rootCertificates: [root], ...options });
@@ -37,7 +37,7 @@ export function tunnel() {
     await assert.rejects(page.evaluate(() => mixDNS("hidden.ONION.")), /onion/i);
     await assert.rejects(get(page, `${plain}/redirect?to=http://www.hidden.onion/`), /onion/);
     assert.deepEqual(
-      ["nowhere", "hidden"].map((label) => seen.questions.some((question) => question.includes(label))),
+      ["nowhere", "hidden"].map((label) => questions.some((question) => question.includes(label))),
       [true, false],
     );
     const got = await page.evaluate(async (secure) => {
