@@ -107,7 +107,9 @@ impl Follower {
                 self.route.allow_direct_if_unsupported();
             }
             Some(known) if !self.is_fresh() && !known.registry.is_upstream => {}
-            _ => self.note_unsupported(),
+            // A nym-api's list says nothing of the contracts.
+            None => {}
+            Some(_) => self.note_unsupported(),
         }
     }
 
