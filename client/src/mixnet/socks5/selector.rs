@@ -98,7 +98,7 @@ pub(super) fn draw_for_port(exits: &ExitChoice, port: u16) -> Result<Recipient, 
     let pool = exits.pool().map_err(|source| PortError::Refused { port, source: Box::new(source) })?;
     let is_usable = |exit: &Recipient| exits.allows(*exit, port) && !exits.has_just_failed(exit);
     let share = StakeShare::of(&pool, is_usable);
-    match pool.narrowed(is_usable).choose(&mut rand::thread_rng()) {
+    match pool.narrowed(is_usable).order(&mut rand::thread_rng()).first().copied() {
         Some(&exit) if share.is_sufficient() => Ok(exit),
         Some(&exit) => Err(PortError::TooLittleStake { port, percent: share.percent(), exit }),
         None => Err(PortError::NoExit { port }),
