@@ -7,7 +7,8 @@ use ed25519_dalek::{SigningKey, VerifyingKey};
 use futures::{SinkExt, StreamExt};
 use nym_api_requests::directory::{NodeRole, SkimmedNode};
 use nym_node_requests::{
-    Authentication, ClientMessage, ClientRegistration, GatewayMessage, HandshakePayload, PROTOCOL, REGISTERED,
+    Authentication, ClientMessage, ClientRegistration, EncryptedRequest, GatewayMessage, HandshakePayload, PROTOCOL,
+    REGISTERED, Sealed,
 };
 use nym_packets::{
     AckKey, Acknowledged, Destination, ForwardForm, ForwardRequest, FragmentId, Fragments, HeaderPlan, Hop, Identity,
@@ -118,6 +119,18 @@ impl Client {
         socket.say(&ClientMessage::AuthenticateV2(Box::new(request))).await;
         let answer = socket.control().await;
         (socket, answer)
+    }
+
+    /// Has the gateway delete it, from an address of this machine.
+    pub async fn forget_from(self, own: Ipv4Addr) {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+        let mut socket = Socket::connect(own, self.gateway).await;
+        let request = Authentication::new(&self.identity, &self.session_key, now + 1, &mut OsRng);
+        socket.say(&ClientMessage::AuthenticateV2(Box::new(request))).await;
+        assert!(matches!(socket.control().await, GatewayMessage::Authenticate { status: true, .. }));
+        let request = EncryptedRequest::ForgetMe { client: true, stats: false };
+        socket.say(&ClientMessage::EncryptedRequest(Sealed::new(&request, &self.session_key, &mut OsRng))).await;
+        assert!(matches!(socket.control().await, GatewayMessage::EncryptedResponse(_)));
     }
 
     /// A message to the client itself: one packet, and what its ack will say.

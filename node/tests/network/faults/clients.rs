@@ -96,10 +96,13 @@ async fn one_address_cannot_register_clients_without_end() {
     let mixnet = Mixnet::start(3, 1).await;
     let register = |last| Client::register_from(Ipv4Addr::new(127, 0, 0, last), &mixnet.directory.nodes);
     let results: Vec<_> = futures::stream::iter([2; 205]).map(register).buffered(8).collect().await;
-    let refusals: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+    let refusals: Vec<_> = results.iter().filter_map(|result| result.as_ref().err()).collect();
     assert_eq!(refusals.len(), 5);
     assert!(refusals[0].contains("too many new clients have come from this address: wait"), "{refusals:?}");
     in_time(round_trip(register(3).await.unwrap())).await;
+
+    in_time(results.into_iter().find_map(Result::ok).unwrap().forget_from(Ipv4Addr::new(127, 0, 0, 2))).await;
+    assert!(register(2).await.is_ok() && register(2).await.is_err());
 }
 
 #[tokio::test]
