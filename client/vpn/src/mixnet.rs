@@ -135,7 +135,8 @@ pub(crate) async fn enter(
         let builder = builder.no_hostname(true).debug_config(config).follow_topology(client.topology.clone());
         let builder = if pays { builder.with_shared_ticket_store(wallet.store.clone()) } else { builder };
         let builder = builder.with_route(wallet.route().clone()).require_stake_floors(requires_floors);
-        builder.with_gateway_fallback(false).build()?.connect_to_mixnet().await
+        // The selection has judged the pair.
+        builder.allow_related(true).with_gateway_fallback(false).build()?.connect_to_mixnet().await
     };
     let late = ClientCoreError::Deadline { stage: "connecting to the gateway", limit: PATIENCE };
     let connected = timeout(PATIENCE, connecting).await.unwrap_or_else(|_| Err(late.into()));

@@ -135,6 +135,7 @@ impl Alone {
             .await?
             .network_details(network.details.into())
             .debug_config(Exit::client_config())
+            .with_entries(Default::default())
             .credentials_mode(self.enabled_credentials_mode);
         if let Some(gateway) = self.gateway {
             builder = builder.request_gateway(gateway);
