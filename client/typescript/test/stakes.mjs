@@ -39,7 +39,7 @@ const UPSTREAM = { ...OLDER_CONTRACT, totals: () => Buffer.of(), '{"get_totals":
  * @type {(floors: number[], amounts?: Record<number, number>) => Answers}
  */
 function committed(floors, amounts = {}) {
-  const length = Math.max(...described.map(({ id }) => id));
+  const length = Math.max(...described.map(({ id }) => id), ...Object.keys(amounts).map(Number));
   const pairs = Array.from({ length }, (_, index) => [1, amounts[index + 1] ?? 1]);
   const table = Buffer.from([...floors, ...pairs.flat()].flatMap(leb128));
   const stakes = createHash("sha256").update(table).digest("hex");
@@ -200,6 +200,17 @@ export function stakes() {
     await assert.rejects(start(page, { ...WITHOUT_CHAIN, requireStakeFloors: true }), /stakes are unknown/);
   });
 
+  test("floors follow from the whole table, and a short layer gets another mixnode", async (t) => {
+    // Ten nodes with 10 NYM each, of which the localnet has only nine.
+    const amounts = Object.fromEntries(Array.from({ length: 10 }, (_, index) => [index + 1, 10]));
+    const { page, chain, warnings } = await pageWithChain(t, committed([0, 0, 0], amounts));
+    assert.equal((await start(page)).hops[0].floor, 50);
+    chain.answers = committed([2, 0, 0]);
+    const { hops } = await start(page);
+    assert.deepEqual(hops.slice(1).map(({ stake }) => stake), [2, 2, 2]);
+    assert.deepEqual(warnings, []);
+  });
+
   test("a hop below its floor warns once for each figure", async (t) => {
     const { page, chain, warnings } = await pageWithChain(t, committed([0, 500, 0]));
     const { hops } = await start(page, { clientOverride: { topology: { topologyRefreshRateMs: 1000 } } });
@@ -214,7 +225,7 @@ export function stakes() {
       for (const until = chain.readings + 2; chain.readings < until; ) await page.waitForRequest(network.nyxdUrl);
     }
     assert.equal(warnings[0], `mixnet: ${warning}`);
-    assert.match(warnings[6], /layer 3 is 1 NYM, below the floor of 8 NYM/);
+    assert.match(warnings[6], /layer 3 is \d NYM, below the floor of 8 NYM/);
     assert.equal(warnings.length, 7);
 
     chain.answers = committed([0, 0, 500]);
@@ -241,8 +252,9 @@ export function stakes() {
       '"eg"}}': withFields({ nodes: [mixnode.id] }),
     };
     const { hops } = await start(page);
-    assert.deepEqual(warned(hops), ["entry", "layer1"]);
-    assert.deepEqual([hops[0].stake, hops[1].stake], [gateways.length - 1, 0]);
+    assert.deepEqual(warned(hops), ["entry"]);
+    // The layer has the stake of one added node.
+    assert.deepEqual([hops[0].stake, hops[1].stake], [gateways.length - 1, 1]);
   });
 
   test("requireStakeFloors refuses a choice below its floor, and stops a client", async (t) => {
@@ -261,9 +273,9 @@ export function stakes() {
 
     await start(page, { requireStakeFloors: true, clientOverride: { topology: { topologyRefreshRateMs: 1000 } } });
     await page.evaluate(() => window.nym.events.subscribeToDisconnected(({ args }) => (window.reason = args.reason)));
-    chain.answers = committed([2, 0, 0]);
+    chain.answers = committed([500, 0, 0]);
     const reason = await page.waitForFunction(() => window.reason);
-    assert.match(await reason.jsonValue(), /layer 1 is 1 NYM, below the floor of 2 NYM.*requireStakeFloors/);
-    await assert.rejects(start(page, options), /layer 1 is 1 NYM/);
+    assert.match(await reason.jsonValue(), /layer 1 is \d NYM, below the floor of 500 NYM.*requireStakeFloors/);
+    await assert.rejects(start(page, options), /layer 1 is \d NYM/);
   });
 }

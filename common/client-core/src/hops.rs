@@ -1,5 +1,7 @@
 //! How a client chooses every hop: mixnodes, entries and exits (`docs/protocol/hops.md` §2).
 
+mod floors;
+
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::fmt;
@@ -7,6 +9,7 @@ use std::fmt;
 use rand::Rng;
 use rand::seq::SliceRandom as _;
 
+use self::floors::{Totals, sum};
 use crate::topology::working;
 
 /// A place on a route.
@@ -42,6 +45,7 @@ pub struct Stakes {
     source: Source,
     /// By identity.
     nodes: HashMap<[u8; 32], NodeStake>,
+    totals: Totals,
 }
 
 /// A node's weight, and the hops whose floor it helps to hold. It does so only where the node itself has signed that it serves
@@ -58,7 +62,7 @@ pub struct NodeStake {
     pub counts_as_exit: bool,
 }
 
-/// The least stake of each hop, in NYM.
+/// The least stake of each hop as governance has set it, in NYM. With 0 it follows from the table of stakes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Floors {
     /// Of each mix layer.
@@ -104,7 +108,13 @@ struct Member<T> {
 impl Stakes {
     /// From the mixnet contract's table.
     pub fn committed(floors: Floors, nodes: impl IntoIterator<Item = ([u8; 32], NodeStake)>) -> Self {
-        Self { source: Source::Chain(floors), nodes: nodes.into_iter().collect() }
+        Self { source: Source::Chain(floors), nodes: nodes.into_iter().collect(), totals: Totals::default() }
+    }
+
+    /// With all amounts of that table, also of nodes that are not listed. The floors that are not set follow from them.
+    #[must_use]
+    pub fn with_table(self, amounts: impl IntoIterator<Item = u64>) -> Self {
+        Self { totals: Totals::new(amounts), ..self }
     }
 
     /// From a nym-api, where no contract commits to any. They weigh gateways, and layers stay even as for upstream's clients.
@@ -112,12 +122,12 @@ impl Stakes {
         let stake =
             |amount: u64| NodeStake { amount, counts_in_layer: false, counts_as_entry: true, counts_as_exit: true };
         let nodes = nodes.into_iter().map(|(identity, amount)| (identity, stake(amount)));
-        Self { source: Source::NymApi, nodes: nodes.collect() }
+        Self { source: Source::NymApi, nodes: nodes.collect(), ..Self::default() }
     }
 
     /// For nodes that the application has chosen. They are equally likely, and that is no reason for a warning.
     pub fn even() -> Self {
-        Self { source: Source::Program, nodes: HashMap::new() }
+        Self { source: Source::Program, ..Self::default() }
     }
 
     /// A node's stake in NYM, if it is known.
@@ -138,12 +148,11 @@ impl Stakes {
         nodes: impl IntoIterator<Item = (T, [u8; 32], P)>,
         minimum: P,
     ) -> Pool<T> {
-        let (is_even, floor) = match (self.source, hop) {
-            (Source::Program, _) | (Source::NymApi, HopKind::Layer(_)) => (true, 0),
-            (Source::Missing | Source::NymApi, _) => (false, 0),
-            (Source::Chain(floors), HopKind::Layer(_)) => (false, floors.layer),
-            (Source::Chain(floors), HopKind::Entry) => (false, floors.entry),
-            (Source::Chain(floors), HopKind::Exit) => (false, floors.exit),
+        let nodes = Vec::from_iter(nodes);
+        let is_even = matches!((self.source, hop), (Source::Program, _) | (Source::NymApi, HopKind::Layer(_)));
+        let floor = match hop {
+            HopKind::Layer(_) => self.layer_floor(),
+            _ => self.gateway_floor(hop, sum(nodes.iter().map(|(_, identity, _)| self.counted(identity, hop)))),
         };
         let member = |(node, identity, score): (T, [u8; 32], P)| {
             let stake = self.nodes.get(&identity).filter(|_| !is_even).copied().unwrap_or_default();
@@ -162,6 +171,70 @@ impl Stakes {
         let is_weighted = floor > 0 || used.iter().any(|member| member.weight > 0);
         let (stake, is_missing) = (is_weighted.then(|| counted(&used)), !is_weighted && !is_even && count > 0);
         Pool::new(used, reserve, HopStake { hop, stake, floor, narrowed: None, is_missing })
+    }
+
+    /// The choice in each layer. It takes all nodes, each with its identity, its score and the layer that is its role. Layers
+    /// below the floor get mixnodes without that role as well, and no node is in two layers.
+    pub fn layers<T, P: Copy + Ord>(
+        &self,
+        nodes: impl IntoIterator<Item = (T, [u8; 32], P, Option<u8>)>,
+        minimum: P,
+    ) -> [Pool<T>; 3] {
+        let floor = self.layer_floor();
+        let counted = |identity: &[u8; 32]| self.counted(identity, HopKind::Layer(1));
+        let (mut nodes, mut waiting): (Vec<_>, Vec<_>) =
+            nodes.into_iter().partition(|(_, _, score, layer)| layer.is_some() && (floor == 0 || *score >= minimum));
+        waiting.retain(|(_, identity, _, layer)| layer.is_some() || floor > 0 && counted(identity) > 0);
+        // The order is total, so that all clients add the same nodes.
+        waiting.sort_by_key(|(_, identity, score, layer)| {
+            (Reverse(*score), layer.is_none(), Reverse(counted(identity)), *identity)
+        });
+        nodes.append(&mut waiting);
+
+        let mut layers = [1, 2, 3].map(|number: u8| (number, 0_u64, Vec::new()));
+        for (node, identity, score, role) in nodes {
+            let open = layers.iter_mut().filter(|(number, held, _)| role.map_or(*held < floor, |role| role == *number));
+            if let Some((_, held, members)) = open.min_by_key(|(_, held, _)| *held) {
+                *held = held.saturating_add(counted(&identity));
+                members.push((node, identity, score));
+            }
+        }
+        layers.map(|(number, _, members)| self.pool(HopKind::Layer(number), members, minimum))
+    }
+
+    fn layer_floor(&self) -> u64 {
+        match self.source {
+            Source::Chain(Floors { layer: 0, .. }) => {
+                let mixing = self.stake_where(|stake| stake.counts_in_layer);
+                self.totals.layer_floor(mixing.saturating_add(self.unconfirmed()))
+            }
+            Source::Chain(floors) => floors.layer,
+            _ => 0,
+        }
+    }
+
+    /// `offered` is the stake that counts among the candidates.
+    fn gateway_floor(&self, hop: HopKind, offered: u64) -> u64 {
+        let Source::Chain(floors) = self.source else { return 0 };
+        match if hop == HopKind::Entry { floors.entry } else { floors.exit } {
+            0 => self.totals.gateway_floor(offered.saturating_add(self.unconfirmed())),
+            set => set,
+        }
+    }
+
+    /// The stake of nodes that count nowhere. It could be of any hop, so the signers lower no floor by leaving nodes out.
+    fn unconfirmed(&self) -> u64 {
+        let confirmed =
+            self.stake_where(|stake| stake.counts_in_layer || stake.counts_as_entry || stake.counts_as_exit);
+        self.totals.all.saturating_sub(confirmed)
+    }
+
+    fn stake_where(&self, is_wanted: fn(&NodeStake) -> bool) -> u64 {
+        sum(self.nodes.values().filter(|stake| is_wanted(stake)).map(|stake| stake.amount))
+    }
+
+    fn counted(&self, identity: &[u8; 32], hop: HopKind) -> u64 {
+        self.nodes.get(identity).filter(|stake| stake.counts_for(hop)).map_or(0, |stake| stake.amount)
     }
 }
 
@@ -330,5 +403,5 @@ fn holding<T, P: Copy + Ord>(scored: &mut [(Member<T>, P)], floor: u64, minimum:
 }
 
 fn counted<T>(members: &[Member<T>]) -> u64 {
-    members.iter().fold(0, |sum, member| sum.saturating_add(member.counted))
+    sum(members.iter().map(|member| member.counted))
 }

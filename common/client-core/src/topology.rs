@@ -96,12 +96,9 @@ impl Topology {
         epoch: Duration,
         minimum: P,
     ) -> Result<Self, TopologyError> {
-        let pool = |layer: u8| {
-            let nodes = nodes.iter().filter(|node| node.layer == Some(layer));
-            let nodes = nodes.map(|node| (Relay::new(node), node.identity, node.performance));
-            stakes.pool(HopKind::Layer(layer), nodes, minimum)
-        };
-        let layers: Vec<Pool<Relay>> = (1..=3).map(pool).collect();
+        let candidates = nodes.iter().map(|node| (node, node.identity, node.performance, node.layer));
+        let layers = stakes.layers(candidates, minimum).map(|layer| layer.filter_map(|node| Some(Relay::new(node))));
+        let layers = Vec::from(layers);
         if let Some(empty) = layers.iter().position(|layer| layer.weights().next().is_none()) {
             return Err(TopologyError::EmptyLayer(empty + 1));
         }

@@ -200,6 +200,7 @@ impl Effects<'_> {
     }
 
     async fn on_floors(&mut self, mixnet: &Mixnet, [layer, entry, exit]: [Uint128; 3]) -> Result<()> {
+        const DERIVED_FLOOR: &str = "derived from the stakes";
         let table = mixnet.ledger().stored(mixnet.address(), STAKES_KEY).await?;
         let Some((now, stakes)) = stake_table::decode(&table) else {
             self.doubts.push("the mixnet contract has no floors until it is migrated".to_owned());
@@ -219,8 +220,10 @@ impl Effects<'_> {
         ] {
             let now = u128::from(now) * NYM;
             let shown = self.shown(&tokens(new));
-            match now {
-                0 => self.change(name, &shown, "none"),
+            match (new, now) {
+                (0, 0) => self.change(name, DERIVED_FLOOR, "the same"),
+                (0, _) => self.change(name, DERIVED_FLOOR, self.shown(&tokens(now))),
+                (_, 0) => self.change(name, &shown, DERIVED_FLOOR),
                 _ => self.amount(name, &tokens(new), &tokens(now)),
             }
             if (1..NYM).contains(&new) {
@@ -232,7 +235,9 @@ impl Effects<'_> {
                 ));
             } else if hops > 1 && new > weakest {
                 let weakest = self.shown(&tokens(weakest));
-                self.doubts.push(format!("a layer has only {weakest} in this epoch, so every client would warn"));
+                self.doubts.push(format!(
+                    "a layer has only {weakest} in this epoch, so clients would add other mixnodes or warn"
+                ));
             }
             if new < now {
                 self.doubts.push(format!("lowering {name} makes it cheaper to watch users without a warning"));

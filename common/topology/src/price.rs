@@ -37,7 +37,7 @@ pub struct HopReport {
     pub service: Service,
     /// What counts towards the floor. `None` if the nodes are chosen evenly.
     pub stake: Option<u64>,
-    /// 0 if the network demands none.
+    /// As governance has set it, or else as it follows from the stakes. 0 if there is none.
     pub floor: u64,
     /// All that clients choose from, by ascending ID.
     pub nodes: Vec<NodeWeight>,

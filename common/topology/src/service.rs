@@ -28,7 +28,18 @@ impl Topology {
     /// The choice of a client that wants scores of at least `minimum` percent.
     pub fn pool(&self, service: Service, minimum: u8) -> Pool<&Node> {
         let nodes = self.nodes.iter().filter(|node| service.is_offered_by(node));
-        self.stakes.pool(service.hop(), nodes.map(|node| (node, node.identity, node.performance)), percent(minimum))
+        let Service::Layer(number) = service else {
+            let nodes = nodes.map(|node| (node, node.identity, node.performance));
+            return self.stakes.pool(service.hop(), nodes, percent(minimum));
+        };
+        let role = |node: &Node| if let NodeRole::Mixnode { layer } = node.role { Some(layer) } else { None };
+        let nodes = nodes.map(|node| (node, node.identity, node.performance, role(node)));
+        let [first, second, third] = self.stakes.layers(nodes, percent(minimum));
+        match number {
+            1 => first,
+            2 => second,
+            _ => third,
+        }
     }
 
     /// The choice of a client with the default settings.
@@ -63,7 +74,8 @@ impl Service {
         }
     }
 
-    /// Gateways serve whatever their role in the epoch is, because the signers assign that.
+    /// Gateways serve whatever their role in the epoch is, because the signers assign that. [`crate::Stakes::layers`] picks the
+    /// mixnodes.
     fn is_offered_by(self, node: &Node) -> bool {
         let takes_packets = node.packet_key.is_some();
         let takes_clients = takes_packets && node.entry.is_some();
@@ -73,7 +85,7 @@ impl Service {
         };
         !node.ip_addresses.is_empty()
             && match self {
-                Self::Layer(layer) => takes_packets && node.role == NodeRole::Mixnode { layer },
+                Self::Layer(_) => takes_packets,
                 Self::MixnetEntry => takes_clients,
                 Self::NetworkRequester => takes_clients && is_here(&node.exits.network_requester),
                 Self::PacketRouter => takes_clients && is_here(&node.exits.ip_packet_router),

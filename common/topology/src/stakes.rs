@@ -74,7 +74,7 @@ impl StakeTable {
             };
             (node.identity, stake)
         };
-        Stakes::committed(Floors { layer, entry, exit }, nodes.iter().map(stake))
+        Stakes::committed(Floors { layer, entry, exit }, nodes.iter().map(stake)).with_table(amounts.values().copied())
     }
 }
 

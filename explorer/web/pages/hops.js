@@ -40,7 +40,7 @@ async function prices(ask) {
       figure("1\u00a0% of VPN tunnels, with signers", price.tunnels_with_signers, withSigners),
     ),
     h("p.quiet", "The stake that it takes to hold all three mixnodes of these routes, or both hops of these tunnels. The signers can leave ",
-      "other nodes out until a hop is at its floor, so their price is 0 while floors are not set."),
+      "other nodes out until a hop is at its floor, so their price is 0 while a hop has none."),
   ];
 }
 
@@ -59,7 +59,7 @@ async function floors(ask) {
       { head: "Floor", cell: ({ floor }) => (floor ? wholeNym(floor) : "not set"), figure: true },
       { head: "State", cell: (hop) => badge(...STANDINGS[standing(hop)]), figure: true },
     ]),
-    h("p.quiet", `In epoch ${count(epoch)}. A floor is the least stake that clients demand of a hop, and only a proposal changes it. `,
+    h("p.quiet", `In epoch ${count(epoch)}. A floor is the least stake that clients demand of a hop, and follows from all nodes' stakes unless a proposal has set it. `,
       "A node's stake counts towards it only if the node has signed that it serves that hop."),
   ];
 }

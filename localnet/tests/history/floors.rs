@@ -95,9 +95,10 @@ async fn the_check_shows_the_price_and_its_commands_end_its_warnings() {
         "routes takes a new stake of {} NYM. With two thirds of the signers, it takes 0 NYM",
         hops["price"]["routes"]
     );
-    for shown in [price.as_str(), "33% \"node-5\"", "100% 127.0.0.0/16", "no floor is set for any hop"] {
+    for shown in [price.as_str(), "33% \"node-5\"", "100% 127.0.0.0/16", "to give layer1, layer2, layer3"] {
         assert!(report.contains(shown), "{shown} is missing from {report}");
     }
+    assert!(hops["hops"][0]["floor"].as_u64() > Some(0), "the entries have a floor without a vote: {hops}");
     finding(&report, "ok", "stakes");
     let command = finding(&report, "warning", "relay").split('`').nth(1).unwrap();
     assert!(std::process::Command::new("sh").args(["-c", command]).status().unwrap().success());

@@ -86,15 +86,18 @@ export class Directory {
       : (await askList(`${api}/v1/nym-nodes/announced`, signal)).items;
     const announced = new Map(items.map((node) => [node.node_id, node]));
     const weights: Record<string, NodeStake> = {};
+    const ranked = Object.values(scores).sort((one, other) => one - other);
     const nodes = Object.entries(identities).flatMap(([number, identity]) => {
       const id = Number(number);
       const { said = null, performance: hint = 1 } = announced.get(id) ?? {};
-      const performance = scores[id] ?? hint;
+      // A node that was bonded since the scores were approved gets their median.
+      const performance = scores[id] ?? ranked[Math.floor(ranked.length / 2)] ?? hint;
       const signed = this.core.call<any>("client.verify", { identity, said }).value;
       if (!signed) return [];
       const { keys, hostname, ip_address } = signed.host;
       const told = [keys.primary_x25519_sphinx_key, keys.pre_announced_x25519_sphinx_key];
       const packetKey = told.find((key) => [rotation, EVERY_ROTATION].includes(key?.rotation_id))?.public_key;
+      if (!packetKey) return [];
       const layer = layers.findIndex((layer) => layer.includes(id)) + 1 || undefined;
       const entry = signed.roles.gateway_enabled || gateways.includes(id) ? { hostname, ...signed.websockets } : null;
       const router = signed.exits?.ip_packet_router;
@@ -120,7 +123,7 @@ export class Directory {
         );
     }
     let stakes: Stakes = "unknown";
-    if (table) stakes = { committed: { floors: table.floors, nodes: weights } };
+    if (table) stakes = { committed: { floors: table.floors, amounts: Object.values(table.amounts), nodes: weights } };
     else if (registry.isUpstream) stakes = await this.unverifiedStakes(api, epochSeconds, signal);
     return {
       nodes,

@@ -2,7 +2,7 @@
 import type { HopStake } from "../page/options.js";
 import { ask, askList } from "./asking.js";
 
-/** Of a layer, of the entries and of the exits, in NYM. */
+/** Of a layer, of the entries and of the exits, in NYM. With 0 the core derives it from the table. */
 type Floors = [number, number, number];
 
 /** The mixnet contract's table, with each node's stake in NYM by its id. */
@@ -19,9 +19,9 @@ export interface NodeStake {
   countsAsExit: boolean;
 }
 
-/** `ReadStakes` in wasm/src/stakes.rs. Nodes are given by identity. */
+/** `ReadStakes` in wasm/src/stakes.rs. Nodes are given by identity, and `amounts` is the whole table. */
 export type Stakes =
-  | { committed: { floors: Floors; nodes: Record<string, NodeStake> } }
+  | { committed: { floors: Floors; amounts: number[]; nodes: Record<string, NodeStake> } }
   | { reported: Record<string, number> }
   | "unknown";
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ReadStakes {
-    Committed { floors: [u64; 3], nodes: HashMap<String, CommittedStake> },
+    Committed { floors: [u64; 3], amounts: Vec<u64>, nodes: HashMap<String, CommittedStake> },
     Reported(HashMap<String, u64>),
     Unknown,
 }
@@ -28,12 +28,12 @@ pub struct CommittedStake {
 impl From<ReadStakes> for Stakes {
     fn from(read: ReadStakes) -> Self {
         match read {
-            ReadStakes::Committed { floors: [layer, entry, exit], nodes } => {
+            ReadStakes::Committed { floors: [layer, entry, exit], amounts, nodes } => {
                 let nodes = nodes.into_iter().filter_map(|(text, stake)| {
                     let CommittedStake { amount, counts_in_layer, counts_as_entry, counts_as_exit } = stake;
                     Some((identity(&text)?, NodeStake { amount, counts_in_layer, counts_as_entry, counts_as_exit }))
                 });
-                Self::committed(Floors { layer, entry, exit }, nodes)
+                Self::committed(Floors { layer, entry, exit }, nodes).with_table(amounts)
             }
             ReadStakes::Reported(nodes) => {
                 Self::reported(nodes.into_iter().filter_map(|(text, amount)| Some((identity(&text)?, amount))))

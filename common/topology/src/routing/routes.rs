@@ -2,7 +2,6 @@
 
 use nym_client_core::NodeIdentity;
 use nym_client_core::sphinx::Node as Hop;
-use nym_client_core::topology::HopKind;
 use rand::{CryptoRng, Rng};
 
 use super::{NymRouteProvider, NymTopology, NymTopologyError, RoutingNode};
@@ -61,17 +60,10 @@ impl NymTopology {
 
     fn random_mixnodes<R: Rng + ?Sized>(&self, rng: &mut R) -> Result<Vec<&RoutingNode>> {
         self.ensure_not_empty()?;
-        let stakes = self.stakes();
-        let choose = |layer: u8| {
-            let nodes = self.nodes().filter(|node| self.rewarded_set.layer(node.node_id) == Some(layer));
-            let nodes = nodes.map(|node| (node, node.identity_key.to_bytes(), ()));
-            stakes
-                .pool(HopKind::Layer(layer), nodes, ())
-                .choose(rng)
-                .copied()
-                .ok_or(NymTopologyError::NoMixnodesAvailable)
-        };
-        (1..=3).map(choose).collect()
+        let nodes =
+            self.nodes().map(|node| (node, node.identity_key.to_bytes(), (), self.rewarded_set.layer(node.node_id)));
+        let layers = self.stakes().layers(nodes, ());
+        layers.iter().map(|layer| layer.choose(rng).copied().ok_or(NymTopologyError::NoMixnodesAvailable)).collect()
     }
 }
 

@@ -86,8 +86,11 @@ async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport,
     let in_use = || report.hops.iter().filter(|hop| hop.is_in_use());
     let unset = Vec::from_iter(in_use().filter(|hop| hop.floor == 0).map(|hop| hop.service.name()));
     let mut problems = Vec::from_iter((!unset.is_empty()).then(|| {
-        let hops = if floors == Floors::default() { "any hop".to_owned() } else { unset.join(", ") };
-        format!("no floor is set for {hops}, so two thirds of the signers could choose users' nodes without a warning")
+        format!(
+            "too few nodes share the stake to give {} a floor, so two thirds of the signers could choose those nodes without a \
+             warning",
+            unset.join(", ")
+        )
     }));
     problems.extend(in_use().filter(|hop| hop.is_below_floor()).map(|hop| {
         format!("{} has {} NYM, below its floor of {} NYM", hop.service.name(), hop.stake.unwrap_or(0), hop.floor)

@@ -130,7 +130,7 @@ pub(in crate::args) enum Change {
     Places(Places),
     /// Propose the least stake that clients demand of each hop, from the next epoch on. `network check` advises the amounts
     Floors {
-        /// Of each mix layer, like 500000nym; 0 demands nothing
+        /// Of each mix layer, like 500000nym; with 0 a floor follows from the stakes
         #[arg(long, value_name = "AMOUNT")]
         layer: Amount,
         /// Of all entry gateways

@@ -376,7 +376,7 @@ async fn floors_wait_for_the_delay_and_certain_mistakes_are_refused() {
     propose("--layer 40nym --entry 0 --exit 0", 0, "WARNING: a layer has only 0 nym in this epoch");
     propose("--layer 0 --entry 0 --exit 121nym", 6, "the floor of the exits would be 121 nym");
 
-    let shown = "the floor of the entries becomes 80 nym (now none)";
+    let shown = "the floor of the entries becomes 80 nym (now derived from the stakes)";
     let execute = founders.pass("floors --layer 40nym --entry 80nym --exit 70nym", shown);
     founders.on_chain(5, &execute.replace("execute", "show"), 0, "set the least stake that clients demand");
     founders.on_chain(5, &execute, 6, "after the delay");

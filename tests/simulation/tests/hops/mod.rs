@@ -27,7 +27,7 @@ const ROUTES: u32 = 20_000;
 const TUNNELS: u32 = 1_500;
 /// The gateways that a new mixnet client tries.
 const ATTEMPTS: usize = 4;
-const RANDOM_GAMES: usize = 6;
+const RANDOM_GAMES: usize = 4;
 
 /// One epoch as a client sees it, and as it really is.
 struct Epoch<'a> {
@@ -85,19 +85,31 @@ impl Epoch<'_> {
         (0..TUNNELS).filter(is_hostile).count() as f64 / f64::from(TUNNELS)
     }
 
-    /// The promise, for one hop: the client warns exactly if the described stake is below the floor, and otherwise a stake of X
-    /// gets at most X ÷ (floor − unreachable stake) of what works.
+    fn used(&self, service: Service) -> BTreeSet<NodeId> {
+        self.pool(service).weights().map(|(node_id, _)| *node_id).collect()
+    }
+
+    /// The promise, for one hop: the client warns exactly if all described stake that it can use is below the floor, and otherwise
+    /// a stake of X gets at most X ÷ (floor − unreachable stake) of what works.
     fn check(&self, service: Service) {
-        let (pool, floor) = (self.pool(service), self.network.floor(service));
-        let mut members = self.approval.members(self.network, service);
-        members.retain(|node_id| self.is_described(*node_id, service));
-        let stake = |wanted: &dyn Fn(&NodeId) -> bool| self.network.stake(members.iter().copied().filter(wanted));
+        let (pool, floor) = (self.pool(service), self.network.floor(service, self.approval));
+        let mut used = self.used(service);
+        let mut unused = self.approval.members(self.network, service);
+        if LAYERS.contains(&service) {
+            unused.extend(self.approval.spare_mixnodes(self.network));
+            for other in LAYERS.into_iter().filter(|layer| *layer != service).map(|layer| self.used(layer)) {
+                assert!(used.is_disjoint(&other), "a node is in two layers");
+                unused.retain(|node_id| !other.contains(node_id));
+            }
+        }
+        used.retain(|node_id| self.is_described(*node_id, service));
+        unused.retain(|node_id| self.is_described(*node_id, service) && !used.contains(node_id));
+        let stake = |wanted: &dyn Fn(&NodeId) -> bool| self.network.stake(used.iter().copied().filter(wanted));
         let (described, report) = (stake(&|_| true), pool.report());
-        assert_eq!(report.warning().is_some(), described < floor, "{report}, and {described} NYM are described");
+        assert_eq!((report.stake, report.floor), (Some(described), floor), "the client reports the real figures");
+        assert_eq!(report.warning().is_some(), described < floor, "{report}");
         if described < floor {
-            assert_eq!(report.stake, Some(described), "the client reports the real figure");
-            let used = BTreeSet::from_iter(pool.weights().map(|(node_id, _)| *node_id));
-            return assert!(members.iter().all(|node_id| used.contains(node_id)), "it uses all usable stake");
+            return assert!(unused.is_empty(), "{report}, and yet it does not use {unused:?}");
         }
         let is_forged = |(node_id, _): (&NodeId, u64)| self.approval.listed[node_id] == Listed::Shortened;
         assert!(
@@ -122,20 +134,6 @@ impl Epoch<'_> {
     }
 }
 
-/// A network whose floors are two thirds of the stake that its hops hold while 5% of the nodes are down.
-fn with_floors<'e>(engine: &'e mut MultiTest, rng: &mut StdRng) -> Network<'e> {
-    let (mut network, mut sums) = (Network::new(engine, rng), [0, 0]);
-    for _ in 0..10 {
-        let down = some_down(5, rng);
-        let usual = network.honest_approval(&down, rng);
-        for (sum, service) in sums.iter_mut().zip([Service::Layer(1), Service::VpnEntry]) {
-            *sum += network.stake(usual.members(&network, service).into_iter().filter(|id| !down.contains(id)));
-        }
-    }
-    network.set_floors(sums[0] / 15, sums[1] / 15);
-    network
-}
-
 fn some_down(percent: usize, rng: &mut StdRng) -> BTreeSet<NodeId> {
     (1..).take(HONEST_NODES).choose_multiple(rng, HONEST_NODES * percent / 100).into_iter().collect()
 }
@@ -146,9 +144,9 @@ fn seeded() -> StdRng {
 
 #[test]
 fn signers_with_a_twentieth_of_the_stake_get_few_routes_or_clients_warn() {
-    use Lever::{DeadNodes, IgnoringFloors, Keeping, Omission, Roles, Scores, WrongRoles};
+    use Lever::{DeadNodes, IgnoringFloors, Keeping, Omission, Packing, Roles, Scores, WrongRoles};
     let (mut engine, rng) = (MultiTest::default(), &mut seeded());
-    let mut network = with_floors(&mut engine, rng);
+    let mut network = Network::new(&mut engine, rng);
     // Each hostile node is both a mixnode and a gateway, so its stake serves twice. Fifteen have that stake, and the rest fill places.
     let hostile = Vec::from_iter((0..45).map(|_| network.bond(MIN_PLEDGE, (true, true), true)));
     let share = (network.stake((1..).take(HONEST_NODES)) / 19 - 45 * MIN_PLEDGE) / 15;
@@ -158,9 +156,10 @@ fn signers_with_a_twentieth_of_the_stake_get_few_routes_or_clients_warn() {
     }
 
     let mut games = Vec::from([
+        BTreeSet::from([Roles, Scores, DeadNodes, IgnoringFloors]),
         BTreeSet::from([Roles, Omission, DeadNodes]),
         BTreeSet::from([Roles, Scores, DeadNodes, Keeping]),
-        BTreeSet::from([Roles, Scores, IgnoringFloors]),
+        BTreeSet::from([Scores, DeadNodes, Packing]),
         BTreeSet::from([Roles, Omission, IgnoringFloors]),
         BTreeSet::from([Roles, Omission, WrongRoles]),
         BTreeSet::from([Roles, Omission, Lever::OutdatedDescriptions]),
@@ -200,13 +199,40 @@ fn signers_with_a_twentieth_of_the_stake_get_few_routes_or_clients_warn() {
     // With honest signers that stake gets about 0.1% of the routes and 1% of the tunnels.
     assert!(worst.iter().all(|share| *share > 0.02), "the signers have not tried hard: {worst:?}");
     assert!([Roles, Scores, Omission, Keeping, DeadNodes].iter().all(|lever| silent.contains_key(lever)), "{silent:?}");
+
+    // Their best levers with fewer and more nodes down, and then against floors that governance has set.
+    hostile[..15].iter().for_each(|node_id| network.set_delegation(*node_id, share));
+    for (percent, is_voted, limit) in [(0, false, 0.035), (20, false, 0.75), (5, true, 0.03)] {
+        if is_voted {
+            network.set_floors(20 * SATURATION, 90 * SATURATION);
+        }
+        let down = &some_down(percent, rng);
+        let approval = &signers::approval(&network, down, &[Scores, DeadNodes, Packing].into(), rng);
+        let epoch = Epoch { seen: network.next_epoch(approval, false), network: &network, approval, down };
+        let routes = epoch.hostile_routes(rng);
+        println!("{percent}% down, voted floors: {is_voted}; {:.1}% of the routes", 100.0 * routes);
+        Service::ALL.into_iter().for_each(|service| epoch.check(service));
+        assert!(!epoch.warns(&Service::ALL) && routes <= limit);
+    }
 }
 
 #[test]
 fn honest_networks_share_out_by_stake_and_lose_no_more_than_an_even_choice() {
     let (mut engine, rng) = (MultiTest::default(), &mut seeded());
-    let mut network = with_floors(&mut engine, rng);
+    let mut network = Network::new(&mut engine, rng);
     let evenly = |seen: &Topology| Topology { stakes: Arc::new(Stakes::even()), ..seen.clone() };
+
+    // On ordinary days the layers are those of the draw, whether or not the list still has the nodes that are down.
+    for (percent, listed) in [(0, Listed::Truly), (5, Listed::Truly), (5, Listed::Omitted), (20, Listed::Truly)] {
+        let down = &some_down(percent, rng);
+        let mut approval = network.honest_approval(down, rng);
+        approval.listed.extend(down.iter().map(|node_id| (*node_id, listed)));
+        let epoch = Epoch { seen: network.next_epoch(&approval, false), network: &network, approval: &approval, down };
+        assert!(!epoch.warns(&Service::ALL));
+        for layer in LAYERS {
+            assert_eq!(epoch.used(layer), BTreeSet::from_iter(approval.members(&network, layer)), "{percent}% down");
+        }
+    }
 
     // 30% of the nodes are down, and the signers know it.
     let down = &some_down(30, rng);

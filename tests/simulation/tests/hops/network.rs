@@ -66,7 +66,7 @@ pub struct Network<'e> {
     mixnet: Mixnet<'e, MultiTest>,
     signers: Vec<Addr>,
     pub nodes: BTreeMap<NodeId, Node>,
-    /// Of a layer, and of entries and exits.
+    /// Of a layer, and of entries and exits, as they were voted. 0 without a vote.
     floors: (u64, u64),
 }
 
@@ -176,8 +176,21 @@ impl<'e> Network<'e> {
         self.mixnet.execute(&admin, &message, &[]).unwrap();
     }
 
-    pub fn floor(&self, service: Service) -> u64 {
-        if matches!(service, Service::Layer(_)) { self.floors.0 } else { self.floors.1 }
+    /// As `docs/protocol/hops.md` §1.1 states it.
+    pub fn floor(&self, service: Service, approval: &Approval) -> u64 {
+        let mut stakes = Vec::from_iter(self.nodes.values().map(Node::stake));
+        stakes.sort_unstable_by(|one, other| other.cmp(one));
+        let all: u64 = stakes.iter().sum();
+        let richest = |count: usize| stakes[..count].iter().sum::<u64>();
+        let typical = stakes[(0..stakes.len()).find(|index| 2 * richest(index + 1) >= all).unwrap()];
+        let declines = |id: &NodeId| approval.listed[id] == Listed::Truly && !self.nodes[id].can_serve(service);
+        let expected = all - all / 10 - self.stake(self.nodes.keys().copied().filter(declines));
+        match (service, self.floors) {
+            (Service::Layer(_), (0, _)) => ((all / 14).min(expected / 6) - 4 * typical).min(richest(15)),
+            (Service::Layer(_), (layer, _)) => layer,
+            (_, (_, 0)) => expected / 3 * 2 - typical,
+            (_, (_, gateways)) => gateways,
+        }
     }
 
     pub fn stake(&self, nodes: impl IntoIterator<Item = NodeId>) -> u64 {
@@ -300,5 +313,11 @@ impl Approval {
             Service::Layer(layer) => self.roles[usize::from(layer) + 1].nodes.clone(),
             _ => network.nodes.iter().filter(|(_, node)| node.is_gateway).map(|(node_id, _)| *node_id).collect(),
         }
+    }
+
+    /// The mixnodes that have no place in a layer.
+    pub fn spare_mixnodes(&self, network: &Network) -> Vec<NodeId> {
+        let is_placed = |node_id: &NodeId| self.roles[2..5].iter().any(|role| role.nodes.contains(node_id));
+        network.nodes.keys().copied().filter(|node_id| network.nodes[node_id].mixes && !is_placed(node_id)).collect()
     }
 }
