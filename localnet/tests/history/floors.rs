@@ -100,8 +100,6 @@ async fn the_check_shows_the_price_and_its_commands_end_its_warnings() {
     }
     assert!(hops["hops"][0]["floor"].as_u64() > Some(0), "the entries have a floor without a vote: {hops}");
     finding(&report, "ok", "stakes");
-    let command = finding(&report, "warning", "relay").split('`').nth(1).unwrap();
-    assert!(std::process::Command::new("sh").args(["-c", command]).status().unwrap().success());
 
     // Stake that arrives now raises the hops' stake, but not the advice.
     let now = network.queries().latest_block().await.unwrap().time.cast_signed();
@@ -112,7 +110,6 @@ async fn the_check_shows_the_price_and_its_commands_end_its_warnings() {
     let time = async || reqwest::get(coverage.clone()).await.unwrap().json::<Value>().await.unwrap()["time"].as_i64();
     eventually("the history", async || time().await >= Some(now + 2 * 86_400)).await;
     let report = check(&network, &[]).await;
-    finding(&report, "ok", "relay");
     let unset = finding(&report, "warning", "floors");
     let floors = ["--layer", "--entry", "--exit"].map(|option| advised(unset, option));
     assert!(unset.contains("lowest stake since") && floors[1] <= (entries - 1_000_000) * 2 / 3, "{unset}");

@@ -1,18 +1,16 @@
-//! The checks of what protects users: the hops' stake, their floors and the relay. They warn, and never fail.
+//! The checks of what protects users: the hops' stake and their floors. They warn, and never fail.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use cosmwasm_std::coin;
-use nym_files::{format_date, shell_word};
+use nym_files::format_date;
 use nym_governance::founding::addresses_of;
 use nym_history::{LOWEST_STAKE_DAYS, LowestStakes};
 use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::directory::STAKES_KEY;
-use nym_network::{ListedGateway, Network, variable};
+use nym_network::Network;
 use nym_program::Check;
 use nym_topology::{
     Floors, Follower, GroupStake, HopKind, HopReport, HopsReport, Node, NodeId, Service, Settings, Sources, StakeTable,
@@ -20,7 +18,7 @@ use nym_topology::{
 };
 use nyxd_client::Ledger;
 use serde_json::json;
-use url::{Host, Url};
+use url::Url;
 
 use crate::Session;
 use crate::mixnet::realised::from_best_history;
@@ -28,21 +26,17 @@ use crate::output::{for_people, table};
 
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(15);
-/// Gateways in the command that turns the relay on.
-const MAX_LISTED: usize = 5;
 
 /// The findings, and the text that follows all findings.
 pub(super) async fn check(session: &Session, network: &Network) -> (Vec<Check>, String) {
-    let file = session.network.env_file.as_deref();
     let (floors, staked) = match read(session, network).await {
         Ok(read) => read,
-        Err(reason) => return (vec![Check::doubtful("stakes", reason), relay(network, file, None)], String::new()),
+        Err(reason) => return (vec![Check::doubtful("stakes", reason)], String::new()),
     };
     let report = report_hops(&staked);
     let rows = vec![
         Check { figures: Some(("report", json!(report))), ..stakes(&staked, &report) },
         Box::pin(check_floors(network, &staked, &report, floors)).await,
-        relay(network, file, Some(&staked)),
     ];
     (rows, overview(&report))
 }
@@ -152,46 +146,6 @@ fn two_thirds(staked: &Topology, report: &HopsReport, limit: impl Fn(NodeId) -> 
         entry: floor(|hop| hop == HopKind::Entry),
         exit: floor(|hop| hop == HopKind::Exit),
     }
-}
-
-fn relay(network: &Network, file: Option<&Path>, staked: Option<&Topology>) -> Check {
-    let count = network.details.gateways().len();
-    if count > 0 {
-        return Check::good("relay", format!("the network file lists gateways: {count}, which were not contacted"));
-    }
-    let Some(file) = file else {
-        return Check::doubtful("relay", "not checked: pass the published network file with -c".to_owned());
-    };
-    let pool = staked.map(|staked| staked.default_pool(Service::MixnetEntry));
-    let mut entries = Vec::from_iter(pool.iter().flat_map(|pool| pool.weights()));
-    entries.sort_by_key(|(node, stake)| (std::cmp::Reverse(*stake), node.node_id));
-    let gateways = Vec::from_iter(entries.iter().filter_map(|(node, _)| listed(node)).take(MAX_LISTED));
-    let name = variable::NYM_GATEWAYS;
-    let remedy = if gateways.is_empty() {
-        format!("add {name}=ws://IDENTITY@HOST:PORT to it")
-    } else {
-        let line = format!("{name}={}", gateways.join(","));
-        // The file's last line may lack its end.
-        format!("run `(echo; echo {}) >> {}`", shell_word(&line), shell_word(&file.to_string_lossy()))
-    };
-    let detail = format!(
-        "the network file lists no gateways, so clients show their IP addresses to the network's servers; once those all have \
-         https:// addresses, {remedy} and publish the file"
-    );
-    Check::doubtful("relay", detail)
-}
-
-/// With TLS if the node offers it. Its host name is its operator's text.
-fn listed(node: &Node) -> Option<String> {
-    let entry = node.entry.as_ref()?;
-    let is_plain = |name: &&str| name.chars().all(|letter| letter.is_ascii_alphanumeric() || ".-".contains(letter));
-    let name = entry.hostname.as_deref().filter(is_plain).and_then(|name| Host::parse(name).ok());
-    let gateway = match (name.zip(entry.wss_port), *node.ip_addresses.first()?) {
-        (Some((name, port)), _) => ListedGateway::new(node.identity, name, port, true),
-        (None, IpAddr::V4(address)) => ListedGateway::new(node.identity, Host::Ipv4(address), entry.ws_port, false),
-        (None, IpAddr::V6(address)) => ListedGateway::new(node.identity, Host::Ipv6(address), entry.ws_port, false),
-    };
-    Some(gateway.to_string())
 }
 
 /// Empty without any node.

@@ -353,7 +353,6 @@ async fn floors_wait_for_the_delay_and_certain_mistakes_are_refused() {
     let chain = founders.start_chain();
     founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
     founders.on_chain(5, "network check", 11, "warning  stakes ");
-    founders.on_chain(5, "network check", 11, "warning  relay          the network file lists no gateways");
     founders.types(5, "mixnet operators identity-key generate --private-key id.pem", 0, "");
     founders.on_chain(
         5,
