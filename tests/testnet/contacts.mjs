@@ -47,6 +47,19 @@ function contact({ time, frame }) {
     return isQuiet ? [] : [{ time, to, service, flow: `${to} ${service} ${body.readUInt16BE(0)}`, payload }];
 }
 
+/** What anybody on the path can read of a connection: its bytes, and the contents of its WebSocket frames without their masks. */
+function readable(bytes) {
+    const parts = [bytes];
+    let at = bytes.toString("latin1", 0, 4) === "GET " ? bytes.indexOf("\r\n\r\n") + 4 : bytes.length;
+    while (at + 8 <= bytes.length) {
+        const isLong = (bytes[at + 1] & 127) === 126;
+        const start = at + (isLong ? 8 : 6);
+        at = start + (isLong ? bytes.readUInt16BE(at + 2) : bytes[at + 1] & 127);
+        parts.push(Uint8Array.from(bytes.subarray(start, at), (byte, index) => byte ^ bytes[start - 4 + (index % 4)]));
+    }
+    return Buffer.concat(parts);
+}
+
 /** The ways in which our protocols write a key. */
 function spellings(identity) {
     const number = [...identity].reduce((sum, digit) => sum * 58n + BigInt(BASE58.indexOf(digit)), 0n);
@@ -93,7 +106,7 @@ const flows = new Map();
 for (const { flow, payload } of packets) (flows.get(flow) ?? flows.set(flow, []).get(flow)).push(payload);
 const identities = new Set(noted("identity").map((identity) => identity.value));
 for (const [flow, payloads] of flows) {
-    const bytes = Buffer.concat(payloads);
+    const bytes = readable(Buffer.concat(payloads));
     for (const identity of identities) {
         if (spellings(identity).some((spelling) => bytes.includes(spelling))) faults.add(`${flow} shows the identity ${identity}`);
     }

@@ -90,15 +90,12 @@ without_first_entry() {
 }
 
 buy_tickets() {
-    step "$1"
     on desktop rm -f client.pem book.bin
-    note identity "$(wallet -o json mixnet operators identity-key generate --private-key client.pem | jq -er .identity_key)"
+    note identity "$(on desktop nym-cli -o json mixnet operators identity-key generate --private-key client.pem | jq -er .identity_key)"
     wallet ecash issue-ticket-book --client-key client.pem --output-file book.bin
-    wallet ecash import-ticket-book --credential-path book.bin --credentials-store store.db
 }
 
 browse() {
-    step "$1"
     start_program socks -c network.env socks5 run --credentials-store store.db
     printed_address socks && note_address "$last_output"
     visit --socks5-hostname 127.0.0.1:1080
@@ -162,15 +159,20 @@ buy_for_vpn() {
 }
 
 clients_after_outage() {
-    browse "socks5 without the first entry"
-    buy_tickets "ecash without the first entry"
+    step "socks5 without the first entry"
+    browse
+    step "ecash without the first entry"
+    buy_tickets
     tunnel "nym-vpnc without the first entry" --proxy socks5h://127.0.0.1:1080
 }
 
 user_programs() {
     start_recording
-    buy_tickets ecash
-    browse socks5
+    step ecash
+    buy_tickets
+    step "an import, and socks5"
+    on desktop nym-cli -c network.env ecash import-ticket-book --credential-path book.bin --credentials-store store.db
+    browse
     browse_with_stored_keys
     send_messages
     host_service
