@@ -18,6 +18,7 @@ use futures::future::join_all;
 use nym_epochs::scores::{Confidence, MonitorId, Report, ReportBody, ReportError, Traffic, is_void};
 use nym_files::FileError;
 use nym_io::supervisor;
+use nym_net::Route;
 use nym_network::Network;
 use nym_sdk::mixnet::probe::Tickets;
 use nyxd_client::mixnet::Mixnet;
@@ -83,7 +84,8 @@ impl Monitor {
         purchases: MonitorPurchases,
         network: &Network,
     ) -> Self {
-        let tickets = purchases.ticketbooks(config).map(|store| Tickets::new(store, network.details.clone()));
+        let tickets =
+            purchases.ticketbooks(config).map(|store| Tickets::new(store, network.details.clone(), Route::direct()));
         Self {
             identity: MonitorId(roles.context.identity.verifying_key().to_bytes()),
             context: roles.context.clone(),

@@ -207,6 +207,7 @@ impl Plan {
                 }
                 None => self.find_gateway(&mut directory, listing).await?.1,
             };
+            self.relay_through(&account);
             (self.gateway, self.registered) = (Some(account.gateway.identity), Some(account));
             Ok(())
         })
@@ -237,9 +238,7 @@ impl Plan {
         }
         let (listing, mut account, mut connection) = self.find_gateway(&mut directory, listing).await?;
         let gateway = account.gateway.identity;
-        if self.settings.route.is_none() {
-            self.route.set_entry(&relay::addresses(&account.gateway, &self.access));
-        }
+        self.relay_through(&account);
         directory.set_gateway(account.gateway.http(&self.access));
         // Only now that the gateway is chosen: a ticket is made out to one, and a row of bad ones shall not get one each.
         let wallet = || Arc::new(GatewayWallet::new(self.purse.clone(), &account, self.network.clone(), &self.route));
@@ -254,12 +253,25 @@ impl Plan {
                 let connection = account.connect().await.map_err(|error| error.at(gateway))?;
                 paid = top_up(&account, connection, Some(wallet), true).await;
             }
-            if paid.as_ref().is_err_and(|error| !matches!(error, GatewayClientError::BandwidthControllerError(_))) {
+            // A ticket that is missing or refused would fail at the next gateway too.
+            if let Err(error) = &paid
+                && !matches!(
+                    error,
+                    GatewayClientError::BandwidthControllerError(_) | GatewayClientError::GatewayError(_)
+                )
+            {
                 self.note(gateway, EntryList::note_fault);
             }
             connection = paid.map_err(|error| error.at(gateway))?;
         }
         self.start(gateway, Carrier::Websocket(Box::new(account), connection, wallet), keeper, directory, listing).await
+    }
+
+    /// A route that the program has given follows its own entry.
+    fn relay_through(&self, account: &Account) {
+        if self.settings.route.is_none() {
+            self.route.set_entry(&relay::addresses(&account.gateway, &self.access));
+        }
     }
 
     /// A client reads the network through its gateway, and at first through one that the network's file lists.

@@ -73,7 +73,7 @@ impl Allowance {
 
 /// What probes pay with where gateways give nothing for free. Clones share the store.
 #[derive(Clone, Debug)]
-pub struct Tickets(Purse, NymNetworkDetails);
+pub struct Tickets(Purse, NymNetworkDetails, Route);
 
 /// A probe that is connected.
 pub struct Session<'p> {
@@ -88,9 +88,9 @@ pub struct Session<'p> {
 }
 
 impl Tickets {
-    /// The ticketbooks in a client's store.
-    pub fn new(store: PathBuf, network: NymNetworkDetails) -> Self {
-        Self(Purse::new(ReadyStorage::in_file(store)), network)
+    /// The ticketbooks in a client's store. What they lack is fetched by `route`.
+    pub fn new(store: PathBuf, network: NymNetworkDetails, route: Route) -> Self {
+        Self(Purse::new(ReadyStorage::in_file(store)), network, route)
     }
 }
 
@@ -105,8 +105,8 @@ impl Probe {
         let gateway = Gateway::named(gateway);
         let access = Access { read_buffer: Some(READ_BUFFER), ..Access::new(PATIENCE) };
         let account = Account::new(identity, gateway, None, access);
-        let wallet = tickets.map(|Tickets(store, network)| {
-            Arc::new(GatewayWallet::new(store, &account, network, &Route::direct()).for_probe())
+        let wallet = tickets.map(|Tickets(store, network, route)| {
+            Arc::new(GatewayWallet::new(store, &account, network, &route).for_probe())
         });
         Self { account, format, wallet, payments: Allowance::default() }
     }

@@ -181,6 +181,13 @@ impl Machine {
         self.failures = 0;
     }
 
+    /// This machine has no link, so the last attempt says nothing about its entry.
+    pub(crate) fn forget_silence(&mut self) {
+        if self.silent.remove(&self.entry) {
+            self.failed.remove(&self.entry);
+        }
+    }
+
     /// The entry of this attempt has answered, and is used.
     pub(crate) fn answered(&mut self) {
         self.has_answer = true;

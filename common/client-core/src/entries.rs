@@ -96,7 +96,7 @@ struct Member {
     failed_at: Option<u64>,
     /// Since its last answer, it has failed while the line worked.
     is_down: bool,
-    /// The first failure of a spare.
+    /// The first failure of a spare since an entry has last answered.
     tried_at: Option<u64>,
 }
 
@@ -139,6 +139,9 @@ impl EntryList {
         let drawn = preferring_all_services(pool, rng);
         let usable: BTreeMap<Key, &Candidate> = drawn.iter().map(|one| (Key(one.site.identity), *one)).collect();
         let is_usable = |member: &Member| usable.contains_key(&member.identity);
+        if self.entries.first().is_some_and(|first| is_usable(first) && first.failed_at.is_none() && !first.is_down) {
+            self.release_exits(exits, now);
+        }
         let mut spares = self.spares.iter().filter(|spare| is_usable(spare)).count();
         let mut others: Vec<&Candidate> = Vec::new();
         for candidate in drawn {
@@ -148,7 +151,10 @@ impl EntryList {
             } else if self.is_member(key) || self.exits.has(key, now) || self.standby_exits.contains(&key) {
                 continue;
             }
-            if leaves_exits(candidate, exits, |exit| self.is_member(exit) || self.former.has(exit, now)) {
+            // Where every exit has seen the user's address, the second test passes and the first still leaves one.
+            if leaves_exits(candidate, exits, |exit| self.is_member(exit) || self.former.has(exit, now))
+                && leaves_exits(candidate, exits, |exit| self.is_taken(exit, now))
+            {
                 self.spares.push(Member::new(candidate));
                 spares += 1;
             } else {
@@ -182,8 +188,7 @@ impl EntryList {
     ) -> Vec<&'a Candidate> {
         let mut order = pool.order(rng);
         order.retain(|candidate| !self.exits.has(Key(candidate.site.identity), now));
-        let is_taken = |exit: Key| self.standing(&exit.0, now) >= ExitStanding::Contacted;
-        order.sort_by_cached_key(|candidate| !leaves_exits(candidate, exits, is_taken));
+        order.sort_by_cached_key(|candidate| !leaves_exits(candidate, exits, |exit| self.is_taken(exit, now)));
         order.truncate(MAX_SPARES);
         order
     }
@@ -193,7 +198,7 @@ impl EntryList {
         let key = Key(*identity);
         let mut verdict = Verdict::Proceed;
         for entry in self.entries.iter_mut().take_while(|entry| entry.identity != key) {
-            if entry.failure(now).is_some() && !entry.is_down {
+            if entry.failed_at.is_some() && !entry.is_down {
                 (entry.failed_at, entry.is_down, verdict) = (None, true, Verdict::Retry);
             }
         }
@@ -208,7 +213,11 @@ impl EntryList {
             self.entries.push(self.spares.remove(index));
         }
         match self.entries.iter_mut().find(|entry| entry.identity == key) {
-            Some(entry) => (entry.failed_at, entry.is_down, entry.tried_at) = (None, false, None),
+            Some(entry) => {
+                (entry.failed_at, entry.is_down, entry.tried_at) = (None, false, None);
+                // A machine that is often offline would otherwise show its address to new spares every day.
+                self.spares.iter_mut().for_each(|spare| spare.tried_at = None);
+            }
             None => self.note_contact(identity, now),
         }
         verdict
@@ -249,7 +258,8 @@ impl EntryList {
         }
         self.spares.retain(|spare| spare.identity != key);
         self.exits.note(key, DAY, now);
-        if self.is_first_down() && self.standby_exits.len() < MAX_STANDBY_EXITS && !self.standby_exits.contains(&key) {
+        if self.is_first_down(now) && self.standby_exits.len() < MAX_STANDBY_EXITS && !self.standby_exits.contains(&key)
+        {
             self.standby_exits.push(key);
         }
     }
@@ -290,16 +300,17 @@ impl EntryList {
         pool.without(|exit| is_related(exit) || standing(exit) == ExitStanding::Entry)
             .deferring(|exit| standing(exit) == ExitStanding::Contacted)
             .deferring(|exit| standing(exit) == ExitStanding::Spare)
-            .preferring(|exit| self.is_standby_exit(&site(exit).identity))
+            .preferring(|exit| self.is_standby_exit(&site(exit).identity, now))
     }
 
     /// Whether a gateway comes before the other free exits, because it has served in an earlier outage of the first entry.
-    pub fn is_standby_exit(&self, identity: &[u8; 32]) -> bool {
-        self.is_first_down() && self.standby_exits.contains(&Key(*identity))
+    pub fn is_standby_exit(&self, identity: &[u8; 32], now: u64) -> bool {
+        self.is_first_down(now) && self.standby_exits.contains(&Key(*identity))
     }
 
-    fn is_first_down(&self) -> bool {
-        self.entries.iter().find(|entry| entry.is_listed).is_some_and(|first| first.is_down)
+    fn is_first_down(&self, now: u64) -> bool {
+        let first = self.entries.iter().find(|entry| entry.is_listed);
+        first.is_some_and(|first| first.is_down && first.failed_at.is_some_and(|at| now.abs_diff(at) < DAY))
     }
 
     /// A full list takes one spare in a day, unless no entry serves the client at all.
@@ -315,6 +326,22 @@ impl EntryList {
 
     fn is_member(&self, key: Key) -> bool {
         self.entries.iter().chain(&self.spares).any(|member| member.identity == key)
+    }
+
+    /// Whether a gateway has seen the user's address, or may soon.
+    fn is_taken(&self, key: Key, now: u64) -> bool {
+        self.is_member(key) || self.former.has(key, now) || self.contacts.has(key, now)
+    }
+
+    /// While the first entry works, a later one that is one of the last two exits of a kind becomes a spare again. Otherwise each
+    /// outage would cost a small network's users an exit for good.
+    fn release_exits(&mut self, kinds: &[Vec<Site>], now: u64) {
+        let is_entry = |exit: &Site| self.entries.iter().any(|entry| entry.identity.0 == exit.identity);
+        let scarce = kinds.iter().filter(|exits| exits.iter().filter(|exit| !is_entry(exit)).nth(1).is_none());
+        let scarce: Vec<Key> = scarce.flatten().map(|exit| Key(exit.identity)).collect();
+        let released: Vec<Member> = self.entries.extract_if(1.., |entry| scarce.contains(&entry.identity)).collect();
+        released.iter().for_each(|entry| self.former.note(entry.identity, DAY, now));
+        self.spares.splice(..0, released);
     }
 
     fn member(&mut self, key: Key) -> Option<&mut Member> {

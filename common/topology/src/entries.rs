@@ -137,9 +137,9 @@ impl Entries {
 }
 
 impl Cached {
-    /// Returns whether the file has a later format. A damaged file is as good as none.
+    /// Returns whether the file has a later format. A damaged file is as good as none. If it cannot be read, the last list stays.
     fn load(&mut self, file: &Path) -> bool {
-        let text = nym_files::read(file).ok().flatten().unwrap_or_default();
+        let Ok(text) = nym_files::read(file).map(Option::unwrap_or_default) else { return false };
         let format = serde_json::from_slice::<Format>(&text).map(|stored| stored.format);
         let is_newer = format.is_ok_and(|format| format > FORMAT);
         if !self.is_unsaved && !is_newer {

@@ -104,6 +104,8 @@ pub struct Follower {
     stakes: Option<HeldStakes>,
     ports: HeldPorts,
     read: Option<Instant>,
+    /// The latest attempt to read without the relay, after an outage of all its gateways.
+    read_directly_at: Option<Instant>,
     /// Until the next look.
     pause: Duration,
     /// When the contract may have changed. Only nodes have a watcher: a client's requests must not depend on the chain's events.
@@ -191,6 +193,7 @@ impl Follower {
             stakes: route.entries().map(|_| HeldStakes::default()),
             ports: HeldPorts::default(),
             read: None,
+            read_directly_at: None,
             changes: Changes::default(),
         };
         follower.remember();
@@ -253,7 +256,7 @@ impl Follower {
         // Only an outage during this reading counts.
         self.route.take_outage();
         let mut read = Box::pin(self.read_as_usual()).await;
-        if (read.is_err() || self.freshness == Freshness::Stale) && self.way != Way::Direct && self.route.take_outage()
+        if (read.is_err() || self.freshness == Freshness::Stale) && self.route.take_outage() && self.may_read_directly()
         {
             read = Box::pin(self.read_directly()).await;
         }

@@ -201,6 +201,8 @@ async fn request(
                 status => format!("it answers with HTTP status {status}"),
             }
         }
+        // A captive portal takes the connection too, and fails the TLS handshake.
+        Err(Error::Io(error)) => return Err((Cause::Hang, format!("does not relay: {error}"))),
         Err(error) => error.to_string(),
     };
     Err((Cause::Gateway, format!("does not relay: {reason}")))

@@ -45,7 +45,10 @@ impl Diagnosis {
         let found = found.ok_or_else(|| "the network lists no such gateway".to_owned());
         let (gateway, websocket, identity) = self.report.unless_failed(Stage::Gateway, found)?;
 
-        let tickets = client.credentials_store.clone().map(|store| Tickets::new(store, self.setup.network.clone()));
+        let tickets = client
+            .credentials_store
+            .clone()
+            .map(|store| Tickets::new(store, self.setup.network.clone(), self.setup.route()));
         let (mut probe, mut name) = (Probe::new(identity, tickets), format!("{identity} at {websocket}"));
         if let Some((host, port)) = self.setup.tls(topology, gateway) {
             name = format!("{identity} at {host}:{port}");

@@ -59,6 +59,11 @@ impl Client {
     /// The attempt or the tunnel has ended. Returns the pause before the next.
     pub(crate) fn note_failure(&self, error: &Error) -> Duration {
         let pause = self.note(|machine, now| machine.fail(error, now, &mut OsRng));
+        if self.has_no_link() {
+            // The next attempt takes the same entry, so that no other sees the address when the link returns.
+            self.machine.borrow_mut().forget_silence();
+            return pause;
+        }
         let machine = self.machine.borrow();
         let key = bs58::decode(machine.entry()).into_vec().ok().and_then(|key| <[u8; 32]>::try_from(key).ok());
         match key.zip(machine.blame()) {
@@ -96,6 +101,12 @@ impl Client {
 
     pub(crate) fn has_named_entry(&self) -> bool {
         matches!(self.settings.borrow().gateways.entry, Wish::Id(_))
+    }
+
+    fn has_no_link(&self) -> bool {
+        let network = self.topology.borrow();
+        let mut addresses = network.iter().flat_map(|network| &network.nodes).flat_map(|node| &node.ip_addresses);
+        network.is_some() && !addresses.any(|address| has_route(*address))
     }
 
     fn note_line(&self, entry: &Gateway) -> Result<()> {

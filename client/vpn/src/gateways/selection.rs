@@ -119,7 +119,7 @@ impl<'a> Selection<'a> {
         let has_seen_address = |exit: &Listed| standing(exit) >= ExitStanding::Contacted;
         let pool =
             pool.deferring(|exit| has_seen_address(exit)).deferring(|exit| standing(exit) == ExitStanding::Spare);
-        let pool = pool.preferring(|exit| list.is_standby_exit(&exit.gateway.key));
+        let pool = pool.preferring(|exit| list.is_standby_exit(&exit.gateway.key, now));
         let mut order: Vec<&Listed> = pool.order(&mut OsRng).into_iter().copied().collect();
         let count = order.len();
         // An entry could let one exit after another fail until its accomplice is drawn.

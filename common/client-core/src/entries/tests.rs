@@ -190,3 +190,46 @@ fn a_stored_identity_draws_apart_from_the_list_and_from_no_exit_of_the_day() {
     let drawn: BTreeSet<u8> = (0..200).map(draw).collect();
     assert!(drawn.len() == 5 && !drawn.contains(&exit));
 }
+
+#[test]
+fn a_stored_identity_and_the_list_together_leave_one_of_two_exits_untouched() {
+    for (seed, is_stored_first) in (0..40).zip([true, false].into_iter().cycle()) {
+        let mut user = User::new(3, seed);
+        user.exits.truncate(2);
+        let pool = pool(user.gateways.iter().map(|one| (one.clone(), one.site.identity)));
+        if !is_stored_first {
+            user.order(NOW);
+        }
+        let exits = std::slice::from_ref(&user.exits);
+        let own = user.list.own_order(&pool, exits, NOW, &mut user.rng)[0].site.identity;
+        user.list.note_own_entry(&own, NOW);
+        let entry = user.connect(NOW, |_| true).unwrap();
+        assert_eq!(user.exit(entry, NOW).map(|exit| exit == own[0]), Some(false), "seed {seed}");
+    }
+}
+
+#[test]
+fn an_outage_costs_a_small_network_an_exit_only_for_a_day() {
+    let mut user = User::new(3, 1);
+    let first = user.connect(NOW, |_| true).unwrap();
+    let second = user.connect(NOW, |gateway| gateway != first).unwrap();
+    for now in [NOW + HOUR, NOW + 2 * HOUR] {
+        assert_eq!(user.connect(now, |_| true), Some(first));
+    }
+    let standing = |now| user.list.standing(&[second; 32], now);
+    assert_eq!([standing(NOW + DAY), standing(NOW + 2 * DAY)], [ExitStanding::Entry, ExitStanding::Spare]);
+}
+
+#[test]
+fn a_machine_that_starts_offline_every_day_keeps_its_spares() {
+    let (mut user, mut tried) = (User::new(200, 1), BTreeSet::new());
+    let first = user.connect(NOW, |_| true);
+    for now in (1..30).map(|day| NOW + day * (DAY + HOUR)) {
+        user.connect(now, |gateway| {
+            tried.insert(gateway);
+            false
+        });
+        assert_eq!(user.connect(now + 1, |_| true), first);
+    }
+    assert_eq!(tried.len(), 1 + MAX_SPARES);
+}

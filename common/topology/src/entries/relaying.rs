@@ -57,7 +57,7 @@ impl Entries {
         }
         let route = Route::through(std::sync::Arc::new(self.clone()), network, options);
         let has_chain = Sources::of(network).is_ok_and(|sources| sources.chain.is_some());
-        if !has_chain || self.relaying().is_current(now()) {
+        if !has_chain || self.has_current_reading() {
             route.allow_direct_if_unsupported();
         }
         route
@@ -121,6 +121,11 @@ impl Entries {
     /// Takes note of a reading of contracts whose gateways are not known to relay.
     pub(crate) fn note_unsupported(&self) {
         self.change_all(|kept, now| kept.relaying.note_reading(now));
+    }
+
+    /// Whether a client of the user has read the node list within a day.
+    pub(crate) fn has_current_reading(&self) -> bool {
+        self.relaying().is_current(now())
     }
 
     fn relaying(&self) -> Relaying {

@@ -1,16 +1,19 @@
 //! Whether a client's follower reads directly or through a gateway (`docs/protocol/relay.md` §1).
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
 use nym_api_requests::client::{USER_AGENT, http_client_as};
 use nym_net::{RelayState, Route};
 
 use super::decision::Role;
-use super::{Follower, Source};
+use super::{Follower, Instant, Source};
 use crate::chain::Chain;
 use crate::mirrors::Mirrors;
 use crate::{Entries, EntryGateway, Settings, Sources, Topology, TopologyError};
+
+const DIRECT_READING_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The way of a follower's requests. It builds its clients anew when that changes, so that no connection outlasts its way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,9 +90,17 @@ impl Follower {
         }
     }
 
+    /// A machine that is offline also finds that all gateways fail, and its line may return during the direct attempt.
+    pub(super) fn may_read_directly(&self) -> bool {
+        self.way != Way::Direct
+            && self.read_directly_at.is_none_or(|at| at.elapsed() >= DIRECT_READING_INTERVAL)
+            && !Entries::of_route(&self.route).is_some_and(|entries| entries.has_current_reading())
+    }
+
     /// For a client whose gateways have all failed, and whose file lists no others. The list may name new ones.
     pub(super) async fn read_directly(&mut self) -> Result<Arc<Topology>, TopologyError> {
         tracing::warn!("no entry gateway answers: reading the node list from the servers, which see this IP address");
+        self.read_directly_at = Some(Instant::now());
         self.take_way(Way::Direct)?;
         self.read_chain(true).await?;
         self.describe().await
