@@ -174,11 +174,13 @@ impl Machine {
         self.blame
     }
 
-    /// Another entry has answered. The silent ones are tried again at once, and their next failure is their own.
-    pub fn retry_silent_entries(&mut self) {
-        self.failed.retain(|identity, _| !self.silent.contains(identity));
-        self.retried.append(&mut self.silent);
-        self.failures = 0;
+    /// The line works. The silent entries that are due are tried again at once, and their next failure is their own.
+    pub fn retry_silent_entries(&mut self, is_due: impl Fn(&str) -> bool) {
+        for entry in self.silent.extract_if(.., |entry| is_due(entry)) {
+            self.failed.remove(&entry);
+            self.retried.insert(entry);
+            self.failures = 0;
+        }
     }
 
     /// This machine has no link, so the last attempt says nothing about its entry.

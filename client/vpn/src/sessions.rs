@@ -267,7 +267,7 @@ mod tests {
         let gateway = Gateway { key: [1; 32], addresses: Vec::new(), performance: 100, vpn: Default::default() };
         let stored =
             serde_json::json!({"sessions": [], "cheats": {}, "roles": [{gateway.identity(): 60}, {}], "consent": {}});
-        let sessions: Sessions = serde_json::from_value(stored).unwrap();
+        let sessions: Sessions = serde_json::from_value(stored).expect("unknown keys are ignored");
         let conflicts = [(Kind::Exit, 59), (Kind::Exit, 60), (Kind::Entry, 59)]
             .map(|(kind, now)| sessions.has_other_role(kind, &gateway, &EntryList::default(), now));
         assert_eq!(conflicts, [true, false, false]);

@@ -264,6 +264,11 @@ impl EntryList {
         }
     }
 
+    /// Whether a gateway is an entry that has answered since its last failure, or is due for another try.
+    pub fn is_working_entry(&self, identity: &[u8; 32]) -> bool {
+        self.entries.iter().any(|entry| entry.identity.0 == *identity && entry.failed_at.is_none())
+    }
+
     /// Whether a gateway has been an exit of the user within a day.
     pub fn was_exit(&self, identity: &[u8; 32], now: u64) -> bool {
         self.exits.has(Key(*identity), now)

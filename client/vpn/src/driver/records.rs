@@ -65,13 +65,20 @@ impl Client {
             return pause;
         }
         let machine = self.machine.borrow();
-        let key = bs58::decode(machine.entry()).into_vec().ok().and_then(|key| <[u8; 32]>::try_from(key).ok());
-        match key.zip(machine.blame()) {
+        match key_of(machine.entry()).zip(machine.blame()) {
             Some((key, Blame::Silence)) => self.entries.change(|list, now| list.note_silence(&key, now)),
             Some((key, Blame::Fault)) => self.entries.change(|list, now| list.note_fault(&key, now)),
             None => {}
         }
         pause
+    }
+
+    /// The relay or another client of the user may have found that the line works, and so have taken the verdict to try again.
+    pub(super) fn follow_list(&self) {
+        let (list, _) = self.entries.read();
+        self.machine
+            .borrow_mut()
+            .retry_silent_entries(|entry| key_of(entry).is_some_and(|key| list.is_working_entry(&key)));
     }
 
     /// The gateway can see this machine's address, unless there is no link.
@@ -115,7 +122,7 @@ impl Client {
         {
             return Ok(());
         }
-        self.machine.borrow_mut().retry_silent_entries();
+        self.machine.borrow_mut().retry_silent_entries(|_| true);
         Err(Error::because(Exit::Node, "this machine is online, so an earlier entry gets another try"))
     }
 
@@ -125,4 +132,8 @@ impl Client {
             self.store_sessions();
         }
     }
+}
+
+fn key_of(identity: &str) -> Option<[u8; 32]> {
+    bs58::decode(identity).into_vec().ok()?.try_into().ok()
 }

@@ -79,6 +79,7 @@ impl Client {
         anew: bool,
         choose: impl FnOnce(&Selection<'_>) -> T,
     ) -> T {
+        self.follow_list();
         let sessions = self.sessions.borrow();
         let failed = self.machine.borrow().avoided().iter().map(|(who, (at, _))| (who.clone(), *at)).collect();
         let visited = mixnet::visited(&self.account.home);

@@ -211,7 +211,7 @@ impl<'a> Selection<'a> {
 }
 
 /// Only the suitable ones, unless there is none.
-fn suitable<'l>(pool: Pool<&'l Listed>, is_suitable: impl Fn(&Listed) -> bool) -> Pool<&'l Listed> {
+fn suitable(pool: Pool<&Listed>, is_suitable: impl Fn(&Listed) -> bool) -> Pool<&Listed> {
     let narrowed = pool.clone().without(|one| !is_suitable(one));
     if narrowed.weights().next().is_some() { narrowed } else { pool }
 }

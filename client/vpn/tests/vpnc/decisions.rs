@@ -23,7 +23,7 @@ fn an_entry_is_at_fault_only_once_the_line_is_known_to_work() {
         machine.fail(&fault(Kind::Entry, "entry"), Duration::ZERO, rng);
         assert_eq!(machine.blame(), Some(Blame::Silence));
     }
-    machine.retry_silent_entries();
+    machine.retry_silent_entries(|_| true);
     assert!(machine.avoided().is_empty());
     machine.fail(&fault(Kind::Entry, "entry"), Duration::ZERO, rng);
     assert_eq!(machine.blame(), Some(Blame::Fault));
@@ -33,7 +33,7 @@ fn an_entry_is_at_fault_only_once_the_line_is_known_to_work() {
         machine.fail(&fault(Kind::Exit, exit), Duration::ZERO, rng);
         assert_eq!(machine.blame(), blame);
     }
-    machine.retry_silent_entries();
+    machine.retry_silent_entries(|_| true);
     assert!(["entry", "next"].iter().all(|entry| machine.avoided().contains_key(*entry)));
 }
 
