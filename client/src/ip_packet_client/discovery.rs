@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::DescribedNode;
 use nym_http_api_client::{Client, ClientBuilder};
-use nym_topology::{Entries, ExitStanding, HopKind, reported_stakes};
+use nym_topology::{Entries, HopKind, reported_stakes};
 
 use super::current::MIN_RELEASE_VERSION;
 use crate::mixnet::relay::network_with;
@@ -66,11 +66,8 @@ pub async fn get_best_ipr(client: Client) -> Result<Recipient> {
     let pool = stakes.pool(HopKind::Exit, routers, config::Topology::default().minimum_gateway_performance);
     pool.report().warning().inspect(|warning| tracing::warn!("{warning}"));
     entries.change(|list, now| {
-        let standing = |router: &Recipient| list.standing(&router.gateway().to_bytes(), now);
-        let pool = pool.without(|router| standing(router) == ExitStanding::Entry);
-        let pool = pool.deferring(|router| standing(router) == ExitStanding::Contacted);
-        let pool = pool.deferring(|router| standing(router) == ExitStanding::Spare);
-        let router = *pool.choose(&mut rand::thread_rng()).ok_or(Error::NoGatewayAvailable)?;
+        let pool = list.by_standing(pool, |router| router.gateway().to_bytes(), now);
+        let router = **pool.order(&mut rand::thread_rng()).first().ok_or(Error::NoGatewayAvailable)?;
         list.note_exit(&router.gateway().to_bytes(), now);
         Ok(router)
     })

@@ -12,7 +12,7 @@ use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::DescribedNode;
 use nym_net::Route;
 use nym_node_requests::Exits;
-use nym_topology::{ExitStanding, HopKind, Node, Pool, Site};
+use nym_topology::{ExitStanding, HopKind, Node, Pool, Site, Topology};
 use tokio::time::Instant;
 use url::Url;
 pub use wish::ExitWish;
@@ -66,7 +66,7 @@ impl ExitChoice {
     pub(crate) async fn new(client: &MixnetClient, wish: ExitWish) -> Self {
         let has_unsigned = client.network_nodes().is_some_and(|network| network.nodes.iter().any(is_unsigned_exit));
         let is_needed = has_unsigned && wish.named.is_empty();
-        let choice = Self {
+        Self {
             wish,
             listings: client.listings.clone(),
             ends: client.ends.clone(),
@@ -74,9 +74,7 @@ impl ExitChoice {
             hearsay: if is_needed { hearsay(&client.nym_apis, &client.route).await } else { HashMap::new() },
             minimum_performance: client.config.topology.minimum_gateway_performance,
             failures: Failures::default(),
-        };
-        choice.warn_of_named();
-        choice
+        }
     }
 
     /// The named exits, or else all that the client may use, in the order in which to try them.
@@ -95,8 +93,12 @@ impl ExitChoice {
     /// These are the exits in use from now on.
     pub(crate) fn note_use(&self, exits: impl IntoIterator<Item = Recipient>) {
         let Some(network) = self.listings.current().network.clone() else { return };
-        let nodes = exits.into_iter().filter_map(|exit| self.wish.node_of(&exit, &network));
-        self.ends.note_exits(nodes.map(|node| node.identity).collect());
+        let nodes: Vec<&Node> = exits.into_iter().filter_map(|exit| self.wish.node_of(&exit, &network)).collect();
+        let in_use = self.ends.exits.lock().clone();
+        for node in nodes.iter().filter(|node| !in_use.contains(&node.identity)) {
+            self.warn_of(node, &network);
+        }
+        self.ends.note_exits(nodes.iter().map(|node| node.identity).collect());
     }
 
     /// The client leaves an exit for a reason that its entry cannot cause.
@@ -167,22 +169,16 @@ impl ExitChoice {
         Some(Listed { address: self.wish.address(node, exits)?, site: node.site(), is_wanted: self.wish.allows(exits) })
     }
 
-    /// Naming an exit is the user's consent.
-    fn warn_of_named(&self) {
-        let Some(network) = self.listings.current().network.clone() else { return };
+    /// Such an exit is used only if the user has named it, or as the last resort.
+    fn warn_of(&self, exit: &Node, network: &Topology) {
         let (list, now) = self.ends.entries.read();
-        let entry = self.ends.entry_site(Some(&network));
-        for node in self.wish.named.iter().filter_map(|exit| self.wish.node_of(exit, &network)) {
-            if let Some(relation) = entry.relation(&node.site()).filter(|one| one.is_refused(self.ends.allows_related))
-            {
-                tracing::warn!(
-                    "the entry and the exit {relation}, so one party could link your IP address to your traffic"
-                );
-            } else if list.standing(&node.identity, now) >= ExitStanding::Contacted {
-                tracing::warn!(
-                    "the exit has recently been used as an entry, and could link your IP address to your traffic"
-                );
-            }
+        let relation = self.ends.entry_site(Some(network)).relation(&exit.site());
+        if let Some(relation) = relation.filter(|one| one.is_refused(self.ends.allows_related)) {
+            tracing::warn!(
+                "the entry and the exit {relation}, so one party could link your IP address to your traffic"
+            );
+        } else if list.standing(&exit.identity, now) >= ExitStanding::Contacted {
+            tracing::warn!("the exit has recently seen your IP address, and could link it to your traffic");
         }
     }
 }

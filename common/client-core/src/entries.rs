@@ -300,12 +300,17 @@ impl EntryList {
         allows_related: bool,
         now: u64,
     ) -> Pool<T> {
-        let standing = |exit: &T| self.standing(&site(exit).identity, now);
         let is_related = |exit: &T| entry.relation(site(exit)).is_some_and(|one| one.is_refused(allows_related));
-        pool.without(|exit| is_related(exit) || standing(exit) == ExitStanding::Entry)
+        self.by_standing(pool.without(is_related), |exit| site(exit).identity, now)
+    }
+
+    /// The same for a client that has no entry yet.
+    pub fn by_standing<T>(&self, pool: Pool<T>, identity: impl Fn(&T) -> [u8; 32], now: u64) -> Pool<T> {
+        let standing = |exit: &T| self.standing(&identity(exit), now);
+        pool.without(|exit| standing(exit) == ExitStanding::Entry)
             .deferring(|exit| standing(exit) == ExitStanding::Contacted)
             .deferring(|exit| standing(exit) == ExitStanding::Spare)
-            .preferring(|exit| self.is_standby_exit(&site(exit).identity, now))
+            .preferring(|exit| self.is_standby_exit(&identity(exit), now))
     }
 
     /// Whether a gateway comes before the other free exits, because it has served in an earlier outage of the first entry.

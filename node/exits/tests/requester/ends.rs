@@ -13,7 +13,7 @@ use test_support::simulate;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::mixnet::{connect, echoes, network_of, proxy, say};
-use crate::ports::echo_at;
+use crate::ports::{Warnings, echo_at};
 use crate::rig::loopback;
 
 /// The gateway that is no exit follows three mixnodes.
@@ -77,6 +77,20 @@ fn the_only_exit_of_a_country_is_spared_and_an_entry_must_be_named() {
         let refusal = start(&network, &user, country(first)).await.unwrap_err().to_string();
         let [second, named] = ends(&network, &user, refusal.split_once("--provider ").unwrap().1).await;
         assert!(named == first && second != first && second != exit);
+    });
+}
+
+#[test]
+fn an_exit_that_has_seen_the_address_comes_with_a_warning() {
+    let warnings = Warnings::default();
+    let _guard = tracing::subscriber::set_default(warnings.clone());
+    simulate(1, async |_| {
+        let (network, user) = (network(&["CH"]).await, quiet());
+        let [entry, exit] =
+            [GATEWAY, GATEWAY + 1].map(|place| bs58::encode(network.nodes[place].identity()).into_string());
+        network.connect(user.clone().request_gateway(exit.clone())).await.unwrap().disconnect().await;
+        assert_eq!(ends(&network, &user, "any").await.map(|gateway| gateway.to_string()), [entry, exit]);
+        warnings.containing("the exit has recently seen your IP address").await;
     });
 }
 

@@ -69,10 +69,10 @@ impl World {
 
 /// The messages of this thread's warnings.
 #[derive(Clone, Default)]
-struct Warnings(Arc<Mutex<Vec<String>>>);
+pub struct Warnings(Arc<Mutex<Vec<String>>>);
 
 impl Warnings {
-    async fn containing(&self, text: &str) -> String {
+    pub async fn containing(&self, text: &str) -> String {
         let find = || self.0.lock().iter().find(|warning| warning.contains(text)).cloned();
         until(|| find().is_some()).await;
         find().unwrap()
