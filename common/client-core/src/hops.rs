@@ -3,7 +3,7 @@
 mod floors;
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 
 use rand::Rng;
@@ -45,6 +45,8 @@ pub struct Stakes {
     source: Source,
     /// By identity.
     nodes: HashMap<[u8; 32], NodeStake>,
+    /// Gateways that have signed their ports for clients, also if their stake does not count.
+    signed_entries: HashSet<[u8; 32]>,
     totals: Totals,
 }
 
@@ -108,7 +110,7 @@ struct Member<T> {
 impl Stakes {
     /// From the mixnet contract's table.
     pub fn committed(floors: Floors, nodes: impl IntoIterator<Item = ([u8; 32], NodeStake)>) -> Self {
-        Self { source: Source::Chain(floors), nodes: nodes.into_iter().collect(), totals: Totals::default() }
+        Self { source: Source::Chain(floors), nodes: nodes.into_iter().collect(), ..Self::default() }
     }
 
     /// With all amounts of that table, also of nodes that are not listed. The floors that are not set follow from them.
@@ -135,9 +137,16 @@ impl Stakes {
         self.nodes.get(identity).map(|stake| stake.amount)
     }
 
+    /// Takes note of gateways that have signed their ports for clients.
+    #[must_use]
+    pub fn with_signed_entries(self, identities: impl IntoIterator<Item = [u8; 32]>) -> Self {
+        Self { signed_entries: identities.into_iter().collect(), ..self }
+    }
+
     /// Whether the chain's table has the node, and it has signed its ports for clients.
     pub fn has_signed_entry(&self, identity: &[u8; 32]) -> bool {
-        matches!(self.source, Source::Chain(_)) && self.nodes.get(identity).is_some_and(|stake| stake.counts_as_entry)
+        let counts = self.nodes.get(identity).is_some_and(|stake| stake.counts_as_entry);
+        matches!(self.source, Source::Chain(_)) && (counts || self.signed_entries.contains(identity))
     }
 
     /// The choice among all nodes that can serve as this hop, each given with its identity and its score. A score below `minimum`

@@ -94,6 +94,11 @@ impl Descriptions {
         is_confirmed.then_some(announcement.roles)
     }
 
+    /// Whether a node has signed its ports and services.
+    pub(crate) fn is_whole(&self, node_id: NodeId) -> bool {
+        matches!(self.said.get(&node_id), Some((SignedDescription::Whole(_), _)))
+    }
+
     /// How many of these nodes are known by addresses and keys only.
     pub(crate) fn count_short(&self, nodes: &BTreeSet<NodeId>) -> usize {
         nodes.iter().filter(|node_id| matches!(self.said.get(node_id), Some((SignedDescription::Host(_), _)))).count()

@@ -21,7 +21,7 @@ use crate::descriptions::Descriptions;
 use crate::entry_gateway::EntryGateway;
 use crate::mirror::{Base, Mirror, MirrorError};
 use crate::stakes::StakeTable;
-use crate::{Asker, Entries, Node, Settings, TopologyError, conflicts};
+use crate::{Asker, Entries, HopKind, Node, Settings, Stakes, TopologyError, conflicts};
 
 /// Gateways that are asked when the nym-apis leave nodes out. A follower keeps them, so that few ever see its address.
 const GATEWAYS: usize = 3;
@@ -294,13 +294,14 @@ impl Mirrors {
         let members = self.entries.as_ref().map(|entries| entries.relays(&[]).members).unwrap_or_default();
         let mut members = Vec::from_iter(members.into_iter().map(|(member, _)| member));
         members.dedup_by_key(|member| member.identity);
+        let bonds = registry.bonds.iter().filter_map(|(node_id, bond)| Some((*node_id, identity(&bond.identity_key)?)));
         let mut order: Vec<_> = if members.is_empty() {
             let amounts = self.stakes.as_ref().map(StakeTable::amounts).unwrap_or_default();
-            by_stake(&registry.roles, &amounts, &mut rand::thread_rng()).into_iter().map(|id| (id, None)).collect()
+            let gateways = Vec::from_iter(bonds.filter(|(id, _)| registry.roles.get(id) == Some(&Role::EntryGateway)));
+            by_stake(&gateways, &amounts, &mut rand::thread_rng()).into_iter().map(|id| (id, None)).collect()
         } else {
-            let bonds = registry.bonds.iter().map(|(node_id, bond)| (identity(&bond.identity_key), *node_id));
-            let ids: BTreeMap<_, _> = bonds.collect();
-            members.into_iter().filter_map(|one| Some((*ids.get(&Some(one.identity))?, Some(one)))).collect()
+            let ids: BTreeMap<_, _> = bonds.map(|(node_id, identity)| (identity, node_id)).collect();
+            members.into_iter().filter_map(|one| Some((*ids.get(&one.identity)?, Some(one)))).collect()
         };
         order.sort_by_key(|(node_id, _)| self.silent.contains(node_id));
         for (node_id, member) in order {
@@ -318,16 +319,11 @@ impl Mirrors {
     }
 }
 
-/// The entry gateways in a random order, in which each comes first with its share of the stake.
-fn by_stake(roles: &BTreeMap<NodeId, Role>, amounts: &BTreeMap<NodeId, u64>, rng: &mut impl rand::Rng) -> Vec<NodeId> {
-    let entries = roles.iter().filter(|(_, role)| **role == Role::EntryGateway).map(|(node_id, _)| *node_id);
-    let amount =
-        |node_id: &NodeId| u32::try_from(amounts.get(node_id).copied().unwrap_or(0)).unwrap_or(u32::MAX).max(1);
-    // Each waits for an exponential time, whose rate is its stake.
-    let wait = |node_id: NodeId| (-(1.0 - rng.r#gen::<f64>()).ln() / f64::from(amount(&node_id)), node_id);
-    let mut waits = Vec::from_iter(entries.map(wait));
-    waits.sort_by(|one, other| one.0.total_cmp(&other.0));
-    waits.into_iter().map(|(_, node_id)| node_id).collect()
+/// These gateways in a random order, in which each comes first with its share of the stake.
+fn by_stake(gateways: &[(NodeId, [u8; 32])], amounts: &BTreeMap<NodeId, u64>, rng: &mut impl rand::Rng) -> Vec<NodeId> {
+    let stakes = Stakes::reported(gateways.iter().filter_map(|(node_id, key)| Some((*key, *amounts.get(node_id)?))));
+    let pool = stakes.pool(HopKind::Entry, gateways.iter().map(|(node_id, key)| (*node_id, *key, ())), ());
+    pool.order(rng).into_iter().copied().collect()
 }
 
 async fn fetch(mirror: &mut Mirror, base: Base<'_>) -> Result<(Latest, Arc<Contents>), MirrorError> {
@@ -400,10 +396,10 @@ mod tests {
 
     #[test]
     fn confirming_gateways_are_drawn_by_stake() {
-        let roles = [(1, Role::EntryGateway), (2, Role::EntryGateway), (3, Role::ExitGateway)].into();
+        let gateways = [(1, [1; 32]), (2, [2; 32])];
         let amounts = [(1, 100), (2, 900), (3, 9000)].into();
         let mut rng = <rand::rngs::StdRng as rand::SeedableRng>::seed_from_u64(1);
-        let orders = Vec::from_iter((0..2000).map(|_| by_stake(&roles, &amounts, &mut rng)));
+        let orders = Vec::from_iter((0..2000).map(|_| by_stake(&gateways, &amounts, &mut rng)));
         let count = |order: [NodeId; 2]| orders.iter().filter(|drawn| **drawn == order).count();
         assert!((150..250).contains(&count([1, 2])) && count([1, 2]) + count([2, 1]) == 2000);
     }

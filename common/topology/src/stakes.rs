@@ -74,7 +74,11 @@ impl StakeTable {
             };
             (node.identity, stake)
         };
-        Stakes::committed(Floors { layer, entry, exit }, nodes.iter().map(stake)).with_table(amounts.values().copied())
+        // Servers that take a node's address away must not take its `wss://` port too.
+        let signed = nodes.iter().filter(|node| node.entry.is_some() && descriptions.is_whole(node.node_id));
+        Stakes::committed(Floors { layer, entry, exit }, nodes.iter().map(stake))
+            .with_table(amounts.values().copied())
+            .with_signed_entries(signed.map(|node| node.identity))
     }
 }
 

@@ -293,6 +293,21 @@ async fn a_route_without_gateways_refuses_and_one_that_has_relayed_never_goes_di
     assert!(route.is_relayed() && entries.route(&network, RelayOptions::default()).is_relayed());
 }
 
+#[tokio::test]
+async fn an_outage_takes_the_failure_of_every_entry_and_a_file_without_gateways() {
+    let gateways = gateways(&[Status(503), Status(503), Status(502)], tls_server(|| {}).0).await;
+    let listed = Vec::from_iter(gateways.iter().map(|gateway| gateway.listed.clone()));
+    // The last gateway works, and cannot reach the server.
+    let (failing, none) = (&listed[..2], &listed[..0]);
+    for (members, file, is_outage) in [(failing, none, true), (&listed[1..], none, false), (failing, failing, false)] {
+        let entries = Entries::default();
+        draw(&entries, members);
+        let route = entries.route(&network("https://rpc.invalid", file), RelayOptions::default());
+        route.http().build().unwrap().get("https://rpc.invalid").send().await.unwrap_err();
+        assert_eq!([route.take_outage(), route.take_outage()], [is_outage, false]);
+    }
+}
+
 #[test]
 fn a_signed_tls_port_replaces_the_plain_one_of_the_file_and_of_an_earlier_releases_folder() {
     let at = |port, uses_tls| ListedGateway::new([1; 32], url::Host::Domain("gateway.invalid".into()), port, uses_tls);

@@ -21,6 +21,8 @@ use super::{MAX_RELAY_MESSAGE, RELAY_HEADER, RELAY_PATH, Relay, RelayOptions, lo
 use crate::transport::{WebSocket, websocket_request};
 use crate::{Proxy, fronting};
 
+/// For a gateway's name. A resolver repeats a lost question after five seconds.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(7);
 /// For a TCP connection while other gateways remain.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// For a gateway's response while others remain. It follows the gateway's own connection to the server, which may take three seconds.
@@ -47,8 +49,7 @@ pub(super) async fn open(relay: &Relay, server: &str) -> Result<Tunnel, BoxError
     loop {
         let Choice { gateway, is_last, .. } = choice;
         let limit = |usual: Duration| if is_last { LAST_TIMEOUT } else { usual };
-        let stream = timeout(limit(CONNECT_TIMEOUT), connect(&gateway, &relay.options)).await;
-        let (cause, reason) = match stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+        let (cause, reason) = match connect(&gateway, &relay.options, limit(CONNECT_TIMEOUT)).await {
             Err(error) => (Cause::Address, format!("cannot be reached: {error}")),
             Ok(stream) => {
                 lock(&relay.known).note_connection(&gateway);
@@ -154,20 +155,23 @@ impl Tunnel {
     }
 }
 
-async fn connect(gateway: &ListedGateway, options: &RelayOptions) -> io::Result<TcpStream> {
+async fn connect(gateway: &ListedGateway, options: &RelayOptions, limit: Duration) -> io::Result<TcpStream> {
     let address = format!("{}:{}", gateway.host, gateway.port);
     let proxy = Proxy::for_destination(&address, gateway.uses_tls);
     let first_hop = proxy.as_ref().map_or(address, Proxy::address);
     let (host, port) = first_hop.rsplit_once(':').ok_or(io::ErrorKind::InvalidInput)?;
-    let addresses = fronting::lookup(host, port.parse().map_err(io::Error::other)?).await?;
-    let stream = TcpStream::connect_with(&addresses[..], |socket| {
-        options.on_socket.iter().for_each(|hook| hook(socket));
-        Ok(())
-    });
-    let stream = match (stream.await?, proxy) {
-        (stream, Some(proxy)) => proxy.tunnel(stream.into_system()?).await?.into(),
-        (stream, None) => stream,
+    let addresses = timeout(LOOKUP_TIMEOUT, fronting::lookup(host, port.parse().map_err(io::Error::other)?)).await??;
+    let connecting = async {
+        let stream = TcpStream::connect_with(&addresses[..], |socket| {
+            options.on_socket.iter().for_each(|hook| hook(socket));
+            Ok(())
+        });
+        io::Result::<TcpStream>::Ok(match (stream.await?, proxy) {
+            (stream, Some(proxy)) => proxy.tunnel(stream.into_system()?).await?.into(),
+            (stream, None) => stream,
+        })
     };
+    let stream = timeout(limit, connecting).await??;
     stream.set_nodelay(true)?;
     Ok(stream)
 }
