@@ -173,6 +173,10 @@ impl Stakes {
         let mut scored: Vec<(Member<T>, Option<P>)> = nodes.into_iter().map(member).collect();
         let count = match floor {
             0 => working(&mut scored, |(_, score)| *score, Some(minimum)),
+            // Nodes that are not measured yet all have low scores, and one of them may hold a small floor.
+            _ if matches!(hop, HopKind::Layer(_)) && scored.iter().all(|(_, score)| *score < Some(minimum)) => {
+                holding(&mut scored, floor, Some(minimum)).max(working(&mut scored, |(_, score)| *score, Some(minimum)))
+            }
             _ => holding(&mut scored, floor, Some(minimum)),
         };
         let mut used: Vec<Member<T>> = scored.into_iter().map(|(member, _)| member).collect();

@@ -92,13 +92,14 @@ async fn the_check_shows_the_price_and_its_commands_end_its_warnings() {
 
     let report = check(&network, &[]).await;
     let price = format!(
-        "routes takes a new stake of {} NYM. With two thirds of the signers, it takes 0 NYM",
-        hops["price"]["routes"]
+        "routes takes a new stake of {} NYM. With two thirds of the signers, it takes {} NYM",
+        hops["price"]["routes"], hops["price"]["routes_with_signers"]
     );
-    for shown in [price.as_str(), "33% \"node-5\"", "100% 127.0.0.0/16", "to give layer1, layer2, layer3"] {
+    for shown in [price.as_str(), "33% \"node-5\"", "100% 127.0.0.0/16"] {
         assert!(report.contains(shown), "{shown} is missing from {report}");
     }
-    assert!(hops["hops"][0]["floor"].as_u64() > Some(0), "the entries have a floor without a vote: {hops}");
+    assert!(hops["price"]["routes_with_signers"].as_u64() > Some(0), "layers have a floor without a vote: {hops}");
+    finding(&report, "ok", "floors");
     finding(&report, "ok", "stakes");
 
     // Stake that arrives now raises the hops' stake, but not the advice.
@@ -110,9 +111,9 @@ async fn the_check_shows_the_price_and_its_commands_end_its_warnings() {
     let time = async || reqwest::get(coverage.clone()).await.unwrap().json::<Value>().await.unwrap()["time"].as_i64();
     eventually("the history", async || time().await >= Some(now + 2 * 86_400)).await;
     let report = check(&network, &[]).await;
-    let unset = finding(&report, "warning", "floors");
-    let floors = ["--layer", "--entry", "--exit"].map(|option| advised(unset, option));
-    assert!(unset.contains("lowest stake since") && floors[1] <= (entries - 1_000_000) * 2 / 3, "{unset}");
+    let held = finding(&report, "ok", "floors");
+    let floors = ["--layer", "--entry", "--exit"].map(|option| advised(held, option));
+    assert!(held.contains("lowest stake since") && floors[1] <= (entries - 1_000_000) * 2 / 3, "{held}");
 
     // The next draw may put another node in a layer.
     set_floors(&network, [1, floors[1], floors[2]]).await;

@@ -16,6 +16,8 @@ pub(super) struct Totals {
     typical: u64,
     /// Of the [`MAX_LAYER_NODES`] richest nodes.
     richest: u64,
+    /// A quarter of the node at which the richest nodes reach nine tenths of all stake. Three nodes have it, one for each layer.
+    base: u64,
 }
 
 impl Totals {
@@ -23,23 +25,36 @@ impl Totals {
         let mut amounts = Vec::from_iter(amounts);
         amounts.sort_unstable_by_key(|amount| Reverse(*amount));
         let all = sum(amounts.iter().copied());
-        let mut held: u64 = 0;
-        let typical = amounts.iter().copied().find(|amount| {
-            held = held.saturating_add(*amount);
-            held >= all.div_ceil(2)
-        });
-        Self { all, typical: typical.unwrap_or(0), richest: sum(amounts.into_iter().take(MAX_LAYER_NODES)) }
+        let reaching = |part: u64| {
+            let mut held: u64 = 0;
+            let last = amounts.iter().copied().find(|amount| {
+                held = held.saturating_add(*amount);
+                held >= part
+            });
+            last.unwrap_or(0)
+        };
+        Self {
+            all,
+            typical: reaching(all.div_ceil(2)),
+            richest: sum(amounts.iter().copied().take(MAX_LAYER_NODES)),
+            base: (reaching(all - all / 10) / 4).min(amounts.get(2).copied().unwrap_or(0)),
+        }
     }
 
     /// Of each layer. `possible` is all stake but that of nodes which have signed that they do not mix.
     pub(super) fn layer_floor(self, possible: u64) -> u64 {
         let share = (self.all / 14).min(self.expected(possible) / 6);
-        share.saturating_sub(self.typical.saturating_mul(LAYER_MARGIN)).min(self.richest)
+        self.with_margin(share, self.typical.saturating_mul(LAYER_MARGIN)).min(self.richest)
     }
 
     /// Of a gateway's service. `possible` is all stake but that of nodes which have signed that they do not offer it.
     pub(super) fn gateway_floor(self, possible: u64) -> u64 {
-        (self.expected(possible) / 3 * 2).saturating_sub(self.typical)
+        self.with_margin(self.expected(possible) / 3 * 2, self.typical)
+    }
+
+    /// On a small network the margin is more than the share.
+    fn with_margin(self, share: u64, margin: u64) -> u64 {
+        share.saturating_sub(margin).max(share.min(self.base))
     }
 
     /// On any day some nodes have no current description, and they need not be of this hop.
@@ -94,11 +109,26 @@ mod tests {
     #[test]
     fn a_layers_floor_leaves_room_for_the_draw() {
         let floor = |amounts: Vec<u64>| super::Totals::new(amounts.clone()).layer_floor(amounts.iter().sum());
-        assert_eq!(floor(vec![600; 56]), 0);
+        assert_eq!(floor(vec![600; 56]), 150);
+        assert_eq!(floor(vec![100, 200, 300, 400, 500]), 50);
+        assert_eq!(floor([vec![600; 9], vec![10; 3]].concat()), 150, "three cheap bonds hold no layer");
+        assert_eq!(floor(vec![90_000, 100, 100, 100, 100]), 100, "one staker cannot put it out of reach");
         assert_eq!(floor(vec![600; 1000]), 15 * 600);
         assert_eq!(floor([vec![600; 140], vec![1; 1400]].concat()), 3700, "cheap bonds");
         assert_eq!(floor([vec![600; 140], vec![4200]].concat()), 3900, "one large node");
         assert_eq!(floor(Vec::new()), 0);
+    }
+
+    #[test]
+    fn two_exits_among_nine_nodes_have_a_floor() {
+        assert_eq!(super::Totals::new([600; 9]).gateway_floor(1200), 150);
+    }
+
+    #[test]
+    fn a_layer_without_any_good_score_does_not_shrink_to_its_floor() {
+        let stakes = stakes(Floors { layer: 1, entry: 0, exit: 0 }, 9, 0);
+        let layers = stakes.layers((0..9).map(|id| (id, [id; 32], 0, Some(1 + id / 3))), 50);
+        assert_eq!(layers.map(members), [[0, 1], [3, 4], [6, 7]]);
     }
 
     #[test]

@@ -81,7 +81,7 @@ async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport,
     let unset = Vec::from_iter(in_use().filter(|hop| hop.floor == 0).map(|hop| hop.service.name()));
     let mut problems = Vec::from_iter((!unset.is_empty()).then(|| {
         format!(
-            "too few nodes share the stake to give {} a floor, so two thirds of the signers could choose those nodes without a \
+            "too little of the stake offers {} to give it a floor, so two thirds of the signers could choose those nodes without a \
              warning",
             unset.join(", ")
         )

@@ -176,7 +176,7 @@ impl<'e> Network<'e> {
         self.mixnet.execute(&admin, &message, &[]).unwrap();
     }
 
-    /// As `docs/protocol/hops.md` §1.1 states it.
+    /// As `docs/protocol/hops.md` §1.1 states it. On a network of this size the base is below all floors.
     pub fn floor(&self, service: Service, approval: &Approval) -> u64 {
         let mut stakes = Vec::from_iter(self.nodes.values().map(Node::stake));
         stakes.sort_unstable_by(|one, other| other.cmp(one));
