@@ -59,7 +59,7 @@ impl Totals {
 
     /// On any day some nodes have no current description, and they need not be of this hop.
     fn expected(self, possible: u64) -> u64 {
-        possible.saturating_sub(self.all / 10)
+        possible.min(self.all).saturating_sub(self.all / 10)
     }
 }
 
