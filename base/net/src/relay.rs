@@ -121,6 +121,14 @@ impl Relay {
         order.iter().skip(1).any(|(other, failed_at)| other == gateway && failed_at.is_some())
     }
 
+    fn note_answer(&self, server: &str) {
+        let gateway = self.with_paths(server, |paths| {
+            paths.note_answer();
+            paths.gateway.clone()
+        });
+        gateway.iter().for_each(|gateway| lock(&self.known).note_answer(gateway));
+    }
+
     fn note_failure(&self, server: &str, failure: Failure) -> Failure {
         tracing::debug!(server, %failure, "a request was not relayed");
         lock(&self.known).note_failure(&failure.gateway, failure.cause);

@@ -16,7 +16,7 @@ use tower::layer::layer_fn;
 use tower::{BoxError, Service};
 use url::Url;
 
-use super::failover::{Cause, Failure, Paths};
+use super::failover::{Cause, Failure};
 use super::socks::Port;
 use super::{Reach, Relay, tunnel};
 use crate::innermost;
@@ -88,7 +88,7 @@ pub(crate) fn prepare(relay: &Arc<Relay>, builder: ClientBuilder) -> ClientBuild
 /// Records the end of an attempt. A server may have got the request already, but all that clients send can be repeated.
 fn should_retry(relay: &Relay, server: &str, error: Option<&(dyn Error + 'static)>) -> bool {
     let Some(error) = error else {
-        relay.with_paths(server, Paths::note_answer);
+        relay.note_answer(server);
         return false;
     };
     let recorded =

@@ -171,7 +171,7 @@ impl Known {
         self.store.note(&gateway.identity, GatewayEvent::Contact);
     }
 
-    /// The gateway has responded as a relay. One that only stands in for a single server does not become an entry by that.
+    /// The gateway has passed on an answer, or said why it cannot. One that only stands in for a single server does not become an entry by that.
     pub(crate) fn note_answer(&mut self, gateway: &ListedGateway) {
         let relays = self.relays();
         let is_member = relays.members.iter().any(|(member, _)| member.identity == gateway.identity);

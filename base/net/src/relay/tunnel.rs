@@ -63,7 +63,8 @@ pub(super) async fn open(relay: &Relay, server: &str) -> Result<Tunnel, BoxError
                     Ok(Err(refusal)) => Err(refusal),
                     Err(_) => Err((Cause::Gateway, NO_RESPONSE.to_owned())),
                 };
-                if matches!(opened, Ok(_) | Err((Cause::Server, _))) {
+                // An open tunnel may still hang, so it counts only with the server's answer.
+                if matches!(opened, Err((Cause::Server, _))) {
                     lock(&relay.known).note_answer(&gateway);
                 }
                 match opened {
