@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use carrier::Carrier;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, FutureExt};
 use nym_ip_packet_requests::IpPair;
 use nym_ip_packet_requests::codec::unbundle;
 pub use nym_ip_packet_requests::session::Patience;
@@ -62,8 +62,10 @@ impl IpMixStream {
     /// As [`Self::connect`], by a client of the environment's network whose entry goes with these routers. For `smolmix` alone.
     #[doc(hidden)]
     pub async fn with_new_client(routers: Vec<Recipient>, patience: Patience) -> Result<Self> {
-        let builder = MixnetClientBuilder::new().for_exit(ExitWish::new(ExitKind::IpPacketRouter, routers.clone()));
-        Self::connect(builder.build()?.connect_to_mixnet().await?, routers, patience).await
+        let wish = ExitWish::new(ExitKind::IpPacketRouter, routers);
+        let client = MixnetClientBuilder::new().for_exit(wish.clone()).build()?.connect_to_mixnet().await?;
+        let exits = ExitChoice::new(&client, wish).boxed().await;
+        Self::attach(client, exits, None, patience).await
     }
 
     /// A tunnel by a client of any network and with any settings, to the first of these routers that takes it; four are tried.

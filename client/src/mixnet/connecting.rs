@@ -318,6 +318,12 @@ impl Plan {
         }
     }
 
+    /// Those that may be asked for exits that the node list lacks.
+    fn nym_apis(&self, directory: &Directory) -> Vec<url::Url> {
+        let sources = nym_topology::Sources::of(&self.network).ok().filter(|_| directory.allows_hearsay());
+        sources.map(|sources| sources.nym_apis).unwrap_or_default()
+    }
+
     fn patience_for_gateway(&self) -> Option<Duration> {
         self.settings.waits_for_gateway.then_some(self.settings.config.topology.max_startup_gateway_waiting_period)
     }
@@ -329,6 +335,9 @@ impl Plan {
         mut listing: Listing,
     ) -> Result<(Listing, Account, Connection)> {
         let (known, started) = (self.store.registrations().await?, Instant::now());
+        if let (Some(wish), None) = (&self.settings.exit_wish, self.gateway.or(known.active)) {
+            wish.complete(listing.network.as_deref(), &self.nym_apis(directory), &self.route).await;
+        }
         loop {
             match self.try_gateways(&listing, &known).await {
                 Ok((account, connection)) => {
@@ -407,7 +416,7 @@ impl Plan {
                 token.cancel();
             }
         })));
-        let sources = nym_topology::Sources::of(&self.network).ok().filter(|_| directory.allows_hearsay());
+        let nym_apis = self.nym_apis(&directory);
         if !config.topology.disable_refreshing {
             let (token, following) = (ended.clone(), directory.follow(listings.clone()).boxed());
             tasks.spawn(shutdown.track(async move { token.run_until_cancelled(following).await.unwrap_or_default() }));
@@ -433,7 +442,7 @@ impl Plan {
             has_listener: false,
             listings,
             ends,
-            nym_apis: sources.map(|sources| sources.nym_apis).unwrap_or_default(),
+            nym_apis,
             route: self.route.clone(),
             shown: Box::default(),
             connection,

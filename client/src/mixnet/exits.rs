@@ -3,20 +3,13 @@
 mod failures;
 mod wish;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use failures::Failures;
 use futures::future::BoxFuture;
-use nym_api_requests::NymApiClient;
-use nym_api_requests::directory::DescribedNode;
-use nym_net::Route;
-use nym_node_requests::Exits;
 use nym_topology::{ExitStanding, HopKind, Node, Pool, Site, Topology};
 use tokio::time::Instant;
-use url::Url;
 pub use wish::ExitWish;
-use wish::is_unsigned_exit;
 
 use super::directory::Listings;
 use super::ends::Ends;
@@ -41,8 +34,6 @@ pub(crate) struct ExitChoice {
     listings: Arc<Listings>,
     ends: Arc<Ends>,
     pub(crate) line: Line,
-    /// What a nym-api says in the place of nodes that sign nothing about their exits, by identity.
-    hearsay: HashMap<[u8; 32], Exits>,
     minimum_performance: u8,
     failures: Failures,
 }
@@ -64,14 +55,12 @@ impl MixnetClient {
 
 impl ExitChoice {
     pub(crate) async fn new(client: &MixnetClient, wish: ExitWish) -> Self {
-        let has_unsigned = client.network_nodes().is_some_and(|network| network.nodes.iter().any(is_unsigned_exit));
-        let is_needed = has_unsigned && wish.named.is_empty();
+        wish.complete(client.network_nodes().as_deref(), &client.nym_apis, &client.route).await;
         Self {
             wish,
             listings: client.listings.clone(),
             ends: client.ends.clone(),
             line: client.handles.sender.line.clone(),
-            hearsay: if is_needed { hearsay(&client.nym_apis, &client.route).await } else { HashMap::new() },
             minimum_performance: client.config.topology.minimum_gateway_performance,
             failures: Failures::default(),
         }
@@ -165,7 +154,7 @@ impl ExitChoice {
     }
 
     fn exit(&self, node: &Node) -> Option<Listed> {
-        let exits = if is_unsigned_exit(node) { self.hearsay.get(&node.identity)? } else { &node.exits };
+        let exits = self.wish.exits_of(node)?;
         Some(Listed { address: self.wish.address(node, exits)?, site: node.site(), is_wanted: self.wish.allows(exits) })
     }
 
@@ -188,22 +177,4 @@ struct Listed {
     address: Recipient,
     site: Site,
     is_wanted: bool,
-}
-
-async fn hearsay(nym_apis: &[Url], route: &Route) -> HashMap<[u8; 32], Exits> {
-    let exits = |DescribedNode { description: said, .. }| {
-        let exits = Exits {
-            network_requester: said.network_requester.map(|exit| exit.address),
-            ip_packet_router: said.ip_packet_router.map(|exit| exit.address),
-            location: said.auxiliary_details.location,
-        };
-        (said.host_information.keys.ed25519, exits)
-    };
-    for url in nym_apis {
-        match async { NymApiClient::new(url.clone(), route)?.described_nodes().await }.await {
-            Ok(nodes) => return nodes.into_iter().map(exits).collect(),
-            Err(error) => tracing::warn!(%error, "cannot fetch the list of exits from a nym-api"),
-        }
-    }
-    HashMap::new()
 }

@@ -29,7 +29,9 @@ use tokio::task::JoinSet;
 
 use super::connecting::Plan;
 use super::inbox::Inbox;
-use super::{DisconnectedMixnetClient, ExitChoice, LaneQueueLengths, MixnetClient, MixnetClientBuilder, Recipient};
+use super::{
+    DisconnectedMixnetClient, ExitChoice, ExitWish, LaneQueueLengths, MixnetClient, MixnetClientBuilder, Recipient,
+};
 use crate::{ClientCoreError, Error, Result};
 
 /// Where a proxy listens, and how it speaks to which exit.
@@ -164,7 +166,8 @@ impl Socks5MixnetClient {
     fn start(mut plan: Box<Plan>) -> BoxFuture<'static, Result<Self>> {
         async move {
             let socks5 = plan.settings.socks5.take().ok_or(Error::Socks5Config { set: false })?;
-            let selector: NetworkRequesterSelector = socks5.provider_mix_address.parse()?;
+            let wish = ExitWish::from(socks5.provider_mix_address.parse::<NetworkRequesterSelector>()?);
+            plan.settings.exit_wish = Some(wish.clone());
             let address = socks5.bind_address;
             let is_optimistic = plan.settings.is_optimistic;
             // Before a ticket is spent.
@@ -175,7 +178,7 @@ impl Socks5MixnetClient {
             if !address.ip().is_loopback() {
                 tracing::warn!(%address, "anyone who can reach the proxy can use it, and connections to it are not encrypted");
             }
-            let exits = ExitChoice::new(&client, selector.into()).await;
+            let exits = ExitChoice::new(&client, wish).await;
             let first = exits.best()?.ok_or(ClientCoreError::NoNetworkRequester(socks5.provider_mix_address))?;
             let manners = Manners {
                 sender: client.split_sender(),

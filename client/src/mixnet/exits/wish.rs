@@ -1,8 +1,15 @@
 //! The exits that a client wants, and the entries that leave it one.
 
-use nym_api_requests::directory::NodeRole;
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use nym_api_requests::NymApiClient;
+use nym_api_requests::directory::{DescribedNode, NodeRole};
+use nym_net::Route;
 use nym_node_requests::Exits;
 use nym_topology::{Entries, ExitStanding, Node, Pool, Site, Topology};
+use tokio::sync::OnceCell;
+use url::Url;
 
 use super::ExitKind;
 use crate::mixnet::{NetworkRequesterSelector, Recipient};
@@ -16,12 +23,14 @@ pub struct ExitWish {
     /// If there are none, exits are drawn.
     pub(super) named: Vec<Recipient>,
     countries: Option<Vec<String>>,
+    /// What a nym-api says in the place of nodes that sign nothing about their exits, by identity. Clones ask only once.
+    hearsay: Arc<OnceCell<HashMap<[u8; 32], Exits>>>,
 }
 
 impl ExitWish {
     /// The `named` exits in their order, or without any all of this kind.
     pub fn new(kind: ExitKind, named: Vec<Recipient>) -> Self {
-        Self { kind, named, countries: None }
+        Self { kind, named, countries: None, hearsay: Arc::default() }
     }
 
     /// The entries of `pool` behind which the client gets such an exit.
@@ -52,8 +61,9 @@ impl ExitWish {
                 )
             });
         }
-        let may_be_wanted = |node: &&Node| {
-            is_unsigned_exit(node) || self.address(node, &node.exits).is_some() && self.allows(&node.exits)
+        let may_be_wanted = |node: &&Node| match self.exits_of(node) {
+            Some(exits) => self.address(node, exits).is_some() && self.allows(exits),
+            None => !self.hearsay.initialized(),
         };
         let wanted: Vec<&Node> = network.nodes.iter().filter(may_be_wanted).collect();
         let Some(example) = wanted.first() else { return Ok(pool) };
@@ -64,7 +74,19 @@ impl ExitWish {
             let entry = entry.site_as_entry(None);
             free.iter().all(|exit| is_related(&entry, exit))
         });
-        Some(pool).filter(|pool| !is_empty(pool)).ok_or_else(|| self.refusal(self.address(example, &example.exits)))
+        let example = self.exits_of(example).and_then(|exits| self.address(example, exits));
+        Some(pool).filter(|pool| !is_empty(pool)).ok_or_else(|| self.refusal(example))
+    }
+
+    /// Asks these nym-apis for the exits that the node list lacks.
+    pub(in crate::mixnet) async fn complete(&self, network: Option<&Topology>, nym_apis: &[Url], route: &Route) {
+        if self.named.is_empty() && network.is_some_and(|network| network.nodes.iter().any(is_unsigned_exit)) {
+            self.hearsay.get_or_init(|| hearsay(nym_apis, route)).await;
+        }
+    }
+
+    pub(super) fn exits_of<'a>(&'a self, node: &'a Node) -> Option<&'a Exits> {
+        if is_unsigned_exit(node) { self.hearsay.get()?.get(&node.identity) } else { Some(&node.exits) }
     }
 
     /// The address of a node's exit of this kind, if it is at that node.
@@ -111,6 +133,24 @@ impl From<NetworkRequesterSelector> for ExitWish {
     }
 }
 
-pub(super) fn is_unsigned_exit(Node { exits, role, supported_roles, .. }: &Node) -> bool {
+fn is_unsigned_exit(Node { exits, role, supported_roles, .. }: &Node) -> bool {
     exits.is_empty() && (*role == NodeRole::ExitGateway || supported_roles.exit_nr || supported_roles.exit_ipr)
+}
+
+async fn hearsay(nym_apis: &[Url], route: &Route) -> HashMap<[u8; 32], Exits> {
+    let exits = |DescribedNode { description: said, .. }| {
+        let exits = Exits {
+            network_requester: said.network_requester.map(|exit| exit.address),
+            ip_packet_router: said.ip_packet_router.map(|exit| exit.address),
+            location: said.auxiliary_details.location,
+        };
+        (said.host_information.keys.ed25519, exits)
+    };
+    for url in nym_apis {
+        match async { NymApiClient::new(url.clone(), route)?.described_nodes().await }.await {
+            Ok(nodes) => return nodes.into_iter().map(exits).collect(),
+            Err(error) => tracing::warn!(%error, "cannot fetch the list of exits from a nym-api"),
+        }
+    }
+    HashMap::new()
 }
