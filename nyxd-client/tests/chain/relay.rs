@@ -401,3 +401,17 @@ async fn only_the_users_own_private_servers_are_contacted_directly() {
     assert_eq!(get(&typed_url).await, Ok(200));
     assert!(announced.accept().now_or_never().is_none());
 }
+
+#[tokio::test]
+async fn a_stored_identitys_gateway_relays_without_joining_the_list() {
+    let server = tls_server(|| {});
+    let gateways = gateways(&[Honest, Honest], server.0).await;
+    let listed = Vec::from_iter(gateways.iter().map(|gateway| gateway.listed.clone()));
+    let entries = Entries::default();
+    draw(&entries, &listed);
+    let route = entries.route(&network("http://127.0.0.1:1", &listed), RelayOptions::default());
+    route.set_entry(&listed[1..]);
+    get(&route, &server).await.unwrap();
+    assert_eq!(connections(&gateways), [0, 1]);
+    assert!(!is_entry(&entries, &gateways[1]));
+}

@@ -174,7 +174,11 @@ impl Known {
     /// The gateway has passed on an answer, or said why it cannot. One that only stands in for a single server does not become an entry by that.
     pub(crate) fn note_answer(&mut self, gateway: &ListedGateway) {
         let relays = self.relays();
-        let is_member = relays.members.iter().any(|(member, _)| member.identity == gateway.identity);
+        // A stored identity's gateway or a named one may happen to be a spare. It comes first here, and must not do so in the list.
+        let is_own =
+            self.preferred == Some(gateway.identity) || self.entry.iter().any(|own| own.identity == gateway.identity);
+        let place = relays.members.iter().position(|(member, _)| member.identity == gateway.identity);
+        let is_member = place.is_some_and(|place| place == 0 || !is_own);
         let order = self.order_with(&relays, now());
         let is_first = order.first().is_some_and(|(first, _)| first.identity == gateway.identity);
         self.has_outage = false;
