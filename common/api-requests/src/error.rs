@@ -77,6 +77,10 @@ codes! {
     NoPayeeStatement = "no-payee-statement",
     /// A payee statement that cannot be used; the text says why.
     PayeeStatement = "payee-statement-refused",
+    /// A transaction to hold does not have the sequence that its account uses next.
+    WrongSequence = "wrong-sequence",
+    /// A transaction to hold is no purchase, or would fail; the text says why.
+    TransactionRefused = "transaction-refused",
     /// The chain does not answer; try again.
     ChainUnavailable = "chain-unavailable",
     /// The store failed; nothing was taken. Try again.

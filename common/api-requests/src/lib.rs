@@ -23,6 +23,7 @@ pub mod ecash;
 pub mod encoding;
 pub mod error;
 pub mod filter;
+pub mod held;
 pub mod issued;
 pub mod memory;
 pub mod payee;
