@@ -48,6 +48,7 @@ mod schedule;
 mod spending;
 mod spent;
 pub mod store;
+mod types;
 mod wallet;
 
 pub use acquisition::{Buyer, Deadlines, Recovered};
@@ -68,4 +69,5 @@ pub use schedule::Schedule;
 pub use spending::TicketPayment;
 pub use spent::SpentCheck;
 pub use store::Store;
+pub use types::{COMMON_TYPE, types_for};
 pub use wallet::Wallet;

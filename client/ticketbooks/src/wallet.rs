@@ -31,6 +31,7 @@ pub struct Wallet<L = QueryClient, A = HttpApis> {
     route: Route,
     /// Built at first use, because a direct route warns the user when it builds a client.
     buyer: Arc<Lazy<Option<Buyer<L, A>>>>,
+    pub(crate) has_upstream_contract: Arc<tokio::sync::OnceCell<bool>>,
 }
 
 impl Wallet {
@@ -42,6 +43,7 @@ impl Wallet {
             network: Arc::new(network),
             route: route.clone(),
             buyer: Arc::new(Lazy::new(Box::new(|| None))),
+            has_upstream_contract: Arc::default(),
         };
         offline.clone().with_buyer(move || offline.buyer_on(offline.chain().ok()?).ok())
     }
@@ -49,7 +51,14 @@ impl Wallet {
     /// The same wallet with another way to the quorum.
     pub fn with_buyer<L, A>(self, build: impl FnOnce() -> Option<Buyer<L, A>> + Send + 'static) -> Wallet<L, A> {
         let Self { store, clock, network, route, .. } = self;
-        Wallet { store, clock, network, route, buyer: Arc::new(Lazy::new(Box::new(build))) }
+        Wallet {
+            store,
+            clock,
+            network,
+            route,
+            buyer: Arc::new(Lazy::new(Box::new(build))),
+            has_upstream_contract: Arc::default(),
+        }
     }
 
     /// Its network.
@@ -118,10 +127,7 @@ impl<L: Ledger, A: Apis> Wallet<L, A> {
 
     /// Includes tickets that a slow clock takes for not yet valid. Otherwise a client would buy more without end.
     pub async fn stock(&self, ticket_type: TicketType) -> Result<Stock> {
-        let today = self.today().await?;
-        let books = self.store.usable(ticket_type, today).await?;
-        let expiring = books.iter().filter(|book| book.expiration == today).map(HeldTicketbook::left).sum();
-        Ok(Stock { left: books.iter().map(HeldTicketbook::left).sum(), expiring })
+        self.stock_of(&[ticket_type]).await
     }
 
     /// [`Buyer::skip_spent_tickets`], if the network names a quorum. Returns the number of tickets that it has skipped.

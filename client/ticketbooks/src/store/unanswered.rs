@@ -32,6 +32,15 @@ impl Store {
         Ok(payments.iter().filter(|paid| held.index_in(paid).is_some()).map(|paid| *paid.pay_info.provider()).collect())
     }
 
+    /// [`Self::usable`] for each type in turn.
+    pub(crate) async fn usable_of(&self, types: &[TicketType], today: EcashDay) -> Result<Vec<HeldTicketbook>> {
+        let mut books = Vec::new();
+        for &ticket_type in types {
+            books.extend(self.usable(ticket_type, today).await?);
+        }
+        Ok(books)
+    }
+
     /// The ticketbook that has the ticket at this end of the store.
     pub(crate) async fn next_book(&self, ticket_type: TicketType, end: End, today: EcashDay) -> Result<HeldTicketbook> {
         let mut usable = self.usable(ticket_type, today).await?.into_iter();
