@@ -16,7 +16,7 @@ use super::signed::hash_of;
 use crate::{Block, ClientError, QueryClient, Transaction};
 
 /// Blocks that are searched for a hash on a node without an index.
-const RECENT_BLOCKS: usize = 200;
+pub(super) const RECENT_BLOCKS: usize = 200;
 
 impl QueryClient {
     /// The block of this height, the latest if there is none.

@@ -24,7 +24,7 @@ use super::simulation::{DryRun, kinds};
 use super::tracker::{Tracker, Until};
 use crate::{
     AccountId, AccountKey, Any, ChainFailure, ClientError, MAX_TRANSACTION_BYTES, PendingTransaction, PublicKey,
-    QueryClient, SignedTransaction, Transaction, verify_signature,
+    QueryClient, SignedTransaction, SigningTerms, Transaction, Unsigned, verify_signature,
 };
 
 /// Looks into the index for a transaction whose sequence is used. The index is written shortly after the block.
@@ -94,11 +94,19 @@ impl OfflineTransaction {
 
     /// Each message as JSON, for review. An upload has the SHA-256 of its wasm as `checksum`, in place of the code.
     pub fn messages(&self) -> Vec<String> {
-        let shown = |message: &Any| {
-            upload_summary(message)
-                .unwrap_or_else(|| sdk_json::message_to_json(message).expect("it was encoded from JSON"))
-        };
-        self.body.messages.iter().map(shown).collect()
+        self.body.messages.iter().map(|message| shown(message).expect("it was encoded from JSON")).collect()
+    }
+
+    /// What a gate sees of it. `sequence` applies unless it is signed with one.
+    #[doc(hidden)]
+    pub fn for_gate(&self, sequence: u64) -> Unsigned {
+        let sequence = self.signers.first().copied().filter(|_| self.is_signed()).unwrap_or(sequence);
+        Unsigned {
+            sender: self.sender.clone(),
+            messages: self.body.messages.clone(),
+            memo: self.body.memo.clone(),
+            signing: Some(SigningTerms { fee: self.paid.clone(), gas_limit: self.gas_limit(), sequence }),
+        }
     }
 
     /// Its memo.
@@ -288,6 +296,10 @@ fn sender_of(message: &Any) -> Option<AccountId> {
         sender = sdk_json::first_field(sender)?;
     }
     str::from_utf8(sender).ok()?.parse().ok()
+}
+
+pub(super) fn shown(message: &Any) -> Result<String, String> {
+    upload_summary(message).map_or_else(|| sdk_json::message_to_json(message), Ok)
 }
 
 fn upload_summary(message: &Any) -> Option<String> {

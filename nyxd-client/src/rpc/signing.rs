@@ -11,6 +11,7 @@ use cosmwasm_std::Coin;
 use serde::Serialize;
 use tokio::sync::Mutex;
 
+use super::gate::Gate;
 use super::preview::Keyless;
 use super::tracker::Until;
 use super::{Instantiation, PendingTransaction, QueryClient, SignedTransaction, Transaction, messages};
@@ -40,6 +41,7 @@ pub struct SigningClient {
     pub(super) next_sequence: Arc<Mutex<u64>>,
     pub(super) only_sequence: Option<u64>,
     pub(super) recorder: Option<Arc<Recorder>>,
+    pub(super) gate: Option<Arc<Gate>>,
     /// Set if the client only previews. `signer` is then a placeholder.
     pub(super) keyless: Option<Arc<Keyless>>,
 }
@@ -62,6 +64,7 @@ impl SigningClient {
             next_sequence: Arc::default(),
             only_sequence: None,
             recorder: None,
+            gate: None,
             keyless: None,
         }
     }

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::gas::{MAX_TRANSACTION_GAS, kind_of};
 use super::signed::body_bytes;
-use crate::{Any, ChainFailure, ClientError, QueryClient, SigningClient, Stage, bank_send};
+use crate::{Any, ChainFailure, ClientError, QueryClient, SigningClient, Stage, TransactionEvent, bank_send};
 
 /// The largest transaction that is sent: CometBFT's default `max_tx_bytes`. A node's limit on requests may be lower.
 pub const MAX_TRANSACTION_BYTES: usize = 1_048_576;
@@ -47,6 +47,20 @@ impl SigningClient {
     /// [`ClientError::Chain`] with what would fail.
     pub async fn simulate(&self, messages: Vec<Any>, memo: &str) -> Result<u64, ClientError> {
         self.gas_used(&Draft::new(messages, memo)?).await
+    }
+
+    /// The events of a dry run of these messages.
+    ///
+    /// # Errors
+    /// [`ClientError::Chain`] with what would fail.
+    #[doc(hidden)]
+    pub async fn simulated_events(&self, messages: Vec<Any>) -> Result<Vec<TransactionEvent>, ClientError> {
+        let (run, _) = self.measure(&Draft::new(messages, "")?, 0).await?;
+        let read = |event: Event| TransactionEvent {
+            kind: event.r#type,
+            attributes: event.attributes.into_iter().map(|pair| (pair.key, pair.value)).collect(),
+        };
+        Ok(run.events.into_iter().map(read).collect())
     }
 
     /// Gas, fee and size of a transaction with these messages. Nothing is signed.
@@ -95,6 +109,7 @@ impl SigningClient {
 
     /// A dry run, and the sequence with which it passed.
     pub(super) async fn measure(&self, draft: &Draft, mut sequence: u64) -> Result<(DryRun, u64), ClientError> {
+        self.pass_gate(draft, None).await?;
         let attempts = self.queries().config().sequence_attempts;
         for _ in 0..=attempts {
             sequence = match self.dry_run(draft, sequence).await {

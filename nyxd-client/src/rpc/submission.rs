@@ -16,7 +16,7 @@ use super::spending::balance_needed;
 use super::tracker::{Tracker, Until};
 use crate::{
     Any, ChainFailure, ClientError, Gas, OfflineTransaction, PendingTransaction, Preview, QueryClient,
-    SignedTransaction, SigningClient, Terms,
+    SignedTransaction, SigningClient, SigningTerms, Terms,
 };
 
 /// Blocks for which a transaction is valid, unless its terms name the last one.
@@ -114,8 +114,18 @@ impl SigningClient {
         let sequence = sequence.max(account.sequence);
         self.require_sequence(sequence)?;
         let sequence = self.only_sequence.unwrap_or(sequence);
-        let position = Position { chain_id, account_number: account.number, sequence, height };
-        Ok((self.fee(draft, gas, fee, spent, &balance)?, position))
+        let paid = self.fee(draft, gas, fee, spent, &balance)?;
+        let checked = Instant::now();
+        let signing = SigningTerms { fee: vec![Coin::new(fee, queries.mix_denom())], gas_limit: gas, sequence };
+        self.pass_gate(draft, Some(signing)).await?;
+        if checked.elapsed() > HEIGHT_MAX_AGE {
+            // The sequence stays the one that the gate has seen. If it is used by now, the next attempt passes the gate again.
+            let (later, later_height) = queries.account_and_height(address).await?;
+            if later.sequence <= sequence {
+                height = later_height;
+            }
+        }
+        Ok((paid, Position { chain_id, account_number: account.number, sequence, height }))
     }
 
     /// Fails if the account is past the only sequence that this client may use.

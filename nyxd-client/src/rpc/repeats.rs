@@ -1,0 +1,209 @@
+//! Finds out from the chain whether an account has made some transfers before (`docs/protocol/transactions.md` §3).
+
+use std::collections::{BTreeMap, HashSet};
+use std::ops::RangeInclusive;
+
+use cosmrs::proto::cosmos::bank::v1beta1::{MsgMultiSend, MsgSend};
+use cosmrs::proto::cosmos::tx::v1beta1::Tx;
+use cosmrs::proto::traits::Message;
+use tendermint_rpc::Order;
+use tendermint_rpc::client::Client;
+use tendermint_rpc::endpoint::tx_search;
+use tokio::time::Instant;
+
+use super::blocks::RECENT_BLOCKS;
+use crate::{AccountId, Any, ClientError, Hash, QueryClient, SigningClient, Transaction};
+
+/// Blocks that are always read themselves, because a node writes its index after the block.
+const UNINDEXED_BLOCKS: u64 = 2;
+/// A transaction of 1,000 transfers takes about 1 MB in an answer.
+const PER_PAGE: u8 = 10;
+/// Pages of the latest transactions to one recipient that are read.
+const MAX_PAGES: u32 = 100;
+
+/// The transfers that an account makes with one memo.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Payment {
+    /// Recipient, base units and denom of each.
+    pub transfers: Vec<[String; 3]>,
+    /// The memo.
+    pub memo: String,
+}
+
+/// What the chain shows of an earlier payment.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Earlier {
+    /// If all transfers were made: the latest transaction with one of them, and its time in Unix seconds.
+    pub paid: Option<(Hash, i64)>,
+    /// Why the node's index could not be searched. Only the latest blocks were then read.
+    pub unindexed: Option<ClientError>,
+}
+
+impl Payment {
+    /// The payment that these messages make, if they all are transfers from `sender`.
+    pub fn of(sender: &AccountId, messages: &[Any], memo: &str) -> Option<Self> {
+        let is_own = |address: &str| address.eq_ignore_ascii_case(sender.as_ref());
+        let mut transfers = Vec::new();
+        for message in messages {
+            let outputs = if let Ok(send) = message.to_msg::<MsgSend>() {
+                is_own(&send.from_address).then_some(vec![(send.to_address, send.amount)])?
+            } else {
+                let send = message.to_msg::<MsgMultiSend>().ok()?;
+                send.inputs.iter().find(|input| is_own(&input.address))?;
+                send.outputs.into_iter().map(|output| (output.address, output.coins)).collect()
+            };
+            for (recipient, coins) in outputs {
+                transfers.extend(coins.into_iter().map(|coin| [recipient.to_lowercase(), coin.amount, coin.denom]));
+            }
+        }
+        (!transfers.is_empty()).then(|| Self { transfers, memo: memo.to_owned() })
+    }
+}
+
+impl SigningClient {
+    /// Whether the account has made all transfers of a payment, with its memo, at or after the Unix time `since`. It first waits
+    /// for the account's transactions in the mempool that come before `sequence`. Nothing is found if that sequence is used.
+    ///
+    /// # Errors
+    /// [`ClientError::SequenceContended`] if those stay in the mempool; when the node does not answer.
+    #[doc(hidden)]
+    pub async fn earlier_payment(&self, payment: &Payment, since: i64, sequence: u64) -> Result<Earlier, ClientError> {
+        let queries = self.queries();
+        // A node that refuses dry runs does not show its mempool.
+        let awaited = self.mempool_sequence().await.unwrap_or(0).min(sequence);
+        let start = Instant::now();
+        let height = loop {
+            let (account, height) = queries.account_and_height(self.address()).await?;
+            if account.sequence > sequence || account.sequence.max(awaited) == 0 {
+                return Ok(Earlier::default());
+            }
+            if account.sequence >= awaited {
+                break height;
+            }
+            if start.elapsed() >= queries.config().inclusion_timeout {
+                return Err(self.contended(1));
+            }
+            tokio::time::sleep(queries.config().poll_interval).await;
+        };
+        let stored = queries.within("status", queries.rpc().status()).await?.sync_info;
+        let mut search = Search {
+            queries,
+            sender: self.address(),
+            memo: &payment.memo,
+            since,
+            earliest: (stored.earliest_block_height.value().max(1), stored.earliest_block_time.unix_timestamp()),
+            missing: BTreeMap::new(),
+            counted: HashSet::new(),
+            latest: None,
+        };
+        for transfer in &payment.transfers {
+            *search.missing.entry(transfer.clone()).or_default() += 1;
+        }
+        let indexed = height.saturating_sub(UNINDEXED_BLOCKS);
+        search.read_blocks(indexed + 1..=height).await?;
+        let unindexed = search.read_index().await.err();
+        if unindexed.is_some() {
+            search.read_blocks(height.saturating_sub(RECENT_BLOCKS as u64) + 1..=indexed).await?;
+        }
+        Ok(Earlier { paid: search.latest.filter(|_| search.missing.is_empty()), unindexed })
+    }
+}
+
+struct Search<'a> {
+    queries: &'a QueryClient,
+    sender: &'a AccountId,
+    memo: &'a str,
+    since: i64,
+    /// Height and time of the oldest block that the node has.
+    earliest: (u64, i64),
+    /// How often each transfer is still to be found.
+    missing: BTreeMap<[String; 3], usize>,
+    counted: HashSet<Hash>,
+    latest: Option<(Hash, i64)>,
+}
+
+impl Search<'_> {
+    async fn read_blocks(&mut self, heights: RangeInclusive<u64>) -> Result<(), ClientError> {
+        for height in heights.rev() {
+            if self.missing.is_empty() || height < self.earliest.0 {
+                break;
+            }
+            let block = self.queries.block(Some(height)).await?.block;
+            let time = block.header.time.unix_timestamp();
+            if time < self.since {
+                break;
+            }
+            for (index, raw) in (0..).zip(block.data) {
+                if !self.wanted_in(&raw).is_empty() {
+                    let found = self.queries.block_result(height, index, raw).await?;
+                    self.count(&found, time);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Asks for one recipient at a time, and ends at the first who was not paid. So a new payment takes one search.
+    async fn read_index(&mut self) -> Result<(), ClientError> {
+        while let Some(transfer) = self.missing.keys().next().cloned() {
+            self.read_transfers_to(&transfer[0]).await?;
+            if self.missing.contains_key(&transfer) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    async fn read_transfers_to(&mut self, recipient: &str) -> Result<(), ClientError> {
+        let query = format!("transfer.recipient='{recipient}' AND transfer.sender='{}'", self.sender);
+        for page in 1..=MAX_PAGES {
+            let request = tx_search::Request::new(&query, false, page, PER_PAGE, Order::Descending);
+            let answer = self.queries.within("tx_search", self.queries.rpc().perform(request)).await?;
+            let is_last = page * u32::from(PER_PAGE) >= answer.total_count;
+            let mut oldest = 0;
+            for found in answer.txs {
+                let found = Transaction::from(found);
+                oldest = found.height;
+                if !self.wanted_in(&found.tx).is_empty() {
+                    let time = self.time_of(found.height).await?;
+                    self.count(&found, time);
+                }
+            }
+            if is_last || self.missing.is_empty() || self.time_of(oldest).await? < self.since {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// The index outlasts pruned blocks. Such a block counts as being as recent as it can be.
+    async fn time_of(&self, height: u64) -> Result<i64, ClientError> {
+        if height < self.earliest.0 {
+            return Ok(self.earliest.1);
+        }
+        Ok(self.queries.block_time(Some(height)).await?.unix_timestamp())
+    }
+
+    /// The missing transfers that an encoded transaction makes.
+    fn wanted_in(&self, raw: &[u8]) -> Vec<[String; 3]> {
+        let body = Tx::decode(raw).ok().and_then(|tx| tx.body).filter(|body| body.memo == self.memo);
+        let payment = body.and_then(|body| Payment::of(self.sender, &body.messages, &body.memo));
+        let mut transfers = payment.map(|payment| payment.transfers).unwrap_or_default();
+        transfers.retain(|transfer| self.missing.contains_key(transfer));
+        transfers
+    }
+
+    fn count(&mut self, found: &Transaction, time: i64) {
+        if !found.is_ok() || time < self.since || !self.counted.insert(found.hash) {
+            return;
+        }
+        for transfer in self.wanted_in(&found.tx) {
+            if let Some(times @ 2..) = self.missing.remove(&transfer) {
+                self.missing.insert(transfer, times - 1);
+            }
+        }
+        self.latest = self.latest.filter(|(_, latest)| *latest >= time).or(Some((found.hash, time)));
+    }
+}
