@@ -289,11 +289,14 @@ fn ticketbook_exit_code_of(error: &TicketbookError) -> Exit {
     match error {
         TicketbookError::Chain(error) => exit_code_of(error),
         TicketbookError::Blacklisted | TicketbookError::TakenOver => Exit::Refused,
+        TicketbookError::NeedsAccount | TicketbookError::NotYetUsable { .. } => Exit::Refused,
         TicketbookError::NoKeys | TicketbookError::BrokenGeneration(_) | TicketbookError::Unavailable { .. } => {
             Exit::Node
         }
         // Paid, or perhaps paid, and not finished: everything is stored and the recovery goes on with it.
         TicketbookError::DepositUncertain { .. }
+        | TicketbookError::NotHeld { .. }
+        | TicketbookError::Dropped
         | TicketbookError::AfterDeposit { .. }
         | TicketbookError::DepositShort { .. }
         | TicketbookError::SecondRequest(_)

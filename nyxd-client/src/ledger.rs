@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::{ClientError, Gas, Transaction};
+use crate::{ClientError, Gas, Sequenced, Transaction};
 
 /// A block of the chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -79,6 +79,11 @@ pub trait Ledger: fmt::Debug + Send + Sync {
         None
     }
 
+    /// The account that sends, where it can sign a transaction without broadcasting it.
+    fn sequenced(&self) -> Option<&dyn Sequenced> {
+        None
+    }
+
     /// The chain's id, which is part of what is signed for it.
     async fn chain_id(&self) -> Result<String, ClientError>;
 
@@ -115,6 +120,10 @@ impl<L: Ledger + ?Sized> Ledger for Arc<L> {
 
     fn pinned(&self, height: u64) -> Option<Arc<dyn Ledger>> {
         (**self).pinned(height)
+    }
+
+    fn sequenced(&self) -> Option<&dyn Sequenced> {
+        (**self).sequenced()
     }
 
     async fn chain_id(&self) -> Result<String, ClientError> {

@@ -12,6 +12,7 @@ pub(crate) mod gas;
 mod gate;
 mod http;
 mod inclusion;
+mod later;
 mod ledger;
 mod messages;
 mod offline;
@@ -38,6 +39,7 @@ pub use gas::{GasPolicy, MAX_TRANSACTION_GAS, Margin};
 pub use gate::{SigningTerms, Unsigned};
 pub use http::HttpClient;
 pub(crate) use inclusion::Inclusions;
+pub use later::{HeldPayment, Sequenced};
 pub use messages::{
     Instantiation, bank_send, execute_contract, instantiate2, migrate, multi_send, store_code, update_admin,
 };

@@ -4,6 +4,8 @@
 
 #[path = "chain/exactly_once.rs"]
 mod exactly_once;
+#[path = "chain/later.rs"]
+mod later;
 #[path = "chain/pool.rs"]
 mod pool;
 #[path = "chain/proxy.rs"]

@@ -19,8 +19,9 @@ use url::Url;
 use crate::collection::Collection;
 use crate::progress::Progress;
 use crate::purchase_key::{PurchaseKey, belongs_to};
-use crate::store::{Purchase, Stage, Store};
-use crate::{Apis, Result, TicketbookError};
+use crate::steps::Scope;
+use crate::store::{Plan, Purchase, Stage, Store};
+use crate::{Apis, Clock, Outcome, Result, TicketbookError, Wait};
 
 /// Deadlines of the steps of a purchase.
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +49,13 @@ pub enum Recovered {
     Issued(IssuedTicketBook),
     /// The chain has no deposit for it and takes none any more.
     NothingPaid(TicketType),
+    /// Signers hold its transaction.
+    Pending {
+        /// What its tickets will pay for.
+        ticket_type: TicketType,
+        /// In Unix seconds.
+        ready_by: i64,
+    },
     /// It cannot be finished now, or never.
     Failed(TicketbookError),
 }
@@ -66,26 +74,67 @@ pub struct Buyer<L, A> {
     pub apis: A,
     /// APIs besides the signers' that may have the public signatures.
     pub other_apis: Vec<Url>,
-    /// A client of the chain with its trust anchor, by which the setting of the shared key is proved.
+    /// A client of the chain with its trust anchor, by which the answers that money or privacy depend on are proved.
     pub anchored: Option<(QueryClient, TrustAnchor)>,
     /// How long things may take.
     pub deadlines: Deadlines,
     /// The machine's clock in Unix seconds. Nothing is given up because of it.
     pub clock: fn() -> i64,
+    /// The clock by which its ticketbooks expire.
+    pub calendar: Clock,
+    /// Whether its purchases take their steps at secret times.
+    pub wait: Wait,
+}
+
+/// What a caller asks for.
+struct Wish<'a> {
+    user: &'a SecretKeyUser,
+    key: PurchaseKey,
+    ticket_type: TicketType,
+    count: usize,
+    is_urgent: bool,
 }
 
 /// How often new keys are followed within one purchase.
 const KEY_CHANGES: u32 = 3;
 
 impl<L: Ledger, A: Apis> Buyer<L, A> {
-    /// A buyer with the usual deadlines.
+    /// A buyer with the usual deadlines, which does not wait.
     pub fn new(store: Store, ecash: Ecash<L>, dkg: Dkg<L>, apis: A) -> Self {
         let (other_apis, deadlines) = (Vec::new(), Deadlines::default());
-        Self { store, ecash, dkg, apis, other_apis, anchored: None, deadlines, clock: machine_time }
+        Self {
+            store,
+            ecash,
+            dkg,
+            apis,
+            other_apis,
+            anchored: None,
+            deadlines,
+            clock: machine_time,
+            calendar: Clock::Machine,
+            wait: Wait::Never,
+        }
+    }
+
+    /// Gets up to 100 ticketbooks as [`Self::issue_with_new_key`] does, with one transaction. Unfinished purchases and a kept deposit
+    /// count towards them. While the store has tickets of the type, a buyer that waits returns once signers hold the transaction.
+    ///
+    /// # Errors
+    /// As [`Self::issue`].
+    pub async fn buy(
+        &self,
+        user: &SecretKeyUser,
+        ticket_type: TicketType,
+        count: usize,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<Outcome> {
+        let wish = Wish { user, key: self.default_key().await?, ticket_type, count, is_urgent: false };
+        self.acquire(wish, &mut Vec::new(), progress).await
     }
 
     /// Gets a ticketbook: an interrupted purchase of this user and type is finished, and only if there is none a new
-    /// one is paid for. What spending needs is fetched and verified before anything is paid.
+    /// one is paid for. What spending needs is fetched and verified before anything is paid. It returns when the tickets
+    /// can be spent.
     ///
     /// A purchase whose second request is not signed is passed over, since it may never be. A first one has to expire before
     /// that, so signers that refuse everything cost a caller who tries again and again one deposit a week.
@@ -122,9 +171,38 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuedTicketBook> {
-        for purchase in self.unfinished(user, key, ticket_type).await? {
+        let mut books = Vec::new();
+        self.acquire(Wish { user, key, ticket_type, count: 1, is_urgent: true }, &mut books, progress).await?;
+        match books.pop() {
+            Some(book) => Ok(book),
+            None => self.newest(ticket_type).await,
+        }
+    }
+
+    /// The ticketbook that an earlier run or another program has collected.
+    pub(crate) async fn newest(&self, ticket_type: TicketType) -> Result<IssuedTicketBook> {
+        let books = self.store.ticketbooks().await?.into_iter().filter(|held| held.ticket_type == ticket_type);
+        books.max_by_key(|held| held.id).map(|held| held.book).ok_or(TicketbookError::TakenOver)
+    }
+
+    async fn acquire(
+        &self,
+        Wish { user, key, ticket_type, count, is_urgent }: Wish<'_>,
+        books: &mut Vec<IssuedTicketBook>,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<Outcome> {
+        let (mut plans, interrupted) = self.unfinished(user, key, ticket_type).await?;
+        let collected = self.store.first_uses(Some(ticket_type)).await?.len();
+        let mut missing = count.saturating_sub(collected + plans.iter().filter(|plan| !plan.is_kept).count());
+        for purchase in interrupted {
+            if missing == 0 {
+                break;
+            }
             match self.resume(purchase, progress).await {
-                Ok(Some(book)) => return Ok(book),
+                Ok(Some(book)) => {
+                    books.push(book);
+                    missing -= 1;
+                }
                 Ok(None) => {}
                 Err(error @ TicketbookError::SecondRequest(_)) => {
                     tracing::warn!(%error, "a purchase remains unfinished")
@@ -132,25 +210,44 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                 Err(error) => return Err(error),
             }
         }
-        self.require_ready_signers(&self.generation().await?, self.today().await?.default_expiration()?).await?;
-        let (purchase, deposit_id) = self.begin(user, key, ticket_type, progress).await?;
-        let book = self.collect(purchase, deposit_id, progress).await.map_err(|error| error.after(deposit_id))?;
-        self.store.mark_unspent(&book).await;
-        self.store.checkpoint().await;
-        Ok(book)
+        if missing > 0 && plans.iter().any(|plan| plan.is_kept) {
+            self.store.release_kept(ticket_type).await?;
+            missing -= 1;
+        }
+        if missing > 0 {
+            let conditions = self.conditions().await?;
+            self.require_ready_signers(&self.generation().await?, self.today().await?.default_expiration()?).await?;
+            if conditions.may_hold {
+                let expiration = self.new_purchase(user, key, ticket_type, progress).await?.expiration;
+                let plan = |_| Plan::new(key.purchase(user, ticket_type, expiration), conditions.latest_deposit);
+                self.pay_later((0..missing).map(plan).collect(), &conditions, is_urgent, progress).await?;
+                plans = self.unfinished(user, key, ticket_type).await?.0;
+            } else {
+                for _ in 0..missing {
+                    let (purchase, deposit_id) = self.begin(user, key, ticket_type, progress).await?;
+                    let book =
+                        self.collect(purchase, deposit_id, progress).await.map_err(|error| error.after(deposit_id))?;
+                    self.store.mark_unspent(&book).await;
+                    self.store.checkpoint().await;
+                    books.push(book);
+                }
+            }
+        }
+        let ids: Vec<_> = plans.iter().map(|plan| plan.purchase.id).collect();
+        self.finish(Scope { purchases: Some(&ids), ticket_type: Some(ticket_type), is_urgent }, books, progress).await
     }
 
     async fn is_blacklisted(&self, key: &SecretKeyUser) -> Result<bool> {
         Ok(self.ecash.blacklisted_account(&key.public_key().to_base58()).await?.is_some_and(|entry| entry.is_final()))
     }
 
-    /// The purchases to resume before a new one is paid for.
+    /// The purchases to finish before a new one is paid for: the held ones, and the others.
     pub(crate) async fn unfinished(
         &self,
         user: &SecretKeyUser,
         key: PurchaseKey,
         ticket_type: TicketType,
-    ) -> Result<Vec<Purchase>> {
+    ) -> Result<(Vec<Plan>, Vec<Purchase>)> {
         let mut purchases = self.store.purchases().await?;
         purchases.retain(|purchase| {
             purchase.ticket_type == ticket_type && belongs_to(user, &purchase.user, purchase.deposit_key.as_bytes())
@@ -161,7 +258,11 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             tracing::warn!("a purchase remains unfinished until the quorum pardons its blacklisted key");
             purchases.retain(|purchase| !is_own(purchase));
         }
-        Ok(purchases)
+        let mut plans = self.store.plans().await?;
+        plans.retain(|plan| purchases.extract_if(.., |purchase| purchase.id == plan.purchase.id).count() > 0);
+        // Another wallet's payment is left to that wallet.
+        plans.retain(|plan| plan.deposit_id().is_some() || self.may_pay(plan) || self.account().is_err());
+        Ok((plans, purchases))
     }
 
     /// A new purchase with its deposit. No signer is asked yet.
@@ -172,6 +273,19 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<(Purchase, u32)> {
+        let purchase = self.store.prepare(&self.new_purchase(user, key, ticket_type, progress).await?).await?;
+        let deposit_id = self.pay(&purchase, progress).await?;
+        Ok((purchase, deposit_id))
+    }
+
+    /// One that can be paid for. It is not stored yet.
+    pub(crate) async fn new_purchase(
+        &self,
+        user: &SecretKeyUser,
+        key: PurchaseKey,
+        ticket_type: TicketType,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<Purchase> {
         let today = self.today().await?;
         let purchase = key.purchase(user, ticket_type, today.default_expiration()?);
         self.prepare_public_data(&purchase, progress).await?;
@@ -179,20 +293,21 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         if key == PurchaseKey::User && self.is_blacklisted(user).await? {
             return Err(TicketbookError::Blacklisted);
         }
-        let purchase = self.store.prepare(&purchase).await?;
-        let deposit_id = self.pay(&purchase, progress).await?;
-        Ok((purchase, deposit_id))
+        Ok(purchase)
     }
 
     /// Goes on with all interrupted purchases. One that fails does not stop the others. Deposits that the chain has gone
-    /// past are looked for once more each time, for some weeks; only those that turn up are among the outcomes.
+    /// past are looked for once more each time, for some weeks; only those that turn up are among the outcomes. Held purchases
+    /// keep their times, as in [`Self::buy`].
     ///
     /// # Errors
     /// When the store cannot be read.
     pub async fn recover(&self, progress: &mut (dyn FnMut(Progress) + Send)) -> Result<Vec<Recovered>> {
         self.fetch_missing_public_data().await?;
         let mut outcomes = Vec::new();
-        for purchase in self.store.purchases().await? {
+        let (mut purchases, plans) = (self.store.purchases().await?, self.store.plans().await?);
+        purchases.retain(|purchase| plans.iter().all(|plan| plan.purchase.id != purchase.id));
+        for purchase in purchases {
             let (ticket_type, known_as_missed) = (purchase.ticket_type, purchase.stage.is_missed());
             outcomes.push(match self.resume(purchase, progress).await {
                 Ok(Some(book)) => Recovered::Issued(book),
@@ -200,6 +315,16 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                 Ok(None) => Recovered::NothingPaid(ticket_type),
                 Err(error) => Recovered::Failed(error),
             });
+        }
+        let mut books = Vec::new();
+        let finished = self.finish(Scope::default(), &mut books, progress).await;
+        outcomes.extend(books.into_iter().map(Recovered::Issued));
+        outcomes.extend(finished.err().map(Recovered::Failed));
+        for plan in self.store.plans().await? {
+            let ready_by = plan.ready_in().filter(|_| plan.left > Some(Duration::ZERO)).map(crate::store::time_in);
+            outcomes.extend(
+                ready_by.map(|ready_by| Recovered::Pending { ticket_type: plan.purchase.ticket_type, ready_by }),
+            );
         }
         Ok(outcomes)
     }
@@ -300,7 +425,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         deposit_id: u32,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<IssuedTicketBook> {
-        self.store.asking(purchase.id).await?;
+        self.store.asking(&purchase).await?;
         let mut generation = self.generation().await?;
         // The keys may have changed since the purchase began.
         self.fetch_public_data(&generation, purchase.expiration).await?;
@@ -341,8 +466,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// Signers refuse a deposit from before a rise of the price until the difference is paid. The chain says so, too, and
     /// how much it is; contracts that know no such thing refuse the question.
     async fn short_deposit(&self, deposit_id: u32) -> Option<TicketbookError> {
-        // The question is about a user's key as well, which does not matter here.
-        let missing = self.ecash.issuance_standing(deposit_id, "").await.ok()?.missing?;
+        let missing = self.missing(deposit_id).await.ok()??;
         Some(TicketbookError::DepositShort { deposit_id, missing: missing.to_string() })
     }
 

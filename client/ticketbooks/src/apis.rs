@@ -25,6 +25,16 @@ pub trait Apis: Sync {
         request: &BlindSignRequestBody,
     ) -> impl Future<Output = Result<BlindedSignature, String>> + Send;
 
+    /// Has a signer broadcast a signed transaction after `delay`. By default none does.
+    fn hold_transaction(
+        &self,
+        _api: &Url,
+        _transaction: &[u8],
+        _delay: Duration,
+    ) -> impl Future<Output = Result<(), String>> + Send {
+        std::future::ready(Err("it holds no transactions".to_owned()))
+    }
+
     /// The quorum's signatures on the spending days of an expiration date.
     fn expiration_date_signatures(
         &self,
@@ -94,6 +104,10 @@ impl Apis for HttpApis {
             }
             tokio::time::sleep(LAG_PAUSE).await;
         }
+    }
+
+    async fn hold_transaction(&self, api: &Url, transaction: &[u8], delay: Duration) -> Result<(), String> {
+        self.api(api).hold_transaction(transaction, delay).await.map_err(|reason| reason.to_string())
     }
 
     async fn expiration_date_signatures(

@@ -1,4 +1,4 @@
-//! Paying for a purchase, and finding out whether that has worked. No clock decides it, and no error that leaves it open:
+//! Paying for a purchase at once, and finding out whether that has worked. No clock decides it, and no error that leaves it open:
 //! a deposit can stand in no block after a certain one, and when the chain is past that, it is there or never will be.
 //! The key of a deposit that has left is kept for weeks even then, because a single node may be wrong about the chain.
 
@@ -30,6 +30,7 @@ impl<L: Ledger, A: Sync> Buyer<L, A> {
     /// Pays for a prepared purchase.
     pub(crate) async fn pay(&self, purchase: &Purchase, progress: &mut (dyn FnMut(Progress) + Send)) -> Result<u32> {
         let price = self.price().await?;
+        progress(Progress::terms(purchase.ticket_type, 1, Some(&price), Some(purchase.expiration)));
         let latest_before = self.ecash.latest_deposit().await?.map(|deposit| deposit.id);
         let height = self.ecash.ledger().latest_block().await?.height;
         let last_block = height.saturating_add(self.deadlines.deposit_blocks);
@@ -53,7 +54,7 @@ impl<L: Ledger, A: Sync> Buyer<L, A> {
     }
 
     /// What a ticketbook costs the account that pays.
-    async fn price(&self) -> Result<Coin, ClientError> {
+    pub(crate) async fn price(&self) -> Result<Coin, ClientError> {
         match self.ecash.ledger().sender() {
             Some(payer) => self.ecash.price_for(payer).await,
             None => self.ecash.default_deposit().await,

@@ -90,6 +90,29 @@ pub enum TicketbookError {
         /// Height of the last block that can hold it.
         last_block: u64,
     },
+    /// A held purchase has to be signed again.
+    #[error("a stored purchase has to be paid for or topped up: run the purchase again with the wallet that began it")]
+    NeedsAccount,
+    /// No signer took the transaction. One may have it all the same.
+    #[error("no signer has taken the transaction ({}): run this again later; nothing is paid twice", listed(tried))]
+    NotHeld {
+        /// Who was asked, with what came of it.
+        tried: Vec<(String, String)>,
+    },
+    /// Signers took the transaction again and again, and the chain does not have it.
+    #[error(
+        "the transaction has not reached the chain in several attempts: run this again later; nothing is paid twice"
+    )]
+    Dropped,
+    /// A ticketbook before its first use.
+    #[error(
+        "the ticketbook is too new to be used without revealing its buyer: wait {} s",
+        (ready_by - nyxd_client::machine_time()).max(1)
+    )]
+    NotYetUsable {
+        /// In Unix seconds.
+        ready_by: i64,
+    },
     /// Something failed after the deposit was made.
     #[error(
         "deposit {deposit_id} was made, but its ticketbook has not been issued yet ({reason}); everything is stored, run this command or the recovery again; nothing is paid twice"

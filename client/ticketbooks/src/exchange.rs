@@ -46,8 +46,9 @@ impl Store {
     /// [`Store::hand_over`].
     ///
     /// # Errors
-    /// [`TicketbookError::Missing`] for something that is to be included and not there.
+    /// [`TicketbookError::Missing`] for something that is to be included and not there, [`TicketbookError::NotYetUsable`].
     pub async fn bundle(&self, held: &HeldTicketbook, include: Include) -> Result<Vec<u8>> {
+        self.require_usable(held.id).await?;
         let epoch_id = held.epoch_id;
         let missing = |what| TicketbookError::Missing { what, epoch_id };
         let mut bundle = ImportableTicketBook {

@@ -2,7 +2,8 @@
 //!
 //! A [`Wallet`] is a client's entry. It has a store in one SQLite file ([`Store`]), a [`Clock`], and a [`Buyer`], whose purchases
 //! survive any interruption. A [`Payer`] pays one gateway from it. The scheme itself is in `nym-ecash`. Nothing here runs in the
-//! background. Source: `docs/protocol/crypto.md` §2–§4, §6; `docs/protocol/nym-api.md` §3.2.
+//! background: a running client calls [`Buyer::advance`].
+//! Source: `docs/protocol/crypto.md` §2–§4, §6; `docs/protocol/nym-api.md` §3.2.
 //!
 //! ```no_run
 //! use nym_ecash::{SecretKeyUser, TicketType};
@@ -33,12 +34,15 @@ mod deposit;
 mod encoded;
 mod error;
 mod exchange;
+mod holding;
 mod ordering;
 mod owner;
 mod payer;
 mod paying;
+mod payment;
 mod pending;
 mod progress;
+mod proof;
 mod proxy;
 mod public_data;
 mod purchase_key;
@@ -47,7 +51,9 @@ mod renewal;
 mod schedule;
 mod spending;
 mod spent;
+mod steps;
 pub mod store;
+mod transfer;
 mod types;
 mod wallet;
 
@@ -57,8 +63,10 @@ pub use clock::Clock;
 pub use encoded::Encoded;
 pub use error::{Result, TicketbookError};
 pub use exchange::{ALL_TICKETS, Include, Tickets};
+pub use holding::Wait;
 pub use payer::{Answer, Fate, Stock, Stop, ticket_limit};
 pub use paying::{Payer, PaymentError};
+pub use pending::has_no_number;
 pub use progress::Progress;
 #[doc(hidden)]
 pub use proxy::request_digest;
@@ -68,6 +76,7 @@ pub use renewal::{FEW_TICKETS, Occasion, is_renewal_due};
 pub use schedule::Schedule;
 pub use spending::TicketPayment;
 pub use spent::SpentCheck;
-pub use store::Store;
+pub use steps::Outcome;
+pub use store::{Expected, Store};
 pub use types::{COMMON_TYPE, types_for};
 pub use wallet::Wallet;

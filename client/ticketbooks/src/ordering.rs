@@ -1,6 +1,8 @@
 //! Buying through a credential proxy. The order is stored before it leaves, and repeated unchanged until its ticketbook is stored.
 //! The proxy is trusted with the credit only: its shares are verified under the chain's keys.
 
+use std::time::Duration;
+
 use nym_api_requests::KeyGeneration;
 use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, BlindedSignature, EcashDay, IssuedTicketBook,
@@ -13,8 +15,9 @@ use serde_json::json;
 
 use crate::collection::Collection;
 use crate::proxy::quote;
+use crate::steps::Scope;
 use crate::store::Purchase;
-use crate::{Apis, Buyer, CredentialProxy, ProxyError, Result, TicketbookError};
+use crate::{Apis, Buyer, CredentialProxy, Progress, ProxyError, Result, TicketbookError};
 
 /// How often one call asks for an order that is pending.
 const ASKINGS: u32 = 3;
@@ -48,7 +51,7 @@ struct Share {
 
 impl<L: Ledger, A: Apis> Buyer<L, A> {
     /// Gets a ticketbook for one unit of the account's credit. An interrupted order of this account and type is finished instead, if
-    /// there is one. Nothing is sent to the chain, so the buyer needs no account there.
+    /// there is one. Nothing is sent to the chain, so the buyer needs no account there. After a transfer it waits.
     ///
     /// # Errors
     /// Call it again after any of them: no credit is taken twice.
@@ -57,11 +60,46 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         proxy: &CredentialProxy,
         ticket_type: TicketType,
     ) -> Result<IssuedTicketBook, ProxyError> {
+        self.order_with(proxy, ticket_type, &mut drop).await
+    }
+
+    /// [`Self::order`] with its progress.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn order_with(
+        &self,
+        proxy: &CredentialProxy,
+        ticket_type: TicketType,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<IssuedTicketBook, ProxyError> {
+        let book = if self.store.first_uses(Some(ticket_type)).await?.is_empty() {
+            let pause = self.await_credit(proxy, progress).await?;
+            self.collect_order(proxy, ticket_type, pause, progress).await?
+        } else {
+            self.newest(ticket_type).await?
+        };
+        let scope = Scope { purchases: Some(&[]), ticket_type: Some(ticket_type), is_urgent: true };
+        self.finish(scope, &mut Vec::new(), progress).await?;
+        if self.store.transfer(&proxy.account).await?.is_some_and(|last| last.hashes.is_empty()) {
+            self.store.drop_transfer(&proxy.account).await?;
+        }
+        Ok(book)
+    }
+
+    async fn collect_order(
+        &self,
+        proxy: &CredentialProxy,
+        ticket_type: TicketType,
+        pause: Option<Duration>,
+        progress: &mut (dyn FnMut(Progress) + Send),
+    ) -> Result<IssuedTicketBook, ProxyError> {
         let generation = self.generation().await?;
         let (order, is_new) = match self.unfinished_order(proxy, ticket_type).await? {
             Some(order) => (order, false),
             None => (self.new_order(proxy, ticket_type, &generation).await?, true),
         };
+        progress(Progress::terms(ticket_type, 1, None, Some(order.expiration)));
         let shares = self.shares_of(proxy, &order, is_new).await?;
         let generation =
             if shares.epoch_id == generation.epoch_id { generation } else { self.keys_of(&order, &shares).await? };
@@ -78,7 +116,7 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let forged =
             |error| ProxyError::Unanswered(format!("its shares do not verify under the chain's keys: {error}"));
         let book = collection.finish().map_err(forged)?;
-        self.store.end_order(order.id, Some(&book)).await?;
+        self.store.end_order(order.id, Some((&book, pause))).await?;
         if is_new {
             self.store.mark_unspent(&book).await;
         }

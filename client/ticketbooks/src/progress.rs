@@ -1,6 +1,7 @@
 //! What a purchase tells while it goes on.
 
-use nym_ecash::TicketType;
+use cosmwasm_std::Coin;
+use nym_ecash::{EcashDay, TICKETBOOK_SIZE, TicketType};
 
 /// The progress of a purchase.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,7 +18,25 @@ pub enum Progress {
         /// The key generation.
         epoch_id: u64,
     },
-    /// The deposit is being sent.
+    /// What is about to be paid for.
+    Terms {
+        /// What the tickets will pay for.
+        ticket_type: TicketType,
+        /// Ticketbooks.
+        count: usize,
+        /// Of one ticketbook, for instance `75000000unym`. `None` if a proxy's credit pays.
+        price: Option<String>,
+        /// What the tickets of one ticketbook are worth.
+        bytes: u64,
+        /// `None` for a deposit that is kept: its week begins when it is collected.
+        last_day: Option<EcashDay>,
+    },
+    /// Nobody is contacted until the next step's secret time.
+    Waiting {
+        /// When the tickets can be spent, in Unix seconds.
+        ready_by: i64,
+    },
+    /// The payment is being sent, to the chain or to signers.
     Depositing {
         /// The price in words, for instance `75000000unym`.
         price: String,
@@ -57,6 +76,18 @@ pub enum Progress {
     },
 }
 
+impl Progress {
+    pub(crate) fn terms(
+        ticket_type: TicketType,
+        count: usize,
+        price: Option<&Coin>,
+        last_day: Option<EcashDay>,
+    ) -> Self {
+        let bytes = TICKETBOOK_SIZE * ticket_type.bandwidth();
+        Self::Terms { ticket_type, count, price: price.map(Coin::to_string), bytes, last_day }
+    }
+}
+
 impl std::fmt::Display for Progress {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -67,6 +98,20 @@ impl std::fmt::Display for Progress {
                 write!(f, "resuming an interrupted purchase of a {ticket_type} ticketbook")
             }
             Self::PublicDataReady { epoch_id } => write!(f, "public signatures of epoch {epoch_id} are verified"),
+            Self::Terms { ticket_type, count, price, bytes, last_day } => {
+                let price = price.as_deref().unwrap_or("one unit of credit");
+                let end =
+                    last_day.map_or("for a week from when it is needed".into(), |day| format!("through {day} (UTC)"));
+                let gigabytes = bytes / 1_000_000_000;
+                write!(
+                    f,
+                    "buying {count} × {ticket_type}: each ticketbook costs {price} and pays for {gigabytes} GB {end}"
+                )
+            }
+            Self::Waiting { ready_by } => {
+                let seconds = (ready_by - nyxd_client::machine_time()).max(0);
+                write!(f, "waiting to hide the buyer: ready in {} min {} s", seconds / 60, seconds % 60)
+            }
             Self::Depositing { price } => write!(f, "depositing {price}"),
             Self::Deposited { deposit_id } => write!(f, "deposit {deposit_id} is made"),
             Self::Share { signer, have, of, need } => write!(f, "{have}/{of} shares, need {need} ({signer})"),

@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD as BASE64, Engine};
+use cosmwasm_std::Coin;
 use nym_api_requests::client::http_client;
 use nym_net::{Route, fronting};
-use nyxd_client::{AccountKey, innermost, machine_time};
+use nyxd_client::{AccountId, AccountKey, innermost, machine_time};
 use reqwest::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -141,6 +142,18 @@ impl CredentialProxy {
     /// As [`Self::credit`]; also if the transaction pays nothing for this account.
     pub async fn claim_transfer(&self, hash: &str) -> Result<u64, ProxyError> {
         Ok(self.call::<Balance>("transfer", Some(json!({"hash": hash}))).await?.credit)
+    }
+
+    pub(crate) fn address(&self) -> &AccountId {
+        self.key.address()
+    }
+
+    /// The address that the proxy takes transfers at, and its price of a ticketbook.
+    pub(crate) async fn offer(&self) -> Result<(String, Coin), ProxyError> {
+        let health: Value = self.call("../../health", None).await?;
+        let field = |name: &str| health["transfers"][name].as_str();
+        let offer = field("address").map(str::to_owned).zip(field("bookPrice").and_then(|price| price.parse().ok()));
+        offer.ok_or_else(|| ProxyError::Unusable("it sells no credit for NYM".to_owned()))
     }
 
     /// A route below the account. With a body it is a POST.

@@ -2,10 +2,9 @@
 
 use ed25519_dalek::SigningKey;
 use nym_ecash::{EcashDay, IssuanceTicketBook, SecretKeyUser, TicketType};
-use nym_network::TrustAnchor;
+use nyxd_client::Ledger;
 use nyxd_client::ecash::contract::constants::SHARED_KEY_SEED;
 use nyxd_client::ecash::contract::state::SHARED_KEY_ADOPTED_AT;
-use nyxd_client::{AccountId, ClientError, Ledger, LightClient, ProofError, QueryClient};
 use rand::rngs::OsRng;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
@@ -43,12 +42,10 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         if self.store.has_shared_key(contract).await? {
             return Ok(PurchaseKey::Shared);
         }
-        let proved = match &self.anchored {
-            Some((chain, anchor)) => prove_adoption(chain, *anchor, contract).await,
-            None => Ok(None),
-        };
+        let proved =
+            self.prove(|state| async move { state.stored(contract, SHARED_KEY_ADOPTED_AT.as_slice()).await }).await;
         let is_adopted = match proved {
-            Ok(Some(is_adopted)) => is_adopted,
+            Ok(Some(height)) => !height.is_empty(),
             Ok(None) => self.ecash.is_shared_key_adopted().await?,
             // An endpoint that withholds the proof must not make the client buy under a key that names it.
             Err(_) if self.ecash.is_shared_key_adopted().await? => return Ok(PurchaseKey::Shared),
@@ -72,25 +69,6 @@ impl PurchaseKey {
         };
         Purchase { deposit_key, ..Purchase::new(&key, ticket_type, expiration, &mut OsRng) }
     }
-}
-
-/// From the first endpoint that proves it. `None` if the anchor has expired, and no second endpoint exists that could renew it.
-async fn prove_adoption(
-    chain: &QueryClient,
-    anchor: TrustAnchor,
-    contract: &AccountId,
-) -> Result<Option<bool>, ClientError> {
-    let (nodes, mut outcome) = (chain.single_clients(), Ok(None));
-    let light = LightClient::new(anchor, None).with_witnesses(nodes.clone());
-    for node in &nodes {
-        let read = async { light.latest_state(node).await?.stored(contract, SHARED_KEY_ADOPTED_AT.as_slice()).await };
-        outcome = match Box::pin(read).await {
-            Ok(height) => return Ok(Some(!height.is_empty())),
-            Err(ProofError::Expired { .. }) if nodes.len() == 1 => Ok(None),
-            Err(error) => Err(error.at(node)),
-        };
-    }
-    outcome
 }
 
 /// Lets users who share a store each recognise their purchases. The deposit keys of earlier releases have no tag.

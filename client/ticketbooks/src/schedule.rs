@@ -31,4 +31,9 @@ impl Schedule {
         let mut between = |from: f64, to: f64| window.mul_f64(rng.gen_range(from..to));
         Self { broadcast: between(0.0, 0.5), collection: between(0.5, 0.75), first_use: between(0.75, 1.0) }
     }
+
+    /// From the collection to the first use.
+    pub(crate) fn pause(&self) -> Duration {
+        self.first_use - self.collection
+    }
 }

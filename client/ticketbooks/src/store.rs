@@ -9,6 +9,7 @@ mod by_index;
 mod emergency;
 mod globals;
 mod orders;
+mod plans;
 mod published;
 mod purchases;
 mod refusals;
@@ -19,7 +20,7 @@ mod unanswered;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 pub(crate) use bookmarks::{BookKey, book_key};
 pub use books::{HeldTicketbook, Reservation};
@@ -28,6 +29,8 @@ pub use globals::Kept;
 use nym_ecash::EcashDay;
 use nym_io::database::{linked_version, max_writers, warn_of_network_file_system};
 use parking_lot::Mutex;
+pub use plans::Expected;
+pub(crate) use plans::{Plan, Transfer, time_in};
 pub use purchases::{Purchase, SentDeposit, Stage};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode, SqlitePoolOptions, SqliteSynchronous};
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, Row, SqliteConnection, SqlitePool};
@@ -37,7 +40,7 @@ use crate::spent::Checks;
 use crate::{Result, TicketbookError};
 
 /// Version of the tables. A table that earlier releases can ignore, such as `bookmark`, does not raise it.
-const VERSION: i64 = 3;
+const VERSION: i64 = 4;
 /// How long a write waits for another program's.
 const BUSY: Duration = Duration::from_secs(10);
 /// Each of them may write.
@@ -149,6 +152,34 @@ CREATE TABLE IF NOT EXISTS stamp (
 CREATE TABLE IF NOT EXISTS shared_key (
     contract TEXT PRIMARY KEY
 ) STRICT;
+CREATE TABLE IF NOT EXISTS own_contract (
+    contract TEXT PRIMARY KEY
+) STRICT;
+CREATE TABLE IF NOT EXISTS plan (
+    purchase INTEGER PRIMARY KEY REFERENCES purchase(id) ON DELETE CASCADE,
+    is_kept INTEGER NOT NULL,
+    stamp TEXT,
+    sender TEXT,
+    sequence INTEGER,
+    rounds INTEGER,
+    due INTEGER,
+    length INTEGER,
+    is_long INTEGER,
+    pause INTEGER
+) STRICT;
+CREATE TABLE IF NOT EXISTS first_use (
+    ticketbook INTEGER PRIMARY KEY REFERENCES ticketbook(id) ON DELETE CASCADE,
+    due INTEGER NOT NULL,
+    length INTEGER NOT NULL
+) STRICT;
+CREATE TABLE IF NOT EXISTS transfer (
+    account TEXT PRIMARY KEY,
+    sequence INTEGER NOT NULL,
+    hashes TEXT NOT NULL,
+    due INTEGER NOT NULL,
+    length INTEGER NOT NULL,
+    pause INTEGER NOT NULL
+) STRICT;
 CREATE TABLE IF NOT EXISTS gateway_refusal (
     gateway BLOB NOT NULL,
     ticket_type INTEGER NOT NULL,
@@ -177,6 +208,8 @@ pub struct Store {
     /// What was used last of each epoch. Decoding it costs more than a payment, and what is verified never changes.
     pub(crate) decoded: Arc<Mutex<HashMap<u64, Arc<PublicData>>>>,
     pub(crate) checks: Arc<Checks>,
+    /// The ends of the stored waits by the monotonic clock, under their `due`.
+    timers: Arc<Mutex<HashMap<i64, Instant>>>,
     /// None for a store in memory.
     stamp_file: Option<PathBuf>,
 }
@@ -221,7 +254,14 @@ impl Store {
             .map_err(TicketbookError::database("open"))?;
         let stamp_file =
             Some(companion(path, "-stamp").map_err(|reason| TicketbookError::File { path: path.into(), reason })?);
-        let store = Self { pool, stamp_file, _anchor: None, decoded: Arc::default(), checks: Arc::default() };
+        let store = Self {
+            pool,
+            stamp_file,
+            _anchor: None,
+            decoded: Arc::default(),
+            checks: Arc::default(),
+            timers: Arc::default(),
+        };
         store.prepare_tables(may_take_over).await?;
         Ok(store)
     }
@@ -249,6 +289,7 @@ impl Store {
             _anchor: Some(Arc::new(Mutex::new(anchor))),
             decoded: Arc::default(),
             checks: Arc::default(),
+            timers: Arc::default(),
         };
         store.prepare_tables(false).await?;
         Ok(store)
@@ -281,7 +322,9 @@ impl Store {
     /// When the database fails or a row is unusable.
     pub async fn is_worthless(&self) -> Result<bool> {
         let is_idle = self.purchases().await?.is_empty() && self.orders(None).await?.is_empty();
-        Ok(is_idle && self.ticketbooks().await?.iter().all(|held| held.left() == 0))
+        Ok(is_idle
+            && !self.has_unclaimed_transfer().await?
+            && self.ticketbooks().await?.iter().all(|held| held.left() == 0))
     }
 
     async fn prepare_tables(&self, may_take_over: bool) -> Result<()> {

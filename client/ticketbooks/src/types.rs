@@ -46,7 +46,8 @@ impl<L: Ledger, A: Apis> Wallet<L, A> {
     /// The sum of [`Self::stock`] over different types.
     pub async fn stock_of(&self, types: &[TicketType]) -> Result<Stock> {
         let today = self.today().await?;
-        let books = self.store.usable_of(types, today).await?;
+        let mut books = self.store.spendable(today).await?;
+        books.retain(|book| types.contains(&book.ticket_type));
         let expiring = books.iter().filter(|book| book.expiration == today).map(HeldTicketbook::left).sum();
         Ok(Stock { left: books.iter().map(HeldTicketbook::left).sum(), expiring })
     }

@@ -12,7 +12,7 @@ use nyxd_client::{AccountKey, ClientError, Ledger, QueryClient, parse_address};
 
 use crate::store::HeldTicketbook;
 use crate::{
-    Apis, Buyer, Clock, CredentialProxy, HttpApis, ProxyError, Result, Stock, Store, TicketbookError, Tickets,
+    Apis, Buyer, Clock, CredentialProxy, HttpApis, ProxyError, Result, Stock, Store, TicketbookError, Tickets, Wait,
 };
 
 /// For any request to a signer. Most steps have a shorter deadline.
@@ -79,7 +79,8 @@ impl Wallet {
         QueryClient::from_network_via(&self.network, &self.route)
     }
 
-    /// A buyer that pays its deposits through `chain`, which must take this wallet's route.
+    /// A buyer that pays its deposits through `chain`, which must take this wallet's route. It waits, unless the contracts are
+    /// upstream's.
     ///
     /// # Errors
     /// [`TicketbookError::Chain`] if the network names no quorum, [`TicketbookError::NoHttpClient`].
@@ -92,10 +93,12 @@ impl Wallet {
         let dkg = address(variable::COCONUT_DKG_CONTRACT_ADDRESS, &details.contracts.coconut_dkg_contract_address)?;
         let apis = HttpApis::new(HTTP_TIMEOUT, &self.route)
             .map_err(|error| TicketbookError::NoHttpClient(error.to_string()))?;
-        let buyer = Buyer::new(self.store.clone(), Ecash::new(chain.clone(), ecash), Dkg::new(chain, dkg), apis);
+        let buyer =
+            Buyer::new(self.store.clone(), Ecash::new(chain.clone(), ecash), Dkg::new(chain.clone(), dkg), apis);
         let other_apis = details.nym_api_urls.iter().flatten().map(|api| api.url.clone()).collect();
         let anchored = details.trust_anchor().map(|anchor| self.chain().map(|chain| (chain, anchor))).transpose()?;
-        Ok(Buyer { other_apis, anchored, ..buyer })
+        let mixnet = address(variable::MIXNET_CONTRACT_ADDRESS, &details.contracts.mixnet_contract_address).ok();
+        Ok(Buyer { other_apis, anchored, wait: Wait::ByEpoch(mixnet), calendar: self.clock.clone(), ..buyer })
     }
 
     /// The account of `key` at a credential proxy.

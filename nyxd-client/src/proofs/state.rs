@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard};
 
+use cosmrs::proto::cosmos::auth::v1beta1::BaseAccount;
 use cosmwasm_std::{Binary, Order};
 use ics23::commitment_proof::Proof;
 use ics23::{CommitmentProof, ExistenceProof, HostFunctionsManager as Hashes};
@@ -12,11 +13,14 @@ use tendermint::block::{Header, Height};
 use tendermint_rpc::client::Client as _;
 
 use super::ProofError;
-use crate::{AccountId, Block, QueryClient};
+use crate::{AccountId, Any, Block, QueryClient};
 
 /// wasmd keeps a contract's storage in this store, under this byte and the contract's address.
 const STORE: &str = "wasm";
 const CONTRACT_STORAGE: u8 = 3;
+/// The same for an account.
+const ACCOUNT_STORE: &str = "acc";
+const ACCOUNT: u8 = 1;
 /// Bytes of 0xff after which no contract's key goes on.
 const PADDING: usize = 64;
 /// Answers that are remembered.
@@ -55,8 +59,12 @@ pub(super) struct MerkleProof {
 impl MerkleProof {
     /// For the state that the header of this height commits to.
     pub(super) async fn fetch(node: &QueryClient, height: u64, key: &[u8]) -> Result<Self, ProofError> {
+        Self::fetch_in(STORE, node, height, key).await
+    }
+
+    async fn fetch_in(store: &str, node: &QueryClient, height: u64, key: &[u8]) -> Result<Self, ProofError> {
         let height = Height::try_from(height.saturating_sub(1)).ok();
-        let query = node.rpc().abci_query(Some(format!("/store/{STORE}/key")), key, height, true);
+        let query = node.rpc().abci_query(Some(format!("/store/{store}/key")), key, height, true);
         let answer = node.within("abci_query", query).await?;
         let Some(proof) = answer.proof.filter(|_| answer.code.is_ok()) else {
             return Err(ProofError::Unavailable(answer.log));
@@ -65,9 +73,13 @@ impl MerkleProof {
     }
 
     pub(super) fn verify(&self, app_hash: &[u8], key: &[u8]) -> Result<Lookup, ProofError> {
+        self.verify_in(STORE, app_hash, key)
+    }
+
+    fn verify_in(&self, store: &str, app_hash: &[u8], key: &[u8]) -> Result<Lookup, ProofError> {
         let proofs: Vec<_> =
             self.proofs.iter().filter_map(|proof| CommitmentProof::decode(proof.as_slice()).ok()).collect();
-        let lookup = verify(&proofs, &app_hash.to_vec(), key, self.value.to_vec());
+        let lookup = verify(&proofs, store, &app_hash.to_vec(), key, self.value.to_vec());
         lookup.ok_or_else(|| ProofError::Invalid("a value does not match its Merkle proof".into()))
     }
 }
@@ -93,6 +105,18 @@ impl ProvedState {
             Lookup::Present(value) => value,
             Lookup::Absent { .. } => Vec::new(),
         })
+    }
+
+    /// The sequence of an account's next transaction.
+    ///
+    /// # Errors
+    /// [`ProofError`].
+    pub async fn sequence(&self, address: &AccountId) -> Result<u64, ProofError> {
+        let key = [vec![ACCOUNT], address.to_bytes()].concat();
+        let proof = MerkleProof::fetch_in(ACCOUNT_STORE, &self.node, self.block.height, &key).await?;
+        let Lookup::Present(stored) = proof.verify_in(ACCOUNT_STORE, &self.app_hash, &key)? else { return Ok(0) };
+        let account = Any::decode(stored.as_slice()).and_then(|any| any.to_msg::<BaseAccount>());
+        Ok(account.map_err(|reason| ProofError::Invalid(format!("the account cannot be read: {reason}")))?.sequence)
     }
 
     pub(super) fn chain_id(&self) -> &str {
@@ -138,10 +162,10 @@ impl ProvedState {
 }
 
 /// The first proof leads from the key to the store's root, the second from there to the application's hash.
-fn verify(proofs: &[CommitmentProof], app_hash: &Vec<u8>, key: &[u8], value: Vec<u8>) -> Option<Lookup> {
+fn verify(proofs: &[CommitmentProof], store: &str, app_hash: &Vec<u8>, key: &[u8], value: Vec<u8>) -> Option<Lookup> {
     let [in_store, of_store] = proofs else { return None };
     let Some(Proof::Exist(ExistenceProof { value: root, .. })) = &of_store.proof else { return None };
-    if !ics23::verify_membership::<Hashes>(of_store, &ics23::tendermint_spec(), app_hash, STORE.as_bytes(), root) {
+    if !ics23::verify_membership::<Hashes>(of_store, &ics23::tendermint_spec(), app_hash, store.as_bytes(), root) {
         return None;
     }
     let entry = |proof: &Option<ExistenceProof>| proof.as_ref().map(|proof| (proof.key.clone(), proof.value.clone()));

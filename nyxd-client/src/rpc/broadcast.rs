@@ -2,7 +2,8 @@
 
 use tendermint_rpc::client::Client;
 
-use crate::{ChainFailure, ClientError, QueryClient, SignedTransaction};
+use super::signed::hash_of;
+use crate::{ChainFailure, ClientError, QueryClient};
 
 /// What the answer to one broadcast shows.
 pub(super) enum Broadcast {
@@ -15,9 +16,10 @@ pub(super) enum Broadcast {
 }
 
 impl QueryClient {
-    pub(super) async fn broadcast(&self, signed: &SignedTransaction) -> Broadcast {
-        let refusal = |code, log| ChainFailure { hash: Some(signed.hash), ..ChainFailure::check("", code, log) };
-        match self.within("broadcast_tx_sync", self.rpc().broadcast_tx_sync(signed.bytes.to_vec())).await {
+    pub(super) async fn broadcast(&self, transaction: &[u8]) -> Broadcast {
+        let refusal =
+            |code, log| ChainFailure { hash: Some(hash_of(transaction)), ..ChainFailure::check("", code, log) };
+        match self.within("broadcast_tx_sync", self.rpc().broadcast_tx_sync(transaction.to_vec())).await {
             Ok(answer) => match (answer.codespace.as_str(), answer.code.value()) {
                 (_, 0) | ("sdk", 19) => Broadcast::Accepted,
                 // Funds, account, fee, mempool, timeout height, sequence, internal errors: these vary by state or node.

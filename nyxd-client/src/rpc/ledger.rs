@@ -76,6 +76,10 @@ impl Ledger for SigningClient {
         self.queries().pinned(height)
     }
 
+    fn sequenced(&self) -> Option<&dyn super::Sequenced> {
+        if self.keyless.is_none() { Some(self) } else { None }
+    }
+
     async fn chain_id(&self) -> Result<String, ClientError> {
         Ledger::chain_id(self.queries()).await
     }

@@ -135,7 +135,14 @@ impl SigningClient {
 
     /// The balance is checked before signing, because a node's "insufficient funds" may answer the second copy of a
     /// transaction that has emptied the account. It must also cover what the messages have `spent`, or they fail after the fee is paid.
-    fn fee(&self, draft: &Draft, gas: u64, amount: u128, spent: u128, balance: &Coin) -> Result<Fee, ClientError> {
+    pub(super) fn fee(
+        &self,
+        draft: &Draft,
+        gas: u64,
+        amount: u128,
+        spent: u128,
+        balance: &Coin,
+    ) -> Result<Fee, ClientError> {
         let denom = self.queries().mix_denom();
         if balance.amount.u128() < amount.saturating_add(spent) {
             let besides = if spent > 0 { format!("{spent}{denom} plus a fee of ") } else { String::new() };
@@ -173,7 +180,7 @@ impl QueryClient {
 }
 
 impl Draft {
-    fn until(&self, last_block: Option<u64>) -> Result<Body, ClientError> {
+    pub(super) fn until(&self, last_block: Option<u64>) -> Result<Body, ClientError> {
         // To the chain, a timeout height of zero means none.
         let timeout_height = read_height(last_block.map_or(0, |height| height.max(1)))?;
         Ok(Body { timeout_height, ..self.body.clone() })

@@ -127,7 +127,7 @@ impl Tracker {
         if !matches!(self.state, State::Unsent) {
             queries.rpc().rotate();
         }
-        let answer = queries.broadcast(self.signed()).await;
+        let answer = queries.broadcast(&self.signed().bytes).await;
         self.last_error = match &answer {
             Broadcast::Accepted => None,
             Broadcast::Invalid(failure) => Some(failure.log.clone()),

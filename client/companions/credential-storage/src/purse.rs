@@ -12,7 +12,10 @@ use nym_credentials::{
     IssuedTicketBook,
 };
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, SerialNumber, TICKETBOOK_SIZE, TicketType};
-use nym_ticketbooks::{Answer, Apis, Buyer, Fate, Payer, Progress, Store, TicketbookError, Wallet, is_bought_by};
+use nym_ticketbooks::store::Purchase;
+use nym_ticketbooks::{
+    Answer, Apis, Buyer, Fate, Outcome, Payer, Progress, Store, TicketbookError, Wallet, has_no_number, is_bought_by,
+};
 use nyxd_client::Ledger;
 use tokio::sync::Mutex;
 
@@ -27,7 +30,8 @@ const MOST_SKIPPED: u64 = 100 * TICKETBOOK_SIZE;
 /// A client's use of a store. Clones share it.
 ///
 /// A ready store keeps every step of a purchase, and payments until they are answered. A program's own has methods only for
-/// deposits that are made and for ticketbooks, so with it the rest is in memory.
+/// pending and issued ticketbooks, so with it the rest is in memory. It gets a pending one before signers hold the transaction, and
+/// the ticketbook at its time of first use.
 #[derive(Clone)]
 pub struct Purse {
     storage: Arc<dyn AnyStorage>,
@@ -64,6 +68,8 @@ struct Memory {
     /// Two purchases at once would finish the same deposit. Holds the deposits that the store has had, for a call in which it
     /// does not list them.
     buying: Mutex<HashSet<u32>>,
+    /// The held purchases of this run, for a store that does not take or list them.
+    held: Mutex<Vec<IssuanceTicketBook>>,
     /// By ticket type and provider.
     unanswered: Mutex<HashMap<(TicketType, [u8; 32]), Unanswered>>,
     /// A store that counts wrongly would have its owner blacklisted. It grows by a ticket that was paid for.
@@ -104,33 +110,49 @@ impl Purse {
         self.storage.insert(item).await
     }
 
-    /// Finishes an interrupted purchase, or else buys a ticketbook under a key that is not `user`.
+    /// Finishes an interrupted purchase, or else buys a ticketbook under a key that is not `user`. With a program's own store the
+    /// outcome is never pending.
     pub async fn issue(
         &self,
         buyer: &Buyer<impl Ledger, impl Apis>,
         user: &SecretKeyUser,
         ticket_type: TicketType,
         progress: &mut (dyn FnMut(Progress) + Send),
-    ) -> Result<()> {
-        let Some(memory) = &self.memory else {
-            return Ok(buyer.issue_with_new_key(user, ticket_type, progress).await.map(drop)?);
-        };
+    ) -> Result<Outcome> {
+        let Some(memory) = &self.memory else { return Ok(buyer.buy(user, ticket_type, 1, progress).await?) };
         let mut stored = memory.buying.lock().await;
+        let mut held = memory.held.lock().await;
         let listed = self.storage.pending().await;
         let listed =
             listed.inspect_err(|error| tracing::warn!(%error, "cannot list the deposits in the custom store")).ok();
         let is_wanted =
-            |book: &&IssuanceTicketBook| book.ticketbook_type() == ticket_type && is_bought_by(&book.0, user);
+            |book: &IssuanceTicketBook| book.ticketbook_type() == ticket_type && is_bought_by(&book.0, user);
         stored.extend(listed.iter().flatten().map(IssuanceTicketBook::deposit_id));
-        for pending in listed.iter().flatten().filter(is_wanted) {
-            match buyer.issue_pending(&pending.0, progress).await {
+        for pending in listed.iter().flatten().filter(|book| is_wanted(book)) {
+            let book = buyer.issue_pending(&pending.0, progress).await;
+            if matches!(book, Ok(_) | Err(TicketbookError::SecondRequest(_))) {
+                held.retain(|other| other.deposit_id() != pending.deposit_id());
+            }
+            match book {
                 Err(error @ TicketbookError::SecondRequest(_)) => {
                     tracing::warn!(%error, "a purchase remains unfinished")
                 }
                 book => return self.keep(IssuedTicketBook(book?), pending.clone(), Place::StoreOfEarlierCall).await,
             }
         }
-        let pending = IssuanceTicketBook(buyer.deposit_with_new_key(user, ticket_type, progress).await?);
+        let earlier = held.iter().find(|book| is_wanted(book)).cloned();
+        let mut pending = match earlier.clone() {
+            Some(pending) => pending,
+            None => IssuanceTicketBook(buyer.deposit_with_new_key(user, ticket_type, progress).await?),
+        };
+        let is_new = earlier.is_none() && has_no_number(&pending.0);
+        if is_new {
+            let is_taken = |id: u32| stored.contains(&id) || held.iter().any(|other| other.deposit_id() == id);
+            while is_taken(pending.deposit_id()) {
+                pending.0.deposit_id -= 1;
+            }
+            held.push(pending.clone());
+        }
         let place = if stored.contains(&pending.deposit_id()) {
             Place::StoreOfEarlierCall
         } else if listed.is_some() && self.insert(Item::Pending(&pending)).await.is_ok() {
@@ -140,8 +162,17 @@ impl Purse {
             tracing::warn!("cannot save a deposit in the custom store: it is lost if the program exits now");
             Place::Memory
         };
-        let book = IssuedTicketBook(buyer.issue_pending(&pending.0, progress).await?);
-        self.keep(book, pending, place).await
+        let book = buyer.issue_pending(&pending.0, progress).await;
+        // A purchase that has never left is not kept, because its last day is fixed.
+        let is_known = |purchase: &Purchase| *purchase.deposit_key.as_bytes() == pending.0.signing_key;
+        let is_void = book.is_err() && is_new && !buyer.store.purchases().await?.iter().any(is_known);
+        if is_void || matches!(book, Ok(_) | Err(TicketbookError::SecondRequest(_))) {
+            held.retain(|other| other.deposit_id() != pending.deposit_id());
+        }
+        if is_void && place == Place::Store {
+            self.storage.remove(&pending).await?;
+        }
+        self.keep(IssuedTicketBook(book?), pending, place).await
     }
 
     /// As [`Payer::payment`].
@@ -231,9 +262,9 @@ impl Purse {
     }
 
     /// In a task, which a caller that gives up does not stop half way.
-    async fn keep(&self, book: IssuedTicketBook, pending: IssuanceTicketBook, place: Place) -> Result<()> {
+    async fn keep(&self, book: IssuedTicketBook, pending: IssuanceTicketBook, place: Place) -> Result<Outcome> {
         let keeping = tokio::spawn(self.clone().replace(pending, place, book));
-        keeping.await.map_err(|error| StorageError::Store(error.into()))?
+        keeping.await.map_err(|error| StorageError::Store(error.into()))?.map(|()| Outcome::Ready)
     }
 
     /// Gives the store a ticketbook in the place of its purchase, which stays if that fails.

@@ -100,13 +100,32 @@ impl Store {
         Ok(usable.iter().map(HeldTicketbook::left).sum())
     }
 
-    /// Ticketbooks of a type with tickets that can be spent today, the one that expires first in front.
+    /// Ticketbooks of a type with tickets that can be spent today, the one that expires first in front. A new one is left
+    /// out until its time of first use.
     ///
     /// # Errors
     /// When the database fails or a row is unusable.
     pub async fn usable(&self, ticket_type: TicketType, today: EcashDay) -> Result<Vec<HeldTicketbook>> {
         let mut connection = self.pool.acquire().await.map_err(TicketbookError::database("read ticketbooks"))?;
-        usable(&mut connection, ticket_type, today).await
+        self.usable_in(&mut connection, ticket_type, today).await
+    }
+
+    async fn usable_in(
+        &self,
+        connection: &mut SqliteConnection,
+        ticket_type: TicketType,
+        today: EcashDay,
+    ) -> Result<Vec<HeldTicketbook>> {
+        let rows = sqlx::query(
+            "SELECT * FROM ticketbook LEFT JOIN first_use ON first_use.ticketbook = id
+             WHERE ticket_type = ? AND used < total AND expiration >= ? ORDER BY expiration, id",
+        )
+        .bind(i64::from(ticket_type.number()))
+        .bind(i64::from(today.timestamp()))
+        .fetch_all(connection)
+        .await
+        .map_err(TicketbookError::database("read ticketbooks"))?;
+        rows.iter().filter(|row| !self.until_first_use(row).is_ok_and(|left| !left.is_zero())).map(read).collect()
     }
 
     /// Counts tickets as spent, from the ticketbooks that expire first, and returns them. All are reserved or none.
@@ -118,7 +137,7 @@ impl Store {
         // The write lock is taken before the counts are read, so that no other program reads the same ones.
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
         let (mut wanted, mut reserved) = (tickets, Vec::new());
-        for held in usable(&mut change, ticket_type, today).await? {
+        for held in self.usable_in(&mut change, ticket_type, today).await? {
             let taken = wanted.min(held.left());
             if taken == 0 {
                 break;
@@ -142,7 +161,7 @@ impl Store {
     pub async fn reserve_index(&self, ticket_type: TicketType, index: u64, today: EcashDay) -> Result<Reservation> {
         let failed = || TicketbookError::database("count tickets as spent");
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
-        let held = usable(&mut change, ticket_type, today).await?.into_iter().next();
+        let held = self.usable_in(&mut change, ticket_type, today).await?.into_iter().next();
         let none = |left| TicketbookError::NoTickets { ticket_type, wanted: 1, left };
         let held = held.ok_or_else(|| none(0))?;
         if index < held.used {
@@ -247,22 +266,6 @@ pub(super) async fn insert(connection: &mut SqliteConnection, book: &IssuedTicke
     .await
     .map_err(TicketbookError::database("save a ticketbook"))?;
     Ok(inserted.rows_affected() == 1)
-}
-
-async fn usable(
-    connection: &mut SqliteConnection,
-    ticket_type: TicketType,
-    today: EcashDay,
-) -> Result<Vec<HeldTicketbook>> {
-    let rows = sqlx::query(
-        "SELECT * FROM ticketbook WHERE ticket_type = ? AND used < total AND expiration >= ? ORDER BY expiration, id",
-    )
-    .bind(i64::from(ticket_type.number()))
-    .bind(i64::from(today.timestamp()))
-    .fetch_all(connection)
-    .await
-    .map_err(TicketbookError::database("read ticketbooks"))?;
-    rows.iter().map(read).collect()
 }
 
 async fn set_used(connection: &mut SqliteConnection, held: &HeldTicketbook, used: u64) -> Result<()> {

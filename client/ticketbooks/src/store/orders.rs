@@ -1,5 +1,7 @@
 //! Orders at credential proxies. They have a table of their own, because releases without proxies drop purchases that have no deposit.
 
+use std::time::Duration;
+
 use nym_ecash::{IssuedTicketBook, TICKETBOOK_SIZE, TicketType};
 use zeroize::Zeroizing;
 
@@ -43,12 +45,15 @@ impl Store {
         Ok(Purchase { id: inserted.last_insert_rowid(), ..order })
     }
 
-    /// Removes an order, and keeps its ticketbook in the same step.
-    pub(crate) async fn end_order(&self, id: i64, book: Option<&IssuedTicketBook>) -> Result<()> {
+    /// Removes an order, and keeps its ticketbook in the same step, with the pause before its first use.
+    pub(crate) async fn end_order(&self, id: i64, book: Option<(&IssuedTicketBook, Option<Duration>)>) -> Result<()> {
         let failed = || TicketbookError::database("finish an order");
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
-        if let Some(book) = book {
+        if let Some((book, pause)) = book {
             super::books::insert(&mut change, book, TICKETBOOK_SIZE).await?;
+            if let Some(pause) = pause {
+                Self::delay_first_use(&mut change, book, pause).await?;
+            }
         }
         sqlx::query("DELETE FROM proxy_order WHERE id = ?").bind(id).execute(&mut *change).await.map_err(failed())?;
         change.commit().await.map_err(failed())

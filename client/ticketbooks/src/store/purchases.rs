@@ -209,8 +209,10 @@ impl Store {
     ///
     /// # Errors
     /// As [`Store::broadcasting`].
-    pub async fn asking(&self, id: i64) -> Result<()> {
-        let change = sqlx::query("UPDATE purchase SET asked = 1 WHERE id = ?").bind(id);
+    pub async fn asking(&self, purchase: &Purchase) -> Result<()> {
+        // Another program may have replaced the request, and signers sign only one.
+        let change = sqlx::query("UPDATE purchase SET asked = 1 WHERE id = ? AND request = ?");
+        let change = change.bind(purchase.id).bind(purchase.request.to_bytes());
         self.change_one(change, "mark a request").await
     }
 
@@ -257,8 +259,9 @@ impl Store {
         let failed = || TicketbookError::database("finish a purchase");
         let mut change = self.pool.begin_with("BEGIN IMMEDIATE").await.map_err(failed())?;
         super::books::insert(&mut change, book, TICKETBOOK_SIZE).await?;
+        let has_plan = Self::end_plan(&mut change, id, book).await?;
         sqlx::query("DELETE FROM purchase WHERE id = ?").bind(id).execute(&mut *change).await.map_err(failed())?;
-        change.commit().await.map_err(failed())
+        if has_plan { self.commit_count(change).await } else { change.commit().await }.map_err(failed())
     }
 
     /// Drops a purchase of which nothing has left, unless another program has gone on with it.

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
 
 mod exchange;
+mod held;
 mod interruptions;
 mod own_store;
 mod payer;

@@ -3,7 +3,10 @@
 use async_trait::async_trait;
 use cosmwasm_std::Coin;
 use nym_contract_scenarios::LocalLedger;
-use nyxd_client::{AccountId, Block, ChainFailure, ClientError, Execution, Ledger, Stage, Terms, Transaction};
+use nyxd_client::{
+    AccountId, Block, ChainFailure, ClientError, Execution, HeldPayment, Ledger, Sequenced, Stage, Terms, Transaction,
+};
+use url::Url;
 
 use super::quorum::{Issuers, Stop};
 
@@ -18,6 +21,68 @@ pub enum DepositEnd {
     Refused,
     /// Refused by the node that was given it.
     RefusedByNode,
+}
+
+/// When signers broadcast a transaction that they are given.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Holding {
+    #[default]
+    Waits,
+    Hurries,
+    /// Until [`Issuers::broadcast_held`].
+    Keeps,
+    Refuses,
+}
+
+/// The payer's account, which the contracts' engine lacks. A transaction's one byte is its place in `signed`.
+#[derive(Default)]
+pub struct Transactions {
+    pub sequence: u64,
+    pub signed: Vec<(u64, Vec<Execution>)>,
+    pub held: Vec<(Url, u8)>,
+    pub holding: Holding,
+    pub own_broadcasts: u32,
+}
+
+impl Issuers {
+    /// It takes effect if its sequence is due.
+    pub async fn deliver(&self, transaction: u8) {
+        let _block = self.block.lock().await;
+        let (sequence, messages) = self.state.lock().chain.signed[usize::from(transaction)].clone();
+        if sequence == self.state.lock().chain.sequence {
+            let _may_fail = self.ecash_of("payer").ledger().execute(messages, "", Terms::default()).await;
+            self.state.lock().chain.sequence += 1;
+        }
+    }
+
+    /// Every copy that signers were ever given.
+    pub async fn broadcast_held(&self) {
+        let held = self.state.lock().chain.held.clone();
+        for (_, transaction) in held {
+            self.deliver(transaction).await;
+        }
+    }
+}
+
+#[async_trait]
+impl Sequenced for Payer {
+    async fn sequence(&self) -> Result<(u64, u64), ClientError> {
+        let sequence = self.quorum.state.lock().chain.sequence;
+        Ok((sequence, self.latest_block().await?.height))
+    }
+
+    async fn sign(&self, payment: &HeldPayment, _: &str, sequence: u64, _: u64) -> Result<Vec<u8>, ClientError> {
+        let HeldPayment::Executions(messages) = payment else { panic!("this chain takes no transfers") };
+        let signed = &mut self.quorum.state.lock().chain.signed;
+        signed.push((sequence, messages.clone()));
+        Ok(vec![u8::try_from(signed.len() - 1).unwrap()])
+    }
+
+    async fn broadcast(&self, transaction: &[u8]) -> Result<(), ClientError> {
+        self.quorum.state.lock().chain.own_broadcasts += 1;
+        self.quorum.deliver(transaction[0]).await;
+        Ok(())
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -49,6 +114,10 @@ impl Ledger for Payer {
         self.ledger.mix_denom()
     }
 
+    fn sequenced(&self) -> Option<&dyn Sequenced> {
+        Some(self)
+    }
+
     async fn chain_id(&self) -> Result<String, ClientError> {
         self.ledger.chain_id().await
     }
@@ -72,6 +141,9 @@ impl Ledger for Payer {
         if self.quorum.state.lock().has_old_contracts && question.starts_with(br#"{"get_key_generations""#) {
             return Err(refused(Stage::Query, "unknown variant `get_key_generations`"));
         }
+        if self.quorum.state.lock().feigns_upstream && question.starts_with(br#"{"get_pool""#) {
+            return Err(refused(Stage::Query, "unknown variant `get_pool`"));
+        }
         self.ledger.query(contract, question).await
     }
 
@@ -79,7 +151,8 @@ impl Ledger for Payer {
         if self.quorum.state.lock().is_storage_unreachable {
             return Err(lost());
         }
-        if self.quorum.state.lock().has_old_contracts {
+        let is_hidden = self.quorum.state.lock().feigns_upstream && key != b"deposit_ids";
+        if is_hidden || self.quorum.state.lock().has_old_contracts {
             return Ok(Vec::new());
         }
         self.ledger.stored(contract, key).await

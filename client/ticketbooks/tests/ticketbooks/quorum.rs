@@ -31,7 +31,7 @@ use rand::rngs::OsRng;
 use tokio::sync::Notify;
 use url::Url;
 
-use super::payer::{DepositEnd, Payer};
+use super::payer::{DepositEnd, Holding, Payer, Transactions};
 use super::restored::SpentLists;
 
 /// How a signer behaves.
@@ -87,6 +87,9 @@ pub struct State {
     /// After so many signers were asked, all of them make keys in a ceremony of this number.
     pub rotate_after: Option<(usize, u64)>,
     pub spent: SpentLists,
+    pub chain: Transactions,
+    /// Whether the node answers as upstream's ecash contract would.
+    pub feigns_upstream: bool,
 }
 
 #[derive(Clone)]
@@ -96,6 +99,8 @@ pub struct Issuers {
     pub state: Arc<Mutex<State>>,
     /// Told when a stop is reached.
     pub stopped: Arc<Notify>,
+    /// Held while a signed transaction is executed.
+    pub block: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl fmt::Debug for Issuers {
@@ -120,7 +125,7 @@ impl Issuers {
             QuorumDeployment::deploy(engine, members).on(Box::leak(Box::new(())))
         };
         let contracts = Arc::new(chain.with(deploy).await);
-        Self { chain, contracts, state: Arc::default(), stopped: Arc::default() }
+        Self { chain, contracts, state: Arc::default(), stopped: Arc::default(), block: Arc::default() }
     }
 
     /// Leads a ceremony of this number to its end, for keys of a trusted dealer. Members that are no signers miss it;
@@ -259,6 +264,15 @@ impl Issuers {
         self.with(convict).await;
     }
 
+    pub async fn begin_sweep(&self) {
+        let begin = |quorum: &mut QuorumDeployment<'_, MultiTest>| {
+            let (signer, recipient) = (quorum.signers[0].clone(), Some(quorum.admin.to_string()));
+            let proposal = proposal_in(&quorum.ecash_takes(&signer, &EcashMsg::ProposeSweep { recipient }, &[]));
+            quorum.pass(proposal);
+        };
+        self.with(begin).await;
+    }
+
     /// Never returns at the place where it is told to stop.
     pub async fn pass(&self, place: Stop) {
         if self.state.lock().stop == Some(place) {
@@ -283,6 +297,22 @@ fn index_of(api: &Url) -> u64 {
 }
 
 impl Apis for Issuers {
+    async fn hold_transaction(&self, api: &Url, transaction: &[u8], delay: Duration) -> Result<(), String> {
+        let (quorum, transaction) = (self.clone(), transaction[0]);
+        let holding = self.state.lock().chain.holding;
+        match holding {
+            Holding::Refuses => return Err("404 Not Found".into()),
+            Holding::Keeps => {}
+            Holding::Hurries => self.deliver(transaction).await,
+            Holding::Waits => drop(tokio::spawn(async move {
+                tokio::time::sleep(delay).await;
+                quorum.deliver(transaction).await;
+            })),
+        }
+        self.state.lock().chain.held.push((api.clone(), transaction));
+        Ok(())
+    }
+
     async fn spent_tickets(&self, api: &Url) -> Result<SpentTicketsStatus, String> {
         self.pass(Stop::BeforeSigner(index_of(api))).await;
         let state = self.state.lock();
