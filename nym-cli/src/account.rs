@@ -5,11 +5,11 @@ use std::fmt;
 use bip39::{Language, Mnemonic};
 use cosmwasm_std::Coin;
 use futures::TryStreamExt;
-use nyxd_client::{AccountId, AccountKey, PublicKey, QueryClient, SigningClient, bank_send};
+use nyxd_client::{AccountId, AccountKey, Payment, PublicKey, QueryClient, SigningClient, bank_send};
 use serde::Serialize;
 use zeroize::Zeroizing;
 
-use crate::journal::once;
+use crate::journal::{Finished, once};
 use crate::output::for_people;
 use crate::{CliError, Receipt, Session};
 
@@ -146,6 +146,9 @@ pub async fn send(
     let message = bank_send(client.address(), recipient, std::slice::from_ref(&amount));
     let what = format!("send {amount} to {recipient} with memo {memo}");
     let sent = once(session, client, what, client.execute_messages(vec![message], memo)).await?;
+    let transfers = vec![[recipient.to_string(), amount.amount.to_string(), amount.denom.clone()]];
+    let payment = Payment { transfers, memo: memo.to_owned() };
+    Finished::write(&*session.journal()?, client, &payment, sent.hash.to_string()).await;
     Ok(Sent {
         sender: client.address().to_string(),
         transfers: vec![Transfer { recipient: recipient.to_string(), amount }],

@@ -32,6 +32,7 @@ use nym_network::{NetworkChoice, Overrides};
 use nym_program::Common;
 use zeroize::Zeroizing;
 
+use crate::gate::Allowed;
 use crate::mixnet::NodeName;
 use crate::output::{self, Output};
 use crate::unused::{GlobalOption, Unused};
@@ -98,6 +99,8 @@ struct Global {
     /// Override the vesting contract address
     #[arg(long, global = true, value_name = "ADDRESS")]
     vesting_contract_address: Option<String>,
+    #[command(flatten)]
+    allowed: Allowed,
     #[command(flatten)]
     common: Common,
 }
@@ -280,7 +283,7 @@ async fn execute(cli: Cli, format: Format) -> Result<(), CliError> {
         Command::Mixnet(Mixnet::Operators(command)) => command.run(&session).await,
         Command::GenerateFig => Ok(fig_completions()),
     };
-    let output = crate::tx::offline::previewed(&session, output)?;
+    let output = crate::tx::offline::previewed(&session, session.consent.explain(output))?;
     session.unused.warn();
     print(&output.print(format));
     // Payments count as unfinished until here, so a process that is killed while it prints does not make them again.
@@ -330,7 +333,7 @@ impl Global {
             unlocked: OnceLock::new(),
             unused: unused.clone(),
         };
-        Ok(Session::new(network, secret, mode, self.gas_prices, unused))
+        Ok(Session::new(network, secret, mode, self.gas_prices, self.allowed, unused))
     }
 
     /// The pattern names every field, so that a new option cannot be left out.
@@ -350,6 +353,7 @@ impl Global {
             nym_api_url,
             mixnet_contract_address,
             vesting_contract_address,
+            allowed: _,
             common: _,
         } = self;
         let options = [

@@ -31,7 +31,7 @@ const PREVIEW: usize = 20;
 // Not a doc comment: clap would show it as the description of the commands.
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Skip the confirmation prompt
+    /// Skip the confirmation prompt, as a script has to
     #[arg(short = 'y', long)]
     pub(crate) yes: bool,
     /// Decimal mark of the table, for amounts like 25.000 that can be read in two ways
@@ -101,12 +101,12 @@ impl<'a> Run<'a> {
         Err(CliError::Refused(busy))
     }
 
-    /// Shows the plan, and asks for confirmation if `is_attended`.
-    fn approve(&self, plan: &Plan, is_attended: bool) -> Result<(), CliError> {
+    /// Shows the plan, and asks for confirmation unless `--yes` has given it.
+    fn approve(&self, plan: &Plan) -> Result<(), CliError> {
         if plan.steps.is_empty() {
             return Ok(());
         }
-        if self.options.yes || !is_attended {
+        if self.options.yes {
             progress(&plan.summary.to_string());
             return Ok(());
         }

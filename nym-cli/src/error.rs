@@ -135,6 +135,9 @@ pub enum CliError {
     /// What the chain would refuse, or what would change nothing.
     #[error("{0}; nothing was sent")]
     Refused(String),
+    /// What the chain would accept, but is probably not meant.
+    #[error("{0}; nothing was sent")]
+    Mistake(String),
     /// A command that can be repeated without paying twice has failed after its first payment.
     #[error("{done}; run the same command again to finish the rest, which failed: {cause}")]
     Unfinished {
@@ -163,6 +166,7 @@ impl CliError {
             Self::NoMnemonic | Self::Mnemonic { .. } | Self::ClientSecret { .. } | Self::KeyFile { .. } => Exit::Secret,
             Self::Unfinished { .. } => Exit::Unknown,
             Self::Refused(_) => Exit::Refused,
+            Self::Mistake(_) => Exit::Input,
             Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => Exit::Input,
             Self::Usage(_) | Self::NotConfirmed => Exit::Usage,
             Self::NotFound { .. } | Self::Unbonded { .. } | Self::NoProposal(_) => Exit::NotFound,

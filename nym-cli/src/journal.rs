@@ -1,13 +1,15 @@
 //! Remembers payments from before they are broadcast until their result is printed. A record that outlives its process
 //! therefore belongs to an interrupted run, and the next run follows that transaction instead of signing another.
 
+mod finished;
 mod folder;
 
 use std::io;
 
+pub(crate) use finished::Finished;
 pub(crate) use folder::{Entry, Folder, Record};
 use nym_files::{FileLock, format_time};
-use nyxd_client::{ClientError, Outcome, SignedTransaction, SigningClient, Transaction, machine_time};
+use nyxd_client::{ClientError, Outcome, QueryClient, SignedTransaction, SigningClient, Transaction, machine_time};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -15,9 +17,9 @@ use sha2::{Digest, Sha256};
 use crate::output::{once_sent, progress, say};
 use crate::{CliError, Mode, Receipt, Session};
 
-/// For this many seconds, the same payment after an interruption counts as a retry. Later it may as well be the next
-/// regular payment, and the user has to decide.
-const RETRY_WINDOW: i64 = 12 * 3600;
+/// For this many seconds, the same payment after an interruption counts as a retry, and without one as a repeat. Later it
+/// may as well be the next regular payment.
+pub(crate) const RETRY_WINDOW: i64 = 12 * 3600;
 
 /// Makes a payment, unless an interrupted run has made it. `what` describes it and tells it from other payments.
 pub(crate) async fn once(
@@ -69,15 +71,19 @@ impl Intent {
     pub(crate) async fn new(client: &SigningClient, what: &str) -> Result<Self, ClientError> {
         let queries = client.queries();
         let key = digest([queries.chain_id().await?.as_str(), client.address().as_ref(), what]);
-        let genesis = queries.block_time(Some(1)).await.ok().map(|time| time.to_rfc3339());
+        let genesis = genesis_time(queries).await;
         let what = nym_files::shorten(what, 200).into_owned();
         Ok(Self { key, what, genesis, memo: String::new(), rows: Vec::new() })
     }
+}
 
-    /// In doubt it is the same chain: that answer cannot cause a second payment.
-    pub(crate) fn is_on_chain(&self, genesis: Option<&str>) -> bool {
-        self.genesis.as_deref().zip(genesis).is_none_or(|(ours, theirs)| ours == theirs)
-    }
+async fn genesis_time(queries: &QueryClient) -> Option<String> {
+    queries.block_time(Some(1)).await.ok().map(|time| time.to_rfc3339())
+}
+
+/// Compares times of block 1. In doubt it is the same chain: that answer cannot cause a second payment.
+fn is_same_chain(one: Option<&str>, other: Option<&str>) -> bool {
+    one.zip(other).is_none_or(|(one, other)| one == other)
 }
 
 /// A file name for a list of texts.
@@ -97,6 +103,7 @@ struct State {
     intent: Option<Intent>,
     in_flight: Option<Entry>,
     included: Vec<Entry>,
+    has_paid: bool,
     lock: Option<FileLock>,
 }
 
@@ -114,7 +121,7 @@ impl Journal {
     /// Records of the same intent, in the order in which they were signed.
     pub(crate) fn earlier(&self, intent: &Intent) -> Result<Vec<(Entry, Record)>, CliError> {
         let mut found = self.folder().map(|folder| folder.records(&intent.key)).transpose()?.unwrap_or_default();
-        found.retain(|(_, record)| intent.is_on_chain(record.intent.genesis.as_deref()));
+        found.retain(|(_, record)| is_same_chain(intent.genesis.as_deref(), record.intent.genesis.as_deref()));
         Ok(found)
     }
 
@@ -150,6 +157,7 @@ impl Journal {
     pub(crate) fn end(&self, result: Result<&Transaction, &ClientError>) {
         let mut state = self.state.lock();
         state.intent = None;
+        state.has_paid |= result.is_ok();
         let Some(entry) = state.in_flight.take() else { return };
         drop(state);
         match result {
@@ -167,10 +175,17 @@ impl Journal {
     /// Holds the record of a successful transaction until [`Journal::reported`].
     pub(crate) fn included(&self, entry: Entry, receipt: &Receipt) {
         let _the_chain_knows_it_too = entry.add_receipt(receipt);
-        self.state.lock().included.push(entry);
+        let mut state = self.state.lock();
+        state.has_paid = true;
+        state.included.push(entry);
     }
 
-    /// The user has the result, so the same command is a new payment from now on.
+    /// Whether a transaction of this command has succeeded, in this run or in one that it resumes.
+    pub(crate) fn has_paid(&self) -> bool {
+        self.state.lock().has_paid
+    }
+
+    /// The user has the result, so the same command does not resume this one.
     pub(crate) fn reported(&self) {
         for entry in self.state.lock().included.drain(..) {
             once_sent("it is still recorded as unfinished", entry.remove());
@@ -179,7 +194,7 @@ impl Journal {
 
     async fn resume(&self, client: &SigningClient, intent: &Intent) -> Result<Option<Transaction>, CliError> {
         for (mut entry, record) in self.earlier(intent)? {
-            // An equal payment by a process that is still running is deliberate.
+            // Its process is still running. If it is a transfer, the gate waits for it and finds the repeat.
             if !entry.claim()? {
                 continue;
             }

@@ -1,6 +1,7 @@
 //! The command line of operators, delegators and custodians.
 //!
 //! It stores named keys, and a journal of payments, so that an interrupted command can be repeated without paying twice.
+//! Every transaction passes one gate, which refuses likely mistakes before anything is signed.
 //! Nothing runs in the background. Results go to standard output as text or JSON, everything else to standard error, and
 //! every failure has an exit code. Secrets are read from a file, the environment or a prompt; they are never logged.
 
@@ -12,6 +13,7 @@ mod bulk;
 mod cosmwasm;
 mod ecash;
 mod error;
+mod gate;
 mod help;
 mod identity_key;
 mod init_messages;
@@ -21,7 +23,6 @@ mod leases;
 mod message;
 mod mixnet;
 mod output;
-mod plausibility;
 mod secrets;
 mod session;
 mod signature;

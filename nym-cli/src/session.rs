@@ -15,8 +15,8 @@ use nyxd_client::vesting::Vesting;
 use nyxd_client::{AccountId, Ledger, Preview, QueryClient, SigningClient};
 use parking_lot::Mutex;
 
+use crate::gate::{Allowed, Consent, Doubt, Gate};
 use crate::journal::Journal;
-use crate::plausibility::checked_coin;
 use crate::unused::{GlobalOption, Unused};
 use crate::{Amount, CliError, SecretSource, output};
 
@@ -48,6 +48,7 @@ pub struct Session {
     pub route: Route,
     pub mode: Mode,
     pub unused: Unused,
+    pub(crate) consent: Arc<Consent>,
     /// `--gas-prices`.
     gas_price: Option<String>,
     journal: OnceLock<Arc<Journal>>,
@@ -56,15 +57,27 @@ pub struct Session {
 }
 
 impl Session {
-    pub fn new(
+    pub(crate) fn new(
         network: NetworkChoice,
         secret: SecretSource,
         mode: Mode,
         gas_price: Option<String>,
+        allowed: Allowed,
         unused: Unused,
     ) -> Self {
         let route = Route::direct();
-        Self { network, secret, route, mode, unused, gas_price, journal: OnceLock::new(), previews: Arc::default() }
+        let consent = Arc::new(Consent::new(mode, allowed));
+        Self {
+            network,
+            secret,
+            route,
+            mode,
+            unused,
+            consent,
+            gas_price,
+            journal: OnceLock::new(),
+            previews: Arc::default(),
+        }
     }
 
     /// Sends all further requests through a gateway, for a command that ties the account to a Nym address or a ticketbook. That is
@@ -165,10 +178,26 @@ impl Session {
         self.network.resolve_with_single_variables(&nym_io::environment::variables())
     }
 
-    /// What an amount is on this network. One without a unit counts base units, as scripts expect, and its value in tokens
-    /// is printed on standard error.
+    /// What an amount is on this network.
     pub fn coin(&self, amount: &Amount) -> Result<Coin, CliError> {
-        checked_coin(self, amount, &self.chain()?)
+        self.coin_on(amount, &self.chain()?)
+    }
+
+    /// An amount without a unit counts base units, as scripts expect, and its value in tokens is printed on standard error. Less
+    /// than one token is doubted here, because a finished message does not show how its amount was written.
+    pub(crate) fn coin_on(&self, amount: &Amount, chain: &ChainDetails) -> Result<Coin, CliError> {
+        let (read, denom) = (amount.coin(chain)?, &chain.mix_denom);
+        let (units, base, display) = (read.amount.u128(), denom.base.clone(), denom.display.clone());
+        if amount.has_unit() || units == 0 {
+            return Ok(read);
+        }
+        let tokens = output::number_for_people(&read);
+        if units.ilog10() < denom.display_exponent {
+            self.consent.settle([Doubt::BareNumber { units, tokens, base, display }])?;
+        } else {
+            output::say(&format!("note: a number without a unit is in {base}, so {units} is {tokens}{display}"));
+        }
+        Ok(read)
     }
 
     /// As [`Session::coin`], with the unit from an option. If the amount has a unit too, both must be of one coin.
@@ -194,6 +223,11 @@ impl Session {
         Ok(coin.amount.u128())
     }
 
+    /// As [`Session::stake`], for an option that may be left out.
+    pub(crate) fn optional_stake(&self, amount: Option<&Amount>) -> Result<Option<u128>, CliError> {
+        amount.map(|amount| self.stake(amount)).transpose()
+    }
+
     /// A client that reads the chain.
     pub fn queries(&self) -> Result<QueryClient, CliError> {
         self.connect(&self.network_using(&[GlobalOption::NyxdUrl])?)
@@ -209,14 +243,34 @@ impl Session {
     pub(crate) fn signing_on(&self, queries: QueryClient) -> Result<SigningClient, CliError> {
         self.unused.mark_used(&[GlobalOption::DryRun, GlobalOption::GasPrices]);
         if !self.mode.sends() {
-            let (address, public_key) = self.secret.account(queries.prefix())?;
+            let account = self.secret.account(queries.prefix())?;
             let previews = self.previews.clone();
             let receive = move |preview| previews.lock().push(preview);
-            return Ok(SigningClient::previewing(queries, address, public_key, receive)?);
+            return self.gate()?.previewing(queries, account, receive);
         }
         let signer = self.secret.signer(queries.prefix())?;
-        let journal = self.journal()?;
-        Ok(SigningClient::new(queries, signer).with_recorder(move |signed| journal.record(signed)))
+        Ok(self.gate()?.signing(queries, signer))
+    }
+
+    /// A client for dry runs in the name of any account.
+    pub(crate) fn simulating(&self, address: AccountId) -> Result<SigningClient, CliError> {
+        self.gate()?.previewing(self.queries()?, (address, None), drop)
+    }
+
+    /// The gate of the command's own transactions.
+    pub(crate) fn gate(&self) -> Result<Gate, CliError> {
+        Ok(self.gate_with(self.journal()?, self.gas_price.is_some()))
+    }
+
+    /// The gate of a transaction in a file. It only reads the journal.
+    pub(crate) fn gate_for_files(&self) -> Result<Gate, CliError> {
+        Ok(self.gate_with(Arc::new(Journal::open(Mode::DryRun)?), true))
+    }
+
+    /// A founding and an offline machine have no network.
+    fn gate_with(&self, journal: Arc<Journal>, is_fee_chosen: bool) -> Gate {
+        let network = self.resolve().ok().map(|(network, _)| network.details);
+        Gate::new(self.consent.clone(), journal, network, is_fee_chosen)
     }
 
     /// Refuses `--dry-run` and `--generate-only`. A command calls this first if it has effects besides one transaction.

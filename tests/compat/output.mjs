@@ -16,7 +16,9 @@ export function outputFacts({ cwd, env }) {
   const commands = readFileSync(join(import.meta.dirname, "commands.txt"), "utf8").match(/^[^#\n].*/gm);
   const functions = ["nym-cli", "nym-api", "nym-node", "nym-client", "nym-vpnc"].map((name) => `${name}() { command ${name} -c env -o json "$@"; }`);
   return commands.flatMap((command) => {
-    const script = `${functions.join("\n")}\nset -o pipefail\n{ ${command}; } | jq --slurp`;
+    // A young network's reward may be less than the fee of its claim.
+    const line = command.endsWith("rewards claim") ? `${command} || ${command} --force` : command;
+    const script = `${functions.join("\n")}\nset -o pipefail\n{ ${line}; } | jq --slurp`;
     const values = JSON.parse(execFileSync("bash", ["-c", script], { cwd, env, stdio: ["ignore", "pipe", "pipe"], encoding: "utf8", timeout: 300_000, maxBuffer: 1 << 26 }));
     return values.flatMap((value) => [...valueFacts(`${command} => `, value)]);
   });

@@ -78,7 +78,7 @@ bridge_on_443() {
 
 # Prints the transaction's hash.
 pay_proxy() {
-    nym user account send "$(account_of n2)" 100nym --memo "$(on user nym-vpnc -o json account get | jq -r .address)" | jq -er .transaction_hash
+    nym user account send "$(account_of n2)" 100nym --again --memo "$(on user nym-vpnc -o json account get | jq -r .address)" | jq -er .transaction_hash
 }
 
 proxy_beside_node() {

@@ -48,7 +48,7 @@ pub(super) enum Command {
         /// Denom of an amount given without a unit [default: unym]
         #[arg(long)]
         denom: Option<String>,
-        /// Transaction memo
+        /// Transaction memo, which everybody can read
         #[arg(long, default_value = DEFAULT_MEMO)]
         memo: String,
     },
@@ -57,11 +57,12 @@ pub(super) enum Command {
         /// CSV file with lines like `n1…,1.5,nym` or `n1…,1500000,unym`
         #[arg(long, value_name = "CSV")]
         input: PathBuf,
-        /// Transaction memo
+        /// Transaction memo, which everybody can read
         #[arg(long, default_value = DEFAULT_MEMO)]
         memo: String,
-        #[command(flatten)]
-        repeat: bulk::payouts::Repeat,
+        /// Finish a run that was interrupted more than 12 hours ago
+        #[arg(long)]
+        resume: bool,
         #[command(flatten)]
         options: bulk::Options,
     },
@@ -103,9 +104,9 @@ impl Command {
                 let coin = session.coin_in(amount, denom)?;
                 Output::of(&account::send(session, &client, &recipient, coin, &memo).await?)
             }
-            Self::SendMultiple { input, memo, repeat, options } => {
+            Self::SendMultiple { input, memo, resume, options } => {
                 session.relay_for_memo(&memo).await;
-                bulk::payouts::run(session, &input, &memo, repeat, &options).await
+                bulk::payouts::run(session, &input, &memo, resume, &options).await
             }
         }
     }

@@ -42,13 +42,10 @@ pub(super) enum TxCommand {
     Broadcast {
         /// Transaction signed by `tx sign`, `nyxd tx sign` or `nyxd tx multisign`, or `-` for stdin
         file: PathBuf,
-        /// Send even if the fee is far above the usual price of its gas
-        #[arg(long)]
-        allow_high_fee: bool,
     },
     /// List payments whose command was interrupted or is still running
     Unfinished,
-    /// Forget unfinished payments, so that the same command pays again. Check them with `tx get` first
+    /// Forget unfinished payments, so that the same command does not resume them. Check them with `tx get` first
     Forget {
         /// Transaction hashes
         #[arg(value_name = "HASH", required_unless_present = "all")]
@@ -78,7 +75,7 @@ impl TxCommand {
         }
         match self {
             Self::Sign(command) => command.run(session).await,
-            Self::Broadcast { file, allow_high_fee } => tx::offline::broadcast(session, &file, allow_high_fee).await,
+            Self::Broadcast { file } => tx::offline::broadcast(session, &file).await,
             Self::Unfinished => tx::unfinished(session),
             Self::Forget { hashes, all } => tx::forget(session, if all { &[] } else { &hashes }),
             Self::Get { hash } => Output::json(&tx::get(&session.queries()?, &hash).await?),

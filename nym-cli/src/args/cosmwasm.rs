@@ -18,7 +18,7 @@ pub(super) enum Command {
         /// Wasm file; it is compressed for the upload
         #[arg(long, value_name = "FILE")]
         wasm_path: PathBuf,
-        /// Transaction memo
+        /// Transaction memo, which everybody can read
         #[arg(long, default_value = "contract upload")]
         memo: String,
     },
@@ -34,7 +34,7 @@ pub(super) enum Command {
         /// Message to the contract, as JSON or @FILE
         #[arg(long, alias = "migrate-message", default_value = "{}")]
         init_message: String,
-        /// Transaction memo
+        /// Transaction memo, which everybody can read
         #[arg(long, default_value = "contract migration")]
         memo: String,
     },
@@ -47,7 +47,7 @@ pub(super) enum Command {
         /// Accept an admin that may be unable to act, which locks the contract for good
         #[arg(long)]
         force: bool,
-        /// Transaction memo
+        /// Transaction memo, which everybody can read
         #[arg(long, default_value = "contract admin change")]
         memo: String,
     },
@@ -58,7 +58,7 @@ pub(super) enum Command {
         /// Skip the confirmation prompt
         #[arg(short = 'y', long)]
         yes: bool,
-        /// Transaction memo
+        /// Transaction memo, which everybody can read
         #[arg(long, default_value = "contract admin removal")]
         memo: String,
     },
@@ -73,7 +73,7 @@ pub(super) enum Command {
         /// Denom of an amount given without a unit [default: unym]
         #[arg(long)]
         funds_denom: Option<String>,
-        /// Transaction memo
+        /// Transaction memo, which everybody can read
         #[arg(long, default_value = "contract execution")]
         memo: String,
     },
@@ -120,7 +120,7 @@ pub(super) struct Init {
     /// Denom of an amount given without a unit [default: unym]
     #[arg(long, requires = "funds")]
     funds_denom: Option<String>,
-    /// Transaction memo
+    /// Transaction memo, which everybody can read
     #[arg(long, default_value = "contract instantiation")]
     memo: String,
 }

@@ -8,7 +8,6 @@ use nym_network::{ChainDetails, NymContracts};
 use super::Ran;
 use super::instantiate_messages::given_or;
 use crate::output::Output;
-use crate::plausibility::checked_coin;
 use crate::{Amount, CliError, Session};
 
 #[derive(Debug, Subcommand)]
@@ -96,7 +95,7 @@ impl QuorumCommand {
             }
             Self::EcashBandwidth { voters, holding_account, deposit_amount } => {
                 let (group_addr, multisig_addr) = voters.or(contracts)?;
-                let deposit_amount = checked_coin(session, &deposit_amount, &chain)?;
+                let deposit_amount = session.coin_on(&deposit_amount, &chain)?;
                 Output::json(&nym_ecash_contract::msg::InstantiateMsg {
                     holding_account,
                     multisig_addr,

@@ -14,7 +14,6 @@ use serde_json::json;
 
 use super::Ran;
 use crate::output::{Output, for_people, table};
-use crate::plausibility::checked_coin;
 use crate::{Amount, CliError, Done, Session, identity_key, leases};
 
 #[derive(Debug, Subcommand)]
@@ -221,7 +220,7 @@ impl Generate {
     pub(super) fn run(self, session: &Session) -> Ran {
         let chain = session.network_if_named()?.map_or_else(ChainDetails::nyx, |network| network.details.chain_details);
         Output::json(&InstantiateMsg {
-            deposit_required: checked_coin(session, &self.deposit_required, &chain)?,
+            deposit_required: session.coin_on(&self.deposit_required, &chain)?,
             term_days: self.term_days,
         })
     }

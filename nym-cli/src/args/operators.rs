@@ -8,7 +8,6 @@ use nyxd_client::mixnet::Bonding;
 use super::{Ran, changes, vested_nodes, vesting};
 use crate::mixnet::operators;
 use crate::output::Output;
-use crate::plausibility::{check_reach, checked_cost};
 use crate::{Amount, CliError, Session, identity_key};
 
 /// One display unit: less is taken for a mistake.
@@ -50,7 +49,7 @@ pub(super) enum NymNode {
         /// The node's signature over the bonding payload
         #[arg(long, value_name = "BASE58", requires = "identity_key")]
         signature: Option<String>,
-        /// Allow a pledge of less than 1 token
+        /// Allow a pledge of less than 1 token, and other likely mistakes
         #[arg(short = 'f', long)]
         force: bool,
     },
@@ -221,24 +220,23 @@ impl NymNode {
                 bond(session, bonding, identity_key, private_key, signature, force).await
             }
             Self::BondVesting { bonding, identity_key, signed } => {
-                vesting::bond(session, &bonding.read(session).await?, identity_key, &signed).await
+                vesting::bond(session, &bonding.read(session)?, identity_key, &signed).await
             }
             Self::Changes(command) => command.run(session).await,
             Self::Unbond => Output::of(&operators::unbond(&session.mixnet_transactions()?).await?),
             Self::CreateNodeBondingSignPayload { bonding, identity_key, owner } => {
                 let owner = session.address_or_own(owner.as_deref())?;
                 let unsigned =
-                    session.mixnet()?.prepare_bonding(&owner, &bonding.read(session).await?, &identity_key).await?;
+                    session.mixnet()?.prepare_bonding(&owner, &bonding.read(session)?, &identity_key).await?;
                 Ok(Output::value(unsigned.to_base58()?))
             }
             Self::Settings(Settings::UpdateConfig { host, custom_http_port, restore_default_http_port }) => {
-                host.as_deref().map(|host| check_reach(session, host)).transpose()?;
                 let update = NodeConfigUpdate { host, custom_http_port, restore_default_http_port };
                 Output::of(&operators::update_config(&session.mixnet_transactions()?, update).await?)
             }
             Self::Settings(Settings::UpdateCostParameters { profit_margin_percent, interval_operating_cost }) => {
                 let transactions = session.mixnet_transactions()?;
-                let cost = checked_cost(session, interval_operating_cost.as_ref()).await?;
+                let cost = session.optional_stake(interval_operating_cost.as_ref())?;
                 let sent = operators::update_cost_params(&transactions, profit_margin_percent, cost).await?;
                 Output::of(&sent)
             }
@@ -258,17 +256,13 @@ impl NymNode {
 
 async fn bond(
     session: &Session,
-    mut bonding: BondingArgs,
+    bonding: BondingArgs,
     identity: Option<String>,
     private_key: Option<PathBuf>,
     signature: Option<String>,
     force: bool,
 ) -> Ran {
-    if force {
-        // It answers the question about a small amount without a unit.
-        bonding.amount = bonding.amount.or_unit(Some(session.chain()?.mix_denom.base));
-    }
-    let bonding = bonding.read(session).await?;
+    let bonding = bonding.read(session)?;
     if bonding.pledge < SMALLEST_USUAL_PLEDGE && !force {
         let reason = "it is less than 1 token: write for instance 500nym, or pass --force if this is intended";
         return Err(CliError::value("the pledge", bonding.pledge, reason));
@@ -292,9 +286,8 @@ async fn bond(
 }
 
 impl BondingArgs {
-    async fn read(self, session: &Session) -> Result<Bonding, CliError> {
-        check_reach(session, &self.host)?;
-        let cost = checked_cost(session, self.interval_operating_cost.as_ref()).await?;
+    fn read(self, session: &Session) -> Result<Bonding, CliError> {
+        let cost = session.optional_stake(self.interval_operating_cost.as_ref())?;
         Ok(Bonding {
             host: self.host,
             custom_http_port: self.http_api_port,

@@ -21,7 +21,6 @@ use crate::journal::once;
 use crate::mixnet::moments::send;
 use crate::mixnet::operators;
 use crate::output::{Output, for_people};
-use crate::plausibility::{check_reach, checked_cost};
 use crate::vesting::signature_over;
 use crate::{Amount, CliError, Receipt, Session};
 
@@ -213,8 +212,8 @@ impl Mixnode {
                 let (owner, denom) = (vesting.ledger().address().clone(), vesting.ledger().mix_denom());
                 let amount = coin(session.stake(&node.amount)?, denom);
                 let nonce = session.mixnet()?.signing_nonce(&owner).await?;
-                let cost_params = node.costs(session, denom).await?;
-                let document = node.document(session, &owner, nonce, amount.clone(), cost_params.clone())?;
+                let cost_params = node.costs(session, denom)?;
+                let document = node.document(&owner, nonce, amount.clone(), cost_params.clone())?;
                 let owner_signature = signed.over(&document)?;
                 let message = ExecuteMsg::BondMixnode { mix_node: node.node(), cost_params, owner_signature, amount };
                 Output::of(&Receipt::from(
@@ -225,8 +224,8 @@ impl Mixnode {
                 let (mixnet, owner) = (session.mixnet()?, session.address_or_own(owner.as_deref())?);
                 let nonce = mixnet.signing_nonce(&owner).await?;
                 let denom = mixnet.ledger().mix_denom();
-                let (pledge, costs) = (coin(session.stake(&node.amount)?, denom), node.costs(session, denom).await?);
-                payload(&node.document(session, &owner, nonce, pledge, costs)?)
+                let (pledge, costs) = (coin(session.stake(&node.amount)?, denom), node.costs(session, denom)?);
+                payload(&node.document(&owner, nonce, pledge, costs)?)
             }
             Self::UnbondVesting => unbond(session).await,
             Self::PledgeMoreVesting { amount } => {
@@ -249,7 +248,7 @@ impl Mixnode {
             Self::Settings(settings) => settings.run(session).await,
             Self::Rewards(Rewards::VestingClaim) => {
                 let vesting = session.vesting_transactions()?;
-                Output::of(&operators::claim_receipt(&send(|| vesting.claim_operator_reward()).await?))
+                Output::of(&Receipt::from(&send(|| vesting.claim_operator_reward()).await?))
             }
             Self::MigrateVestedNode => {
                 Output::of(&Receipt::from(&session.mixnet_transactions()?.migrate_vested_node().await?))
@@ -266,7 +265,7 @@ impl Gateway {
                 let (owner, denom) = (vesting.ledger().address().clone(), vesting.ledger().mix_denom());
                 let amount = coin(session.stake(&node.amount)?, denom);
                 let nonce = session.mixnet()?.signing_nonce(&owner).await?;
-                let document = node.document(session, &owner, nonce, amount.clone())?;
+                let document = node.document(&owner, nonce, amount.clone())?;
                 let owner_signature = signed.over(&document)?;
                 let message = ExecuteMsg::BondGateway { gateway: node.node(), owner_signature, amount };
                 Output::of(&Receipt::from(
@@ -277,7 +276,6 @@ impl Gateway {
                 let (mixnet, owner) = (session.mixnet()?, session.address_or_own(owner.as_deref())?);
                 let nonce = mixnet.signing_nonce(&owner).await?;
                 payload(&node.document(
-                    session,
                     &owner,
                     nonce,
                     coin(session.stake(&node.amount)?, mixnet.ledger().mix_denom()),
@@ -286,7 +284,6 @@ impl Gateway {
             Self::VestingUnbond => unbond(session).await,
             Self::Settings(GatewaySettings::VestingUpdateConfig { host }) => {
                 check_host(&host)?;
-                check_reach(session, &host)?;
                 let new_config = LegacyGatewayConfig {
                     host,
                     mix_port: 0,
@@ -311,7 +308,6 @@ impl Settings {
             Self::VestingUpdateConfig { host, http_api_port } => {
                 if let Some(host) = &host {
                     check_host(host)?;
-                    check_reach(session, host)?;
                 }
                 let node = operators::owned(&mixnet).await?.bond_information.node;
                 let new_config = LegacyMixNodeConfig {
@@ -325,7 +321,7 @@ impl Settings {
                 Output::of(&Receipt::from(&vesting.execute(&message, vec![], "updating node config").await?))
             }
             Self::VestingUpdateCostParameters { profit_margin_percent, interval_operating_cost } => {
-                let cost = checked_cost(session, interval_operating_cost.as_ref()).await?;
+                let cost = session.optional_stake(interval_operating_cost.as_ref())?;
                 let update = |costs| vesting.update_cost_params(costs);
                 Output::of(&operators::update_cost_params_by(&mixnet, profit_margin_percent, cost, update).await?)
             }
@@ -353,21 +349,19 @@ fn payload<Data: Serialize>(document: &SigningPayload<Data>) -> Ran {
 }
 
 impl MixnodeArgs {
-    async fn costs(&self, session: &Session, denom: &str) -> Result<NodeCostParams, CliError> {
-        let cost = checked_cost(session, self.interval_operating_cost.as_ref()).await?;
+    fn costs(&self, session: &Session, denom: &str) -> Result<NodeCostParams, CliError> {
+        let cost = session.optional_stake(self.interval_operating_cost.as_ref())?;
         Ok(cost_params(self.profit_margin_percent, cost.unwrap_or(DEFAULT_OPERATING_COST), denom)?)
     }
 
     fn document(
         &self,
-        session: &Session,
         owner: &AccountId,
         nonce: Nonce,
         pledge: Coin,
         costs: NodeCostParams,
     ) -> Result<SigningPayload<MixNodeBondingData>, CliError> {
         check_host(&self.host)?;
-        check_reach(session, &self.host)?;
         Ok(SigningPayload::mixnode_bonding(nonce, Addr::unchecked(owner.as_ref()), pledge, self.node(), costs))
     }
 
@@ -387,13 +381,11 @@ impl MixnodeArgs {
 impl GatewayArgs {
     fn document(
         &self,
-        session: &Session,
         owner: &AccountId,
         nonce: Nonce,
         pledge: Coin,
     ) -> Result<SigningPayload<GatewayBondingData>, CliError> {
         check_host(&self.host)?;
-        check_reach(session, &self.host)?;
         Ok(SigningPayload::gateway_bonding(nonce, Addr::unchecked(owner.as_ref()), pledge, self.node()))
     }
 

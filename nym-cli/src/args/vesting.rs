@@ -13,7 +13,6 @@ use super::{NodeArgs, Ran};
 use crate::journal::once;
 use crate::mixnet::moments::{epoch_end, exit_time, send};
 use crate::output::{Output, for_people};
-use crate::plausibility::warn_and_ask;
 use crate::{Amount, CliError, Done, Receipt, Session, identity_key, vesting};
 
 #[derive(Debug, Subcommand)]
@@ -119,7 +118,7 @@ pub(super) struct Create {
     /// Staking limit: a share like 25% or 0.25, or an amount like 500nym [default: 0.1]
     #[arg(long, value_name = "CAP")]
     pledge_cap: Option<String>,
-    /// Create the account even if its schedule is already over
+    /// Create the account even if its schedule is already over, or its owner is a contract
     #[arg(long)]
     force: bool,
 }
@@ -280,7 +279,7 @@ pub(super) async fn queued(session: &Session, kind: Queued, what: &str, sent: &T
 pub(super) async fn claim_delegator_reward(session: &Session, node: NodeArgs) -> Ran {
     let node_id = node.name()?.resolve(&session.mixnet()?).await?;
     let vesting = session.vesting_transactions()?;
-    Output::of(&crate::mixnet::operators::claim_receipt(&send(|| vesting.claim_delegator_reward(node_id)).await?))
+    Output::of(&Receipt::from(&send(|| vesting.claim_delegator_reward(node_id)).await?))
 }
 
 /// Bonds a node whose key is at hand, or has signed elsewhere.
@@ -288,11 +287,9 @@ pub(super) async fn bond(session: &Session, bonding: &Bonding, identity: Option<
     let identity = match (&signed.private_key, identity) {
         (Some(path), named) => {
             let own = identity_key::public_text(&identity_key::read_private_key(path)?);
-            if named.is_some_and(|named| named != own) {
-                warn_and_ask(
-                    session,
-                    &format!("--identity-key is not used: the key in {} has identity {own}", path.display()),
-                )?;
+            if let Some(other) = named.filter(|named| *named != own) {
+                let reason = format!("the key in {} has identity {own}", path.display());
+                return Err(CliError::value("the identity key", other, reason));
             }
             own
         }

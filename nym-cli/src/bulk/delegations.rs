@@ -20,7 +20,7 @@ use super::plan::{Plan, is_refused, name_refused_row};
 use super::{Log, Options, Run, Step};
 use crate::mixnet::costs::warn_of_rises;
 use crate::mixnet::delegators::{Change, MultiDelegation};
-use crate::output::{Output, for_people, is_typed, progress};
+use crate::output::{Output, for_people, progress};
 use crate::table::{self, DecimalMark, Layout};
 use crate::{CliError, Receipt, Session};
 
@@ -105,7 +105,7 @@ async fn send_difference(
     if let Some(undecided) = log_earlier(run, sequence).await?.filter(|_| changes.is_empty()) {
         return Err(undecided.into());
     }
-    run.approve(&plan, is_typed())?;
+    run.approve(&plan)?;
     let sent = run.send(&mut plan, Some(sequence)).await;
     done.extend(changes.into_iter().take(plan.sent));
     Ok(sent?)

@@ -2,40 +2,26 @@
 //! format or corrected in its unpaid rows before it is resumed.
 
 use std::collections::{HashMap, VecDeque};
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::Path;
 
-use nym_files::{folder_of, format_time, write_private};
+use nym_files::format_time;
 use nym_network::ChainDetails;
-use nyxd_client::{AccountId, bank_send, machine_time, parse_address};
-use serde::{Deserialize, Serialize};
+use nyxd_client::{AccountId, Payment, bank_send, parse_address};
+use serde::Serialize;
 
 use super::plan::{Plan, name_refused_row};
 use super::{Log, Options, Run, Step, count};
 use crate::account::{Sent, Transfer};
-use crate::journal::{self, Record, is_within_retry_window};
-use crate::output::{Output, can_ask, for_people, once_sent, progress, say};
+use crate::gate::Doubt;
+use crate::journal::{self, Finished, Record, is_within_retry_window};
+use crate::output::{Output, can_ask, for_people, progress, say};
 use crate::table::{self, DecimalMark, Layout};
 use crate::{CliError, Mode, Receipt, Session};
 
 /// Rows per transaction. Their events are about 1 MB in the node's answer.
 const MAX_ROWS: usize = 1000;
-/// How long a finished table is remembered.
-const REMEMBERED: Duration = Duration::from_secs(90 * 86_400);
 
 type Row = table::Row<AccountId>;
-
-/// What to do if earlier runs have paid rows of the table.
-#[derive(Clone, Copy, Debug, clap::Args)]
-pub(crate) struct Repeat {
-    /// Pay a finished table once more. An interrupted run is still resumed
-    #[arg(long)]
-    again: bool,
-    /// Finish a run that was interrupted more than 12 hours ago
-    #[arg(long)]
-    resume: bool,
-}
 
 /// Reads a table of address, amount and unit.
 pub(crate) fn read(path: &Path, chain: &ChainDetails, mark: Option<DecimalMark>) -> Result<Vec<Row>, CliError> {
@@ -60,7 +46,7 @@ pub(crate) async fn run(
     session: &Session,
     input: &Path,
     memo: &str,
-    repeat: Repeat,
+    may_resume_late: bool,
     options: &Options,
 ) -> Result<Output, CliError> {
     let client = &session.signing()?;
@@ -71,11 +57,12 @@ pub(crate) async fn run(
     let mut run =
         Run::new(session, client, "send-multiple", memo, options, Log::open(session.mode, options, input, true)?)
             .await?;
-    let marker = Finished::path(&run, &rows);
-    let before_lock = Finished::read(&run, marker.as_deref());
+    let payment = Payment { transfers: rows.iter().map(cells).collect(), memo: memo.to_owned() };
+    let all = Unpaid::new(&rows);
+    session.consent.settle(all.first_repeat())?;
     run.lock().await?;
-    let mut unpaid = resume(&mut run, &rows, repeat).await?;
-    let finished = Finished::read(&run, marker.as_deref());
+    let mut unpaid = resume(&mut run, all, may_resume_late).await?;
+    let finished = Finished::read(&run.journal, client, &payment).await?;
     // The run was killed while it removed its records, of which the last transaction's goes last.
     if run.receipts.last().zip(finished.as_ref()).is_some_and(|(last, table)| last.transaction_hash == table.hash) {
         unpaid.clear();
@@ -83,10 +70,8 @@ pub(crate) async fn run(
     let already_paid = rows.len() - unpaid.len();
     if already_paid > 0 {
         say(&format!("note: an interrupted run already paid {already_paid} of {}", count(rows.len(), "row")));
-    } else if !repeat.again
-        && let Some(finished) = finished
-    {
-        finished.check_repeat(before_lock.as_ref() != Some(&finished), run.mode == Mode::DryRun)?;
+    } else {
+        session.gate()?.check_table(client, &payment).await?;
     }
 
     let steps = unpaid.iter().map(|row| step(client.address(), row)).collect();
@@ -97,23 +82,25 @@ pub(crate) async fn run(
             .preview(run.mode, client, memo, "transfers", &unpaid.into_iter().map(transfer).collect::<Vec<_>>())
             .await;
     }
-    run.approve(&plan, can_ask())?;
+    run.approve(&plan)?;
     let sent = run.send(&mut plan, None).await;
     sent.map_err(|cause| run.stopped(already_paid + plan.sent, cause.into()))?;
     drop(plan);
 
     let last = run.receipts.last().expect("a table has a row, and each row has a transaction by now").clone();
-    if let Some(path) = marker {
-        let (hash, genesis) = (last.transaction_hash.clone(), run.intent.genesis.clone());
-        Finished { time: machine_time(), hash, genesis, was_resumed: already_paid > 0 }.write(&path);
-    }
+    Finished::write(&run.journal, client, &payment, last.transaction_hash.clone()).await;
     report(&run, &rows, already_paid, last)
 }
 
 /// Settles the transactions of interrupted runs that concern this table, and returns the rows that are still unpaid.
-async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Result<Vec<&'a Row>, CliError> {
+async fn resume<'a>(
+    run: &mut Run<'_>,
+    mut unpaid: Unpaid<'a>,
+    may_resume_late: bool,
+) -> Result<Vec<&'a Row>, CliError> {
     let (queries, is_dry) = (run.client.queries(), !run.mode.sends());
-    let (mut unpaid, mut paid) = (Unpaid::new(rows), Vec::new());
+    let rows: usize = unpaid.equal_rows.values().map(VecDeque::len).sum();
+    let mut paid = Vec::new();
     for (entry, record) in run.journal.earlier(&run.intent)? {
         let Record { intent, signed, .. } = &record;
         let Some(line) = unpaid.line_with_recipient(&intent.rows) else { continue };
@@ -165,7 +152,7 @@ async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Resul
         run.receipts.push(receipt);
     }
     if let Some((time, hash)) = last
-        && !repeat.resume
+        && !may_resume_late
         && !is_within_retry_window(time)
     {
         return Err(CliError::Refused(format!(
@@ -173,7 +160,7 @@ async fn resume<'a>(run: &mut Run<'_>, rows: &'a [Row], repeat: Repeat) -> Resul
              to finish it, or remove its records with `nym-cli tx forget` to pay all rows (`nym-cli tx unfinished` \
              lists them)",
             format_time(time),
-            rows.len() - unpaid.len()
+            rows - unpaid.len()
         )));
     }
     Ok(unpaid)
@@ -191,12 +178,12 @@ impl<'a> Unpaid<'a> {
         for row in rows {
             equal_rows.entry(cells(row)).or_default().push_back(row);
         }
-        let repeats = equal_rows.values().filter_map(|equal| Some((equal.get(1)?.line, equal.front()?.line)));
-        if let Some((line, first)) = repeats.min() {
-            let repeats = count(rows.len() - equal_rows.len(), "repeated row");
-            progress(&format!("note: line {line} repeats line {first}, and both are paid ({repeats} in all)"));
-        }
         Self { equal_rows, first_lines: rows.iter().rev().map(|row| (row.key.as_ref(), row.line)).collect() }
+    }
+
+    fn first_repeat(&self) -> Option<Doubt> {
+        let repeats = self.equal_rows.values().filter_map(|equal| Some((equal.get(1)?.line, equal.front()?.line)));
+        repeats.min().map(|(line, first)| Doubt::EqualRows { line, first })
     }
 
     fn line_with_recipient(&self, paid: &[[String; 3]]) -> Option<u64> {
@@ -223,51 +210,6 @@ impl<'a> Unpaid<'a> {
         let mut rows: Vec<_> = self.equal_rows.into_values().flatten().collect();
         rows.sort_by_key(|row| row.line);
         rows
-    }
-}
-
-/// The latest complete payment of a table.
-#[derive(PartialEq, Serialize, Deserialize)]
-struct Finished {
-    time: i64,
-    hash: String,
-    genesis: Option<String>,
-    was_resumed: bool,
-}
-
-impl Finished {
-    fn path(run: &Run<'_>, rows: &[Row]) -> Option<PathBuf> {
-        let mut rows: Vec<_> = rows.iter().map(|row| cells(row).join(",")).collect();
-        rows.sort_unstable();
-        let name = journal::digest([&run.intent.key, &run.intent.memo].into_iter().chain(&rows).map(String::as_str));
-        Some(run.journal.folder()?.path().join("finished").join(name + ".json"))
-    }
-
-    fn read(run: &Run<'_>, path: Option<&Path>) -> Option<Self> {
-        let finished: Self = serde_json::from_slice(&fs::read(path?).ok()?).ok()?;
-        run.intent.is_on_chain(finished.genesis.as_deref()).then_some(finished)
-    }
-
-    fn write(&self, path: &Path) {
-        for file in fs::read_dir(folder_of(path)).into_iter().flatten().flatten() {
-            let age = file.metadata().and_then(|file| file.modified()).ok().and_then(|time| time.elapsed().ok());
-            if age.is_some_and(|age| age > REMEMBERED) {
-                let _tried_again_next_time = fs::remove_file(file.path());
-            }
-        }
-        let json = serde_json::json!(self).to_string();
-        once_sent("the table was not recorded as paid", write_private(path, json.as_bytes()));
-    }
-
-    /// Scripts pay the same table regularly. But a repeat during a run, or soon after a recovery, is likely a mistake.
-    fn check_repeat(&self, was_concurrent: bool, is_dry: bool) -> Result<(), CliError> {
-        let paid = format!("this table was already paid at {}, in transaction {}", format_time(self.time), self.hash);
-        let is_recovering = self.was_resumed && is_within_retry_window(self.time);
-        if (was_concurrent || is_recovering) && !is_dry {
-            return Err(CliError::Refused(format!("{paid}: pass --again to pay it once more")));
-        }
-        progress(&format!("warning: {paid}"));
-        Ok(())
     }
 }
 

@@ -257,24 +257,8 @@ impl Claimed {
         let amount = once_sent("the amount is not known", paid_by(sent, event));
         let shown =
             amount.as_ref().map_or_else(|| "the rewards".into(), |paid| in_display_units(mixnet, paid.amount.u128()));
-        Self { amount, shown, receipt: claim_receipt(sent) }
+        Self { amount, shown, receipt: Receipt::from(sent) }
     }
-}
-
-/// The receipt of any claim of rewards. It warns if the fee was more than they.
-pub(crate) fn claim_receipt(sent: &Transaction) -> Receipt {
-    let receipt = Receipt::from(sent);
-    let kinds = [events::WITHDRAW_OPERATOR_REWARD, events::WITHDRAW_DELEGATOR_REWARD];
-    if let Some((paid, fee)) = kinds.iter().find_map(|event| paid_by(sent, event).ok()).zip(receipt.fee.as_ref())
-        && paid.denom == fee.denom
-        && paid.amount < fee.amount
-    {
-        let (paid, fee) = (for_people(&paid), for_people(fee));
-        say(&format!(
-            "warning: this claim paid {paid} and cost {fee}: claim less often, unclaimed rewards keep earning"
-        ));
-    }
-    receipt
 }
 
 fn paid_by(sent: &Transaction, event: &str) -> Result<Coin, ClientError> {

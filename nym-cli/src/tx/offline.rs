@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use cosmwasm_std::Coin;
 use nym_files::{Kind, failed, quote};
-use nym_network::fee_for_gas;
 use nym_program::plain_value;
-use nyxd_client::{AccountId, ClientError, MAX_TRANSACTION_GAS, OfflineTransaction, Preview, parse_address};
+use nyxd_client::{AccountId, ClientError, OfflineTransaction, Preview, parse_address};
 use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::value::{RawValue, Value};
@@ -32,13 +31,7 @@ pub(crate) struct Sign {
     /// Chain to sign for [default: the network's]
     #[arg(long, value_name = "ID")]
     chain_id: Option<String>,
-    /// Sign even if the fee is far above the usual price of its gas
-    #[arg(long)]
-    allow_high_fee: bool,
 }
-
-/// In base units. A higher fee is refused if it is also above one for each unit of gas, which is 40 times the usual price.
-const HARMLESS_FEE: u64 = 1_000_000;
 
 /// The result of a command that ran with `--dry-run` or `--generate-only`. Its client has put the transaction into the
 /// session and then failed, which ended the command before anything that depends on the transaction.
@@ -60,14 +53,17 @@ pub(crate) fn previewed(session: &Session, result: Result<Output, CliError>) -> 
 }
 
 impl Sign {
-    pub(crate) async fn run(self, session: &Session) -> Result<Output, CliError> {
+    pub(crate) async fn run(self, session: &mut Session) -> Result<Output, CliError> {
         let transaction = read(&self.file)?;
         let sender = transaction.sender();
         if transaction.is_signed() {
             return Err(CliError::value("the transaction", self.file.display(), "it is signed already"));
         }
         check_values(&transaction).map_err(|reason| CliError::value("the transaction", self.file.display(), reason))?;
-        check_fee(&transaction, self.allow_high_fee)?;
+        if !self.offline {
+            session.relay_for_memo(transaction.memo()).await;
+        }
+        let chain = (!self.offline).then(|| session.queries()).transpose()?;
         let (known_chain, account_number, sequence) = match self.account_number.zip(self.sequence) {
             Some((number, sequence)) => {
                 let queries = session.network_if_named()?.map(|_| session.queries()).transpose()?;
@@ -86,13 +82,14 @@ impl Sign {
             }
             (given, known) => given.or(known).ok_or(CliError::Usage("give --chain-id, or a network that has one"))?,
         };
+        let passed = session.gate_for_files()?.pass_file(chain.as_ref(), &transaction, sequence).await?;
         // Before the passphrase prompt, so that there is still time to stop.
         say("signing this transaction:");
         review(&transaction, &chain_id, account_number, sequence).iter().for_each(|line| say(line));
         transaction.messages().iter().flat_map(|message| proposed(message)).for_each(|line| say(&line));
         transaction.messages().iter().flat_map(|message| payments(message)).for_each(|line| say(&line));
         let key = session.secret.signer(sender.prefix())?;
-        Ok(Output::verbatim(&transaction.sign(&key, &chain_id, account_number, sequence)?.to_json()))
+        Ok(Output::verbatim(&passed.sign(&key, &chain_id, account_number, sequence)?.to_json()))
     }
 }
 
@@ -109,7 +106,7 @@ fn proposed(message: &str) -> Vec<String> {
 }
 
 /// Needs no journal: the file itself takes effect at most once.
-pub(crate) async fn broadcast(session: &mut Session, file: &Path, allow_high_fee: bool) -> Result<Output, CliError> {
+pub(crate) async fn broadcast(session: &mut Session, file: &Path) -> Result<Output, CliError> {
     #[derive(Serialize)]
     struct Broadcast {
         already_sent: bool,
@@ -121,7 +118,6 @@ pub(crate) async fn broadcast(session: &mut Session, file: &Path, allow_high_fee
     if !transaction.is_signed() {
         return Err(CliError::value("the transaction", file.display(), "it is not signed: use `tx sign` first"));
     }
-    check_fee(&transaction, allow_high_fee)?;
     // The commands that would send it themselves are relayed.
     let leases = [contracts.name_service_contract_address, contracts.service_provider_directory_contract_address];
     let deposits = contracts.ecash_contract_address;
@@ -131,25 +127,13 @@ pub(crate) async fn broadcast(session: &mut Session, file: &Path, allow_high_fee
     } else {
         session.relay_for_memo(transaction.memo()).await;
     }
-    let sent = session.queries()?.broadcast_offline(&transaction).await?;
+    let chain = session.queries()?;
+    chain.checked_chain_id().await?;
+    let sent = session.gate_for_files()?.pass_file(Some(&chain), &transaction, 0).await?.broadcast(&chain).await?;
     let receipt = Receipt::from(&sent.transaction);
     let note = if sent.was_known { "this transaction was already sent; it took effect once\n" } else { "" };
     let text = format!("{note}{receipt}");
     Output::large(&Broadcast { already_sent: sent.was_known, receipt }, text)
-}
-
-/// Such a fee usually comes from typing the whole fee as the gas price.
-fn check_fee(transaction: &OfflineTransaction, allow_high_fee: bool) -> Result<(), CliError> {
-    let gas = transaction.gas_limit();
-    let limit = u128::from(gas.clamp(HARMLESS_FEE, MAX_TRANSACTION_GAS));
-    match transaction.fee().iter().find(|fee| !allow_high_fee && fee.amount.u128() > limit) {
-        Some(fee) => {
-            let reason =
-                format!("{gas} gas usually cost {} base units; pass --allow-high-fee to pay it", fee_for_gas(gas));
-            Err(CliError::value("the fee", for_people(fee), reason))
-        }
-        None => Ok(()),
-    }
 }
 
 /// Refuses amounts that the chain would read differently, such as `0500` as octal, and addresses that it would refuse.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use nyxd_client::{ClientError, Config, Gas, Outcome, QueryClient, SigningClient, Stage, bank_send};
+use nyxd_client::{ClientError, Config, Gas, Outcome, Payment, QueryClient, SigningClient, Stage, bank_send};
 use nyxlet::Nyxlet;
 use nyxlet::chain::Mining;
 
@@ -27,6 +27,53 @@ async fn a_repeated_or_misreported_broadcast_pays_once_with_or_without_an_index(
             assert_eq!(client.queries().find_transaction(sent.hash).await.unwrap().as_ref(), Some(&sent));
         }
     }
+}
+
+#[tokio::test]
+async fn an_earlier_payment_is_found_in_the_index_or_in_the_latest_blocks() {
+    let chain = chain(Mining::OnDemand);
+    let proxy = Proxy::start(&chain.rpc_url()).await;
+    let (alice, _) = proxy.client(PATIENT);
+    let paid = async |recipients: &[u32], memo: &str, since: i64| {
+        let transfers = recipients.iter().map(|to| [recipient(*to).to_string(), "7".into(), "unym".into()]).collect();
+        let earlier = alice.earlier_payment(&Payment { transfers, memo: memo.into() }, since, u64::MAX).await.unwrap();
+        (earlier.paid.is_some(), earlier.unindexed.is_some())
+    };
+    for to in [1, 2] {
+        alice.send(&recipient(to), unym(7), "rent").await.unwrap();
+    }
+    chain.chain().mine(5, None).await.unwrap();
+    for (index, is_off) in [(Fault::Pass, false), (NO_INDEX, true)] {
+        proxy.always([("tx_search", index)]);
+        assert_eq!(paid(&[2, 1], "rent", 0).await, (true, is_off));
+        assert_eq!(paid(&[1, 3], "rent", 0).await, (false, is_off));
+        assert_eq!(paid(&[1, 1], "rent", 0).await, (false, is_off));
+        assert_eq!(paid(&[1], "food", 0).await, (false, is_off));
+        assert_eq!(paid(&[1], "rent", i64::MAX).await, (false, is_off));
+    }
+    chain.chain().mine(200, None).await.unwrap();
+    assert_eq!(paid(&[1], "rent", 0).await, (false, true));
+    proxy.always([]);
+    assert_eq!(paid(&[1], "rent", 0).await, (true, false));
+}
+
+#[tokio::test]
+async fn a_gate_stops_a_transaction_before_its_dry_run_or_its_signature() {
+    let chain = chain(Mining::OnDemand);
+    let proxy = Proxy::start(&chain.rpc_url()).await;
+    let (alice, records) = proxy.client(PATIENT);
+    let alice = alice.with_gate(|unsigned| {
+        let passes = unsigned.memo == "fine" || (unsigned.memo == "late" && unsigned.signing.is_none());
+        Box::pin(std::future::ready(passes.then_some(()).ok_or(ClientError::ReadOnly { what: unsigned.memo })))
+    });
+    let message = || vec![bank_send(alice.address(), &recipient(1), &unym(1))];
+    alice.simulate(message(), "early").await.unwrap_err();
+    alice.simulate(message(), "late").await.unwrap();
+    alice.execute_messages(message(), "late").await.unwrap_err();
+    alice.submit(message(), "late", Gas::Limit(200_000)).await.err().unwrap();
+    assert!(records.read().is_empty());
+    alice.execute_messages(message(), "fine").await.unwrap();
+    assert_eq!(proxy.received(&recipient(1)).await, 1);
 }
 
 #[tokio::test]

@@ -75,7 +75,7 @@ pub(in crate::args) struct Generate {
     /// Spend the next ticket
     #[arg(long)]
     next: bool,
-    /// Do not ask at a terminal before using up several tickets
+    /// Do not ask before using up several tickets. A script needs it to skip unspent ones
     #[arg(long, short)]
     yes: bool,
     /// The provider's identity key
@@ -143,7 +143,8 @@ impl Generate {
             let notice = ecash::spending_notice(&store, self.ticketbook_type, which, &provider, now).await?;
             let Some(notice) = notice.filter(|notice| agreed.as_ref() != Some(notice)) else { break now };
             say(&format!("note: {notice}"));
-            if self.yes || !is_typed() {
+            // `--full` names what it spends, while an index does not show that tickets are given up.
+            if self.yes || (matches!(which, Which::Full) && !is_typed()) {
                 break now;
             }
             confirm("Continue?")?;

@@ -532,7 +532,7 @@ impl Builder<'_> {
             if missing > 0 {
                 let (denom, contract) = (self.chain.mix_denom(), self.address(ContractKind::Mixnet)?);
                 return Err(CliError::Refused(format!(
-                    "this pool is not funded: first send {missing}{denom} to {contract}"
+                    "this pool is not funded: first send {missing}{denom} to {contract}, with --force"
                 )));
             }
         }

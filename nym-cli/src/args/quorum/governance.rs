@@ -114,8 +114,7 @@ async fn simulate(
         });
     }
     sent.push(execute_contract(multisig, multisig, &AnyExecuteMsg::EnsureGovernable {}, &[])?);
-    let Err(error) = SigningClient::previewing(chain.clone(), multisig.clone(), None, drop)?.simulate(sent, "").await
-    else {
+    let Err(error) = session.simulating(multisig.clone())?.simulate(sent, "").await else {
         return Ok(());
     };
     let Some(failure) = error.chain_failure() else { return Err(error.into()) };

@@ -23,13 +23,17 @@ async fn a_delegator_is_told_what_happens_and_when() {
     node(&format!("{bond} --private-key node.pem"), 6, "owns node 1 already");
     waits("no requests are pending");
 
-    // A script is warned of a slip, and continues.
+    // A dry run warns of what a real run refuses.
     let cost = "settings update-cost-parameters --dry-run --interval-operating-cost";
     let said = node(&format!("{cost} 800000000"), 0, "so 800000000 is 800nym\n");
     assert!(!said.contains("warning") && !said.contains("800000000nym"), "{said}");
     node(&format!("{cost} 800000000nym"), 0, "an operating cost of 800000000 nym leaves its delegators nothing");
     let said = node(&format!("{cost} 800"), 0, "warning: a number without a unit is in unym, so 800 is 0.0008nym");
     assert!(!said.contains("800nym"), "{said}");
+    for slip in ["800", "800000000nym"] {
+        node(&format!("settings update-cost-parameters --interval-operating-cost {slip}"), 9, "pass --force");
+    }
+    node("settings update-config --host 0.0.0.0", 9, "pass --force");
     let host = "settings update-config --dry-run --host";
     node(&format!("{host} 0.0.0.0"), 0, "warning: nobody can reach 0.0.0.0");
     node(&format!("{host} 10.0.0.1 --nym-api-url https://api.example/"), 0, "only its own machine or network");
@@ -41,7 +45,7 @@ async fn a_delegator_is_told_what_happens_and_when() {
         [("3", 0, "2 nym becomes 3 nym"), ("3500000unym", 0, "3 nym becomes 3.5 nym"), ("4nyx", 9, "is in nym")]
     {
         fs::write(world.path("wanted.csv"), format!("1,{amount}\n")).unwrap();
-        stake("delegate-multi --input wanted.csv --output done.csv", code, words);
+        stake("delegate-multi --yes --input wanted.csv --output done.csv", code, words);
     }
     assert_eq!(fs::read_to_string(world.path("done.csv")).unwrap().lines().count(), 2);
     node("pledge decrease --amount 10nym", 0, "shrinks by 10 nym, returned at the end of the epoch, in ");
@@ -157,7 +161,7 @@ fn a_node_of_vesting_tokens_gets_the_same_care() {
         node(&format!("{command} --host https://node.example.org/"), 9, "give node.example.org alone");
     }
     let other_key = "--identity-key another --private-key node.pem --amount 200nym --host node.example.org";
-    node(&format!("nymnode bond-vesting {other_key} --dry-run"), 0, &format!("has identity {identity}"));
+    node(&format!("nymnode bond-vesting {other_key}"), 9, &format!("has identity {identity}"));
     node(&format!("mixnode bond-vesting {bond} --host node.example.org --interval-operating-cost 45nym"), 0, ", fee ");
     world.types(2, "mixnet delegators delegate-vesting --mix-id 1 --amount 5nym", 6, "--on-behalf-of");
     let (owner, custodian) = (world.account(4), world.account(5));

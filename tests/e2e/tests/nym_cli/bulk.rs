@@ -9,8 +9,9 @@ use serde_json::json;
 use crate::nym_cli::World;
 use crate::nym_cli::interrupted::kill;
 
-const PAY: &str = "account send-multiple --yes --input pay.csv --output-file paid.csv";
-const STAKE: &str = "mixnet delegators delegate-multi --input stake.csv --output-file staked.csv";
+/// `--force` allows equal rows, and no repeat of a table.
+const PAY: &str = "account send-multiple --yes --force --input pay.csv --output-file paid.csv";
+const STAKE: &str = "mixnet delegators delegate-multi --yes --input stake.csv --output-file staked.csv";
 
 impl World {
     fn save(&self, name: &str, text: &str) {
@@ -80,7 +81,8 @@ async fn a_table_that_is_started_twice_is_paid_once() {
     world.resume_blocks().await;
     assert_eq!([first.wait().unwrap().code(), second.wait().unwrap().code()], [Some(0), Some(6)]);
     assert_eq!(world.balance(1), before + 1);
-    world.types(0, PAY, 0, "warning: this table was already paid");
+    world.types(0, PAY, 6, "pass --again");
+    world.types(0, &format!("{PAY} --again"), 0, "in block");
     assert_eq!(world.balance(1), before + 2);
 }
 
@@ -96,7 +98,7 @@ fn nothing_is_sent_unless_the_whole_table_can_be() {
     world.types(0, PAY, 6, "line 2");
     world.types(0, &PAY.replace("paid.csv", "./pay.csv"), 2, "names the input");
     world.save("pay.csv", &format!("{bob},1,nym\n").repeat(2));
-    world.types(0, &format!("{PAY} --dry-run"), 0, "line 2 repeats line 1");
+    world.types(0, &PAY.replace(" --force", ""), 9, "line 2 repeats line 1");
     let plan = world.asks(&format!("account send-multiple --dry-run --input {}", world.file("pay.csv")));
     assert_eq!((&plan["rows"], &plan["total"][0]["amount"]), (&json!(2), &json!("2000000")));
     assert_eq!(world.balance(0), before);
@@ -138,15 +140,17 @@ fn a_terminal_is_asked() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_table_of_delegations_is_confirmed_only_if_a_person_typed_the_command() {
+fn a_table_of_delegations_is_sent_only_after_a_confirmation() {
     let world = World::start();
     let _ = (world.deploy_mixnet(), world.node_key());
     world.types(1, "mixnet operators nymnode bond --host a.example --amount 100nym --private-key node.pem", 0, "");
     world.save("stake.csv", "1,100");
     world.save("answer", "n\n");
+    let unconfirmed = STAKE.replace(" --yes", "");
+    world.types(0, &unconfirmed, 2, "pass --yes");
     // With job control, a shell runs commands as an interactive one does.
-    for (shell, code, words) in [("set -m;", 2, "Send this? [y/N]"), ("", 0, "in block")] {
-        let line = format!("{shell} \"$CLI\" -c network.env --mnemonic-file words {STAKE}; exit $?");
+    for (shell, code, words) in [("set -m;", 2, "Send this? [y/N]"), ("", 2, "Send this? [y/N]")] {
+        let line = format!("{shell} \"$CLI\" -c network.env --mnemonic-file words {unconfirmed}; exit $?");
         let mut script = std::process::Command::new("script");
         script.args(["-qec", &line, "/dev/null"]).current_dir(&world.folder).env_clear();
         script.env("HOME", world.folder.path()).env("CLI", crate::nym_cli::nym_cli(&[]).get_program());

@@ -12,7 +12,7 @@ use crate::nym_cli::typing::answers;
 fn output_is_a_file_unless_it_is_a_format() {
     let world = World::start();
     fs::write(world.path("A"), format!("{},1,nym\n", world.account(1))).unwrap();
-    let (send, before) = ("account send-multiple --yes --input A", world.balance(1));
+    let (send, before) = ("account send-multiple --yes --again --input A", world.balance(1));
     world.types(0, &format!("{send} --output nowhere/B"), 9, "cannot write nowhere/B");
     for format in ["yaml", "JSON"] {
         world.types(0, &format!("{send} --output {format}"), 2, "invalid value");

@@ -1,4 +1,4 @@
-//! Figures mean what they say, nodes have names, and small losses get a warning.
+//! Figures mean what they say, nodes have names, and small losses are refused.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -131,11 +131,13 @@ async fn small_losses_are_named_and_a_node_that_has_left_is_unbonded() {
     let tiny = json!({"reward_node": {"node_id": 1, "params": {"performance": "0.002", "work_factor": "0.2"}}});
     world.asks(&format!("cosmwasm execute {contract} {tiny}"));
     world.finish_turn(&contract, &[2], ROLES);
-    let warning = "warning: this claim paid ";
-    assert!(!node(2, "rewards claim", 0, "claimed").contains(warning));
-    node(1, "rewards claim", 0, warning);
-    let claimed = world.typed(4, "mixnet delegators rewards claim --all").output().unwrap();
-    assert!(String::from_utf8_lossy(&claimed.stderr).contains(warning) && claimed.stdout.starts_with(b"claimed"));
+    node(2, "rewards claim", 0, "claimed");
+    let before = [world.balance(1), world.balance(4)];
+    node(1, "rewards claim", 9, "error: this claim pays ");
+    world.types(4, "mixnet delegators rewards claim --all", 9, "pass --force");
+    assert_eq!([world.balance(1), world.balance(4)], before);
+    node(1, "rewards claim --force", 0, "claimed");
+    world.types(4, "mixnet delegators rewards claim --all --force", 0, "claimed");
 
     assert!(!node(2, "unbond", 0, "unbonds").contains("stay behind"));
     node(1, "unbond --dry-run", 0, " nym in 1 delegation stay behind");

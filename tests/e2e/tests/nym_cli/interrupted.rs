@@ -44,7 +44,7 @@ pub fn kill(mut child: Child) {
 }
 
 #[tokio::test]
-async fn a_repeat_pays_only_if_the_first_run_was_not_interrupted() {
+async fn an_interrupted_payment_is_resumed_and_two_at_once_pay_only_on_request() {
     let world = World::start();
     let (send, before) = (format!("account send {} 1nym", world.account(1)), world.balance(1));
     world.interrupt(&mut world.typed(0, &send)).await;
@@ -54,7 +54,8 @@ async fn a_repeat_pays_only_if_the_first_run_was_not_interrupted() {
     let log = fs::read_to_string(world.path(".nym/nym-cli/sent.log")).unwrap();
     assert!(log.contains(again["transaction_hash"].as_str().unwrap()));
 
-    let both = [(); 2].map(|()| world.pending(&mut world.typed(0, &send)));
+    world.types(0, &send, 6, "pass --again");
+    let both = [(); 2].map(|()| world.pending(&mut world.typed(0, &format!("{send} --again"))));
     world.resume_blocks().await;
     assert!(both.into_iter().all(|mut child| child.wait().unwrap().success()));
     assert_eq!(world.balance(1), before + 3_000_000);
@@ -76,7 +77,8 @@ async fn an_old_or_damaged_record_is_left_to_the_user() {
     world.types(0, &send, 6, &format!("already paid this in transaction {hash}"));
     assert_eq!(world.balance(1), before + 1);
     world.asks(&format!("tx forget {hash}"));
-    world.asks(&send);
+    world.types(0, &send, 6, "pass --again");
+    world.asks(&format!("{send} --again"));
     assert_eq!(world.balance(1), before + 2);
 }
 
@@ -93,7 +95,8 @@ async fn records_survive_a_missing_home_and_stay_with_their_chain() {
     assert!(!answers(&mut send(&fresh), 0, "sent").contains("interrupted"));
     answers(&mut send(&world), 0, "it was not repeated");
     assert_eq!([world.balance(1), fresh.balance(1)], [before + 1; 2]);
-    answers(send(&world).env("TMPDIR", world.path("missing")), 0, "no writable folder");
+    answers(send(&world).env("TMPDIR", world.path("missing")), 6, "pass --again");
+    answers(send(&world).arg("--again").env("TMPDIR", world.path("missing")), 0, "no writable folder");
     answers(send(&world).env("NYM_CLI_FOLDER", world.path("words")), 9, "words");
     assert_eq!(world.balance(1), before + 2);
 }

@@ -8,6 +8,7 @@ mod documented;
 mod examples;
 mod figures;
 mod founding;
+mod gate;
 mod interrupted;
 mod keys;
 mod leases;
@@ -124,7 +125,7 @@ impl World {
         let contract = made["contract_address"].as_str().unwrap().to_owned();
         self.write_network(NymContracts { mixnet_contract_address: Some(contract.clone()), ..NymContracts::default() });
         // Rewards are paid from what the contract holds.
-        self.ok_as(0, &["account", "send", &contract, &(100_000 * TOKEN).to_string()]);
+        self.ok_as(0, &["account", "send", &contract, &(100_000 * TOKEN).to_string(), "--force"]);
         contract
     }
 
@@ -324,7 +325,7 @@ async fn a_node_is_bonded_delegated_to_rewarded_and_left() {
     // Many delegations at once: only the differences are sent.
     let table = world.path("wanted.csv");
     std::fs::write(&table, "node_id,amount\n1,500000\n2,100.5\n").unwrap();
-    let multi = ["mixnet", "delegators", "delegate-multi", "--input", table.to_str().unwrap()];
+    let multi = ["mixnet", "delegators", "delegate-multi", "--yes", "--input", table.to_str().unwrap()];
     let done = world.ok_as(3, &multi);
     assert_eq!(
         done["changes"].as_array().unwrap().iter().map(|change| &change["node_id"]).collect::<Vec<_>>(),
@@ -386,7 +387,8 @@ async fn what_people_type_is_understood_or_refused_with_advice() {
     ] {
         says(1, 9, advice, &bond(host, "100nym"));
     }
-    says(1, 9, "write for instance 500nym", &bond("node.example.org", "500"));
+    says(1, 9, "so 500 is 0.0005nym", &bond("node.example.org", "500"));
+    says(1, 9, "write for instance 500nym", &bond("node.example.org", "500unym"));
     let refusal = says(
         1,
         6,
@@ -408,8 +410,8 @@ async fn what_people_type_is_understood_or_refused_with_advice() {
     let done = world.ok_as(3, &[&delegate[..], &["2.5nym"]].concat());
     let outcome = done["outcome"].as_str().unwrap();
     assert!(outcome.starts_with("2.5 nym are delegated to node 1 at the end of the epoch, in "), "{outcome}");
-    let noted = world.run_as(3, &[&delegate[..], &["500000"]].concat());
-    assert!(text(&noted.stderr).contains("so 500000 is 0.5nym; add the unit that you mean"), "{}", text(&noted.stderr));
+    says(3, 9, "so 500000 is 0.5nym: add the unit", &[&delegate[..], &["500000"]].concat());
+    world.ok_as(3, &[&delegate[..], &["500000", "--force"]].concat());
     for command in [&["undelegate"][..], &["rewards", "claim"]] {
         let command = [&["mixnet", "delegators"], command, &["--mix-id", "1"]].concat();
         says(3, 6, "your delegation to node 1 begins at the end of the epoch, in ", &command);
@@ -629,7 +631,7 @@ fn every_failure_has_its_exit_code_and_says_what_to_do() {
     let text = std::fs::read_to_string(&network).unwrap().replace("NYXD_CHAIN_ID=\n", "NYXD_CHAIN_ID=nyx\n");
     std::fs::write(&other, text).unwrap();
     let hint = "belongs to chain \"nyx-local-1\", not to \"nyx\": nothing was signed";
-    fails(3, hint, &["-c", &other, "--mnemonic-file", &words, "account", "send", &bob, "1"]);
+    fails(3, hint, &["-c", &other, "--mnemonic-file", &words, "account", "send", &bob, "1unym"]);
     fails(2, "cannot be used with", &["-c", &network, "--network", "mainnet", "block", "current-height"]);
     fails(2, "unrecognized subcommand", &["-c", &network, "blocks"]);
     fails(4, "--mnemonic-file", &["-c", &network, "account", "send", &bob, "1"]);
@@ -661,7 +663,7 @@ fn every_failure_has_its_exit_code_and_says_what_to_do() {
 fn secrets_stay_out_of_every_output() {
     let world = World::start();
     let (network, bob) = (world.file("network.env"), world.account(1));
-    let arguments = ["-c", &network, "account", "send", &bob, "1"];
+    let arguments = ["-c", &network, "account", "send", &bob, "1unym"];
     let output = nym_cli(&arguments).env("MNEMONIC", PUBLIC_MNEMONIC).env("RUST_LOG", "trace").output().unwrap();
     assert!(output.status.success(), "{}", text(&output.stderr));
     let all = text(&output.stdout) + &text(&output.stderr);
@@ -671,9 +673,10 @@ fn secrets_stay_out_of_every_output() {
     // A file that others can read is used, with a warning.
     let words = world.path("words");
     std::fs::set_permissions(&words, std::os::unix::fs::PermissionsExt::from_mode(0o644)).unwrap();
-    let output = nym_cli(&["-c", &network, "--mnemonic-file", words.to_str().unwrap(), "account", "send", &bob, "1"])
-        .output()
-        .unwrap();
+    let output =
+        nym_cli(&["-c", &network, "--mnemonic-file", words.to_str().unwrap(), "account", "send", &bob, "2unym"])
+            .output()
+            .unwrap();
     assert!(output.status.success());
     assert!(text(&output.stderr).contains("chmod 600"), "{}", text(&output.stderr));
 

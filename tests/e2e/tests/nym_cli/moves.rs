@@ -70,7 +70,7 @@ async fn a_table_moves_freed_stake_before_it_uses_the_balance() {
     let (world, contract) = staked().await;
     let table = |rows: &str, words: &str| {
         fs::write(world.path("stake.csv"), rows).unwrap();
-        world.types(4, "mixnet delegators delegate-multi --input stake.csv", 0, words)
+        world.types(4, "mixnet delegators delegate-multi --yes --input stake.csv", 0, words)
     };
     fs::write(world.path("stake.csv"), "1,200\n2,300").unwrap();
     let plan = "1000 nym becomes 200 nym, 500 nym return at the end of the epoch, 300 nym move to node 2";

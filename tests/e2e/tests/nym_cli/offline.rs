@@ -97,11 +97,16 @@ async fn a_transfer_is_generated_signed_offline_and_takes_effect_once() {
 
     // The whole fee was typed as the gas price.
     fs::write(world.path("dear"), unsigned.replace(&plan["fee"]["amount"].to_string(), r#""1000000000""#)).unwrap();
-    world.types(2, "tx sign dear", 9, r#"the fee "1000 nym""#);
-    world.types(2, "tx sign dear --allow-high-fee", 0, "it pays 2 nym to n1");
-    world.saves("-c network.env tx sign dear --allow-high-fee --mnemonic-file words --account-index 2", "signed");
+    world.types(2, "tx sign dear", 9, "the fee is 1000 nym");
+    world.types(2, "tx sign dear --allow-high-fee", 6, "pass --again");
+    world.types(2, "tx sign dear --allow-high-fee --again", 0, "it pays 2 nym to n1");
+    world.saves(
+        "-c network.env tx sign dear --allow-high-fee --again --mnemonic-file words --account-index 2",
+        "signed",
+    );
     world.types(0, "tx broadcast signed", 9, "--allow-high-fee");
-    let sent = printed(&mut world.typed(0, "tx broadcast signed --allow-high-fee -o json"));
+    world.types(0, "tx broadcast signed --allow-high-fee", 6, "pass --again");
+    let sent = printed(&mut world.typed(0, "tx broadcast signed --allow-high-fee --again -o json"));
     let pasted = format!("0x{} ", sent["transaction_hash"].as_str().unwrap());
     assert_eq!(world.ok_as(0, &["tx", "get", &pasted])["hash"], sent["transaction_hash"]);
     world.ok_as(2, &["account", "send", &format!("{} ", world.account(1)), "1nym"]);
@@ -146,7 +151,7 @@ fn commands_with_other_effects_refuse_and_tables_make_one_transaction() {
     world.types(0, "--dry-run account balance --generate-only", 2, "either");
 
     let row = format!("{},1,nym\n", world.account(1));
-    let table = "account send-multiple --input table --output-file book";
+    let table = "account send-multiple --force --input table --output-file book";
     fs::write(world.path("table"), row.repeat(2)).unwrap();
     world.types(0, &format!("--dry-run {table}"), 0, "plan: 2 rows");
     assert_eq!(world.types(0, &format!("{table} --generate-only"), 0, "").matches("MsgSend").count(), 2);

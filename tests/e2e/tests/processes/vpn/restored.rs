@@ -211,7 +211,7 @@ async fn mixnet_client(network: &Localnet, store: &str) -> MixnetClient {
 fn using_up_tickets_is_announced(network: &Localnet) {
     let generate = format!("generate-ticket --credentials-store cli.db --provider {PROVIDER}");
     assert_eq!(ecash(network, &format!("{generate} --next")).0[0]["ticket_index"], 2);
-    let (_, notes) = ecash(network, &format!("{generate} --ticket-index 46"));
+    let (_, notes) = ecash(network, &format!("{generate} --ticket-index 46 --yes"));
     assert!(notes.contains("gives up the 43 unspent"), "{notes}");
 
     for (answer, tickets) in [("n", 3), ("y", 0)] {

@@ -1,0 +1,83 @@
+//! What becomes of a doubt. Its option lifts it. Otherwise a person is asked, a script is refused, and a dry run warns.
+
+use nyxd_client::ClientError;
+use parking_lot::Mutex;
+
+use super::Doubt;
+use crate::output::{confirm, is_typed, say};
+use crate::{CliError, Mode};
+
+// Not a doc comment: clap would show it as the description of the program.
+#[derive(Clone, Copy, Debug, Default, clap::Args)]
+pub(crate) struct Allowed {
+    /// Pay although the same recipients got the same amounts and memo in the last 12 hours. An interrupted run is still resumed
+    #[arg(long, global = true)]
+    again: bool,
+    /// Continue despite a likely mistake, such as coins for a contract or a claim below its fee
+    #[arg(long, global = true)]
+    force: bool,
+    /// Pay a fee that is far above the usual price of its gas
+    #[arg(long, global = true)]
+    allow_high_fee: bool,
+}
+
+/// What the user has agreed to in this run.
+pub(crate) struct Consent {
+    mode: Mode,
+    allowed: Allowed,
+    accepted: Mutex<Vec<Doubt>>,
+    /// Why the gate has stopped a client, whose own errors cannot carry that.
+    refusal: Mutex<Option<CliError>>,
+}
+
+impl Consent {
+    pub(crate) fn new(mode: Mode, allowed: Allowed) -> Self {
+        Self { mode, allowed, accepted: Mutex::default(), refusal: Mutex::default() }
+    }
+
+    /// Fails at the first doubt that the user does not accept. No doubt is raised twice.
+    pub(crate) fn settle(&self, doubts: impl IntoIterator<Item = Doubt>) -> Result<(), CliError> {
+        for doubt in doubts {
+            let (option, is_given) = match doubt {
+                Doubt::Mnemonic => return Err(CliError::Mistake(doubt.to_string())),
+                Doubt::Repeat { .. } => ("--again", self.allowed.again),
+                Doubt::HighFee { .. } => ("--allow-high-fee", self.allowed.allow_high_fee),
+                _ => ("--force", self.allowed.force),
+            };
+            if is_given || self.accepted.lock().contains(&doubt) {
+                continue;
+            }
+            if self.mode == Mode::DryRun {
+                say(&format!("warning: {doubt}; a real run needs {option}"));
+            } else if is_typed() {
+                say(&format!("warning: {doubt}"));
+                confirm("Continue?").map_err(|_| CliError::Usage("not confirmed: nothing was sent"))?;
+            } else {
+                let reason = format!("{doubt}; pass {option} if you mean it");
+                let is_repeat = matches!(doubt, Doubt::Repeat { .. });
+                return Err(if is_repeat { CliError::Refused(reason) } else { CliError::Mistake(reason) });
+            }
+            self.accepted.lock().push(doubt);
+        }
+        Ok(())
+    }
+
+    /// A command's result, with the gate's own error if that has ended it.
+    pub(crate) fn explain<T>(&self, result: Result<T, CliError>) -> Result<T, CliError> {
+        result.map_err(|error| match (error, self.refusal.lock().take()) {
+            (CliError::Unfinished { done, .. }, Some(cause)) => CliError::Unfinished { done, cause: Box::new(cause) },
+            (error, refusal) => refusal.unwrap_or(error),
+        })
+    }
+
+    /// Keeps an error for [`Self::explain`], and returns one that tells a client's caller that nothing has left.
+    pub(super) fn hold(&self, refusal: CliError) -> ClientError {
+        let reason = refusal.to_string();
+        *self.refusal.lock() = Some(refusal);
+        ClientError::Message { what: "the transaction", reason }
+    }
+
+    pub(super) fn allows_repeats(&self) -> bool {
+        self.allowed.again || self.accepted.lock().iter().any(|doubt| matches!(doubt, Doubt::Repeat { .. }))
+    }
+}
