@@ -106,7 +106,9 @@ impl Gate {
         let review = Review::of(unsigned);
         // First what needs no chain, so that the node is shown nothing of a transaction with a secret.
         self.consent.settle(doubts(&review, &self.facts))?;
-        let (Some(chain), Some(signing)) = (chain, &unsigned.signing) else { return Ok(()) };
+        // Purchases repeat by nature, and a search for one would announce it to the node.
+        let signing = unsigned.signing.as_ref().filter(|signing| !signing.is_held);
+        let (Some(chain), Some(signing)) = (chain, signing) else { return Ok(()) };
         let account = SigningClient::previewing(chain.clone(), unsigned.sender.clone(), None, drop)?;
         let mut facts = self.facts.clone();
         if let Some(payment) = Payment::of(&unsigned.sender, &unsigned.messages, &unsigned.memo) {

@@ -48,6 +48,11 @@ pub(crate) enum Doubt {
     Host { problem: &'static str, host: String },
     #[error("this claim pays {} and costs {}, while unclaimed rewards keep earning", for_people(pays), for_people(fee))]
     SmallClaim { pays: Coin, fee: Coin },
+    #[error(
+        "by this machine's clock the chain's last block is {0} s old: if the chain makes blocks, set the clock, or providers \
+         refuse the tickets and they are lost"
+    )]
+    Clock(i64),
     #[error("the fee is {}, but {gas} gas usually cost {} base units", for_people(fee), fee_for_gas(*gas))]
     HighFee { fee: Coin, gas: u64 },
 }

@@ -35,6 +35,8 @@ pub struct SigningTerms {
     pub gas_limit: u64,
     /// The account's sequence.
     pub sequence: u64,
+    /// Whether it pays for ticketbooks and is broadcast later. No node may learn of it before then.
+    pub is_held: bool,
 }
 
 impl Unsigned {

@@ -75,7 +75,8 @@ impl Sequenced for SigningClient {
         let (account, height) = account?;
         let amount = queries.fee_for(gas, minimum, &draft.what).await?;
         let fee = self.fee(&draft, gas, amount, spent, &balance?)?;
-        let terms = SigningTerms { fee: vec![Coin::new(amount, queries.mix_denom())], gas_limit: gas, sequence };
+        let terms =
+            SigningTerms { fee: vec![Coin::new(amount, queries.mix_denom())], gas_limit: gas, sequence, is_held: true };
         self.pass_gate(&draft, Some(terms)).await?;
         let position = Position { chain_id, account_number: account.number, sequence, height };
         Ok(SignedTransaction::new(self.signer(), draft.until(Some(last_block))?, fee, &position)?.bytes.into())

@@ -105,7 +105,12 @@ impl OfflineTransaction {
             sender: self.sender.clone(),
             messages: self.body.messages.clone(),
             memo: self.body.memo.clone(),
-            signing: Some(SigningTerms { fee: self.paid.clone(), gas_limit: self.gas_limit(), sequence }),
+            signing: Some(SigningTerms {
+                fee: self.paid.clone(),
+                gas_limit: self.gas_limit(),
+                sequence,
+                is_held: false,
+            }),
         }
     }
 

@@ -116,7 +116,8 @@ impl SigningClient {
         let sequence = self.only_sequence.unwrap_or(sequence);
         let paid = self.fee(draft, gas, fee, spent, &balance)?;
         let checked = Instant::now();
-        let signing = SigningTerms { fee: vec![Coin::new(fee, queries.mix_denom())], gas_limit: gas, sequence };
+        let signing =
+            SigningTerms { fee: vec![Coin::new(fee, queries.mix_denom())], gas_limit: gas, sequence, is_held: false };
         self.pass_gate(draft, Some(signing)).await?;
         if checked.elapsed() > HEIGHT_MAX_AGE {
             // The sequence stays the one that the gate has seen. If it is used by now, the next attempt passes the gate again.

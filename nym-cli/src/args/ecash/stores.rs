@@ -11,6 +11,7 @@ use nym_ticketbooks::{Clock, Store, Wallet};
 use super::{buyer, encoded, existing_store, ticket_type};
 use crate::args::Ran;
 use crate::ecash::{self, Holdings, Ticketbook, Which};
+use crate::gate::Doubt;
 use crate::output::{Output, confirm, is_typed, say};
 use crate::{CliError, Session};
 
@@ -133,7 +134,8 @@ impl Generate {
         let store = existing_store(self.credential_storage, self.client_config).await?;
         let wallet = wallet(session, store.clone(), network.clone());
         if network.is_some() {
-            check_clock(&wallet.clock, session.queries()?.latest_block().await?.time.cast_signed()).await?;
+            let last_block = session.queries()?.latest_block().await?.time.cast_signed();
+            session.consent.settle(check_clock(&wallet.clock, last_block).await?)?;
         }
         skip_spent_tickets(&wallet).await?;
         // Time passes during the check and the question, and a client may be spending from the same store.
@@ -173,19 +175,13 @@ async fn skip_spent_tickets(wallet: &Wallet) -> Result<(), CliError> {
 }
 
 /// A printed payment cannot be dated again, so a wrong clock costs its ticket.
-async fn check_clock(clock: &Clock, last_block: i64) -> Result<(), CliError> {
+async fn check_clock(clock: &Clock, last_block: i64) -> Result<Option<Doubt>, CliError> {
     let age = clock.now().await.saturating_sub(last_block);
     if age < -PAY_INFO_WINDOW && !matches!(clock, Clock::Development(_)) {
         let lag = age.unsigned_abs();
         return Err(CliError::Refused(format!("this machine's clock is {lag} s behind the chain's: set it")));
     }
-    if age > OLD_BLOCK {
-        tracing::warn!(
-            "by this machine's clock the chain's last block is {age} s old: if the chain makes blocks, set the clock before \
-             spending tickets, or providers refuse them and they are lost"
-        );
-    }
-    Ok(())
+    Ok((age > OLD_BLOCK && !matches!(clock, Clock::Development(_))).then_some(Doubt::Clock(age)))
 }
 
 #[cfg(test)]
@@ -195,8 +191,8 @@ mod tests {
     #[tokio::test]
     async fn a_clock_behind_the_chain_spends_no_ticket() {
         let clock = Clock::Fixed(1000);
-        assert!(check_clock(&clock, 0).await.is_ok());
-        assert!(check_clock(&clock, 1030).await.is_ok());
+        assert!(matches!(check_clock(&clock, 0).await, Ok(Some(_))));
+        assert!(matches!(check_clock(&clock, 1030).await, Ok(None)));
         assert!(matches!(check_clock(&clock, 1031).await, Err(CliError::Refused(_))));
     }
 }

@@ -34,7 +34,7 @@ fn proposal(message: Value) -> Any {
 }
 
 fn review(messages: Vec<Any>, memo: &str, fee: u128) -> Review {
-    let signing = Some(SigningTerms { fee: vec![coin(fee, "unym")], gas_limit: 200_000, sequence: 0 });
+    let signing = Some(SigningTerms { fee: vec![coin(fee, "unym")], gas_limit: 200_000, sequence: 0, is_held: false });
     Review::of(&Unsigned { sender: account(), messages, memo: memo.to_owned(), signing })
 }
 
