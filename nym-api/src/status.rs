@@ -118,7 +118,8 @@ impl Status {
             async move { Ok(ChainDetails::new(node.application().await?, node.block(None).await?)) }
         };
         let status = (*self.latest_block.get(read).await?).clone();
-        let connected_nyxd = network.nyxd_url().map(|url| url.to_string()).unwrap_or_default();
+        let connected_nyxd =
+            network.public_details().first_endpoint().map(|one| one.nyxd_url.to_string()).unwrap_or_default();
         Ok(ChainStatusResponse { connected_nyxd, status })
     }
 

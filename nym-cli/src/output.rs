@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 use comfy_table::{ContentArrangement, Table, presets};
 use cosmwasm_std::Coin;
 use nix::unistd::{getpid, getsid, tcgetpgrp};
-use nym_files::{escape, escape_json, escape_lines};
+use nym_files::{conceal, escape, escape_json, escape_lines};
 use nym_network::ChainDetails;
 use nyxd_client::Transaction;
 use serde::{Deserialize, Serialize};
@@ -111,7 +111,7 @@ fn to_json<T: Serialize>(result: &T) -> Result<Value, CliError> {
 
 /// A line on standard error: results alone belong on standard output.
 pub(crate) fn say(line: &str) {
-    let _closed = writeln!(std::io::stderr().lock(), "{}", escape(line));
+    let _closed = writeln!(std::io::stderr().lock(), "{}", escape(&conceal(line)));
 }
 
 /// As [`say`], but not to scripts that asked for JSON.

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use crate::conceal::without_mnemonics;
+
 /// Characters of a value that an error repeats: enough for a contract address or a hash.
 const LONGEST_QUOTATION: usize = 80;
 
@@ -24,10 +26,12 @@ pub fn escape_json(json: &str) -> Cow<'_, str> {
 }
 
 /// Replaces the middle of a longer text by `…`. The end is kept because messages end with their advice.
+/// A mnemonic is concealed first, since its ends alone would not be recognised.
 pub fn shorten(text: &str, most_chars: usize) -> Cow<'_, str> {
+    let text = without_mnemonics(text);
     let offsets = || text.char_indices().map(|(offset, _)| offset);
     if offsets().nth(most_chars).is_none() {
-        return text.into();
+        return text;
     }
     let head = offsets().nth(most_chars / 2).unwrap_or(0);
     let tail = offsets().rev().take(most_chars.saturating_sub(1) / 2).last().unwrap_or(text.len());

@@ -16,6 +16,7 @@
 //! ```
 
 mod amount;
+mod conceal;
 mod country;
 mod date;
 mod display;
@@ -31,6 +32,7 @@ mod secret;
 pub mod settings;
 
 pub use amount::{AmountError, Notation, base_units, percentage, split_amount};
+pub use conceal::{conceal, conceal_url};
 pub use country::{CountryError, country};
 pub use date::{DateError, moment, unix_seconds};
 pub use display::{format_date, format_duration, format_span, format_time};

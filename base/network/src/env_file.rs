@@ -30,6 +30,8 @@ pub mod variable {
     pub const NYXD_WS: &str = "NYXD_WS";
     /// Only these programs know it: further endpoints, with which they compare what the first one says.
     pub const NYXDS: &str = "NYXDS";
+    /// Only these programs know it: the endpoint that a nym-api names to everybody, even if it has a path or a query.
+    pub const NYXD_PUBLIC: &str = "NYXD_PUBLIC";
     /// Only these programs know it. Nothing is signed for a chain of another id.
     pub const NYXD_CHAIN_ID: &str = "NYXD_CHAIN_ID";
     /// Only these programs know it: the [`crate::TrustAnchor`] from which they verify the chain.

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use nym_files::{conceal_url, quote};
+
 /// Why no usable network description came out.
 #[derive(Debug, thiserror::Error)]
 pub enum NetworkError {
@@ -44,7 +46,7 @@ pub enum NetworkError {
         variable: &'static str,
     },
     /// A variable has a value that cannot be used.
-    #[error("{variable}={} in {source_name} cannot be used: {reason}", nym_files::quote(&without_passwords(value)))]
+    #[error("{variable}={} in {source_name} cannot be used: {reason}", quote(&conceal_url(value)))]
     Invalid {
         /// Where the description came from.
         source_name: String,
@@ -74,17 +76,11 @@ pub enum NetworkError {
         reason: std::io::Error,
     },
     /// A string that should be a URL is none.
-    #[error("{:?} is not a URL: {reason}; a URL begins with http:// or https://", without_passwords(value))]
+    #[error("{:?} is not a URL: {reason}; a URL begins with http:// or https://", conceal_url(value))]
     Url {
         /// The string.
         value: String,
         /// What is wrong with it.
         reason: url::ParseError,
     },
-}
-
-/// Hides what stands before the `@` of each URL in a text that may not parse.
-pub(crate) fn without_passwords(text: &str) -> String {
-    let hide = |part: &str| part.rsplit_once('@').map_or_else(|| part.to_owned(), |(_, host)| format!("…@{host}"));
-    text.split("://").map(hide).collect::<Vec<_>>().join("://")
 }

@@ -31,6 +31,7 @@ mod gateways;
 mod known;
 mod loopback;
 mod network;
+mod public;
 mod single_variables;
 mod ticket;
 

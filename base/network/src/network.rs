@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use nym_files::conceal_url;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use url::Url;
 
 use crate::env_file::{line, parse_variables};
-use crate::error::without_passwords;
 use crate::{
     ApiUrl, ChainDetails, DenomDetails, KnownNetwork, NetworkError, NymContracts, NymNetworkDetails, ValidatorDetails,
     gateways, variable as v,
@@ -165,6 +165,9 @@ impl Network {
         let rewarding_validator_address = reader.take(v::REWARDING_VALIDATOR_ADDRESS);
         let exit_policy = reader.url(v::EXIT_POLICY)?;
         reader.variables.remove(v::CONFIGURED);
+        if let Some(url) = reader.url(v::NYXD_PUBLIC)? {
+            reader.variables.insert(v::NYXD_PUBLIC.into(), url.into());
+        }
         for name in UPGRADE_MODE {
             if let Some(value) = reader.take(name) {
                 reader.variables.insert(name.into(), value);
@@ -331,7 +334,8 @@ impl Reader<'_> {
         let Some(value) = self.take(variable) else { return Ok(None) };
         let form = if variable == v::NYXDS { r#"; write a JSON list, such as ["https://rpc.example"]"# } else { "" };
         // The reason may repeat a part of the value.
-        let explain = |error: serde_json::Error| without_passwords(&error.to_string()) + form;
+        let explain =
+            |error: serde_json::Error| Vec::from_iter(error.to_string().split('"').map(conceal_url)).join("\"") + form;
         serde_json::from_str(&value).map(Some).map_err(|error| self.invalid(variable, value, &explain(error)))
     }
 
@@ -385,6 +389,8 @@ mod tests {
             ("NYXD=http://bob:secret@rpc.example:266570", "its port must be"),
             ("NYXDS=http://bob:secret@rpc.example", "write a JSON list"),
             (r#"NYXDS=["http://bob:secret@rpc.example:x"]"#, "invalid port"),
+            ("NYXD=rpc.example/v2/secret", "write a URL"),
+            (r#"NYXDS=["rpc.example?key=secret"]"#, "relative URL"),
         ];
         for (line, reason) in lines {
             let error = Network::from_env_text(&format!("{line}\n{}", local().to_env_text())).unwrap_err().to_string();

@@ -52,7 +52,14 @@ impl Verdict {
 #[allow(missing_docs, reason = "they are named after the result or the field that they set")]
 impl Check {
     pub fn new(name: &'static str, result: Verdict, detail: impl Display) -> Self {
-        Self { name, result, detail: detail.to_string(), cause: None, next: None, figures: None }
+        Self {
+            name,
+            result,
+            detail: nym_files::conceal(&detail.to_string()).into_owned(),
+            cause: None,
+            next: None,
+            figures: None,
+        }
     }
 
     pub fn good(name: &'static str, detail: impl Display) -> Self {

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::ValueEnum;
-use nym_files::{escape, escape_json, escape_lines, shell_word, shorten};
+use nym_files::{conceal, escape, escape_json, escape_lines, shell_word, shorten};
 use serde_json::{Value, json};
 use tracing::Level;
 
@@ -42,10 +42,12 @@ impl Format {
         exit.into()
     }
 
-    /// An error as it is printed. `chain` is a chain's own account of a refusal, which only programs get.
+    /// An error as it is printed, without secrets. `chain` is a chain's own account of a refusal, which only programs get.
     pub fn report(self, sentence: &str, exit: Exit, chain: Option<Value>) -> String {
         // A difference comes with a table. Every other error is one line.
         let is_table = exit == Exit::Difference;
+        let concealed = conceal(sentence);
+        let sentence = concealed.as_ref();
         let sentence = if is_table { sentence.into() } else { shorten(sentence.trim_end(), LONGEST_MESSAGE) };
         match self {
             Self::Text => format!("error: {}", if is_table { escape_lines(&sentence) } else { escape(&sentence) }),

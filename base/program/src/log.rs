@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::io::{self, IsTerminal, Write, stderr};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use nym_files::{escape, escape_json, shorten};
+use nym_files::{conceal, escape, escape_json, shorten};
 use tracing::{Level, Metadata};
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::filter::LevelFilter;
@@ -62,11 +62,20 @@ impl Common {
 
     /// What `--log` asks for, or else `RUST_LOG`.
     pub fn log_filter(&self) -> Option<String> {
-        self.log.clone().or_else(|| std::env::var("RUST_LOG").ok()).filter(|filter| !filter.is_empty())
+        // The library repeats a filter that it cannot read.
+        let is_no_secret = |filter: &String| conceal(filter) == filter.as_str();
+        self.log
+            .clone()
+            .or_else(|| std::env::var("RUST_LOG").ok().filter(is_no_secret))
+            .filter(|filter| !filter.is_empty())
     }
 
     fn filter_or(&self, default: &str) -> EnvFilter {
-        EnvFilter::new(self.log_filter().as_deref().unwrap_or(default))
+        // That module traces a WebSocket's request, with its path and its password.
+        EnvFilter::new(format!(
+            "{},tungstenite::handshake::client=off",
+            self.log_filter().as_deref().unwrap_or(default)
+        ))
     }
 }
 
@@ -96,14 +105,14 @@ impl Write for KeptLog {
     }
 }
 
-/// Keeps an entry of a text log on one line, whatever its message and fields quote.
+/// Keeps an entry of a text log on one line and free of secrets, whatever its message and fields quote.
 struct EscapedFields;
 
 impl<'writer> FormatFields<'writer> for EscapedFields {
     fn format_fields<R: RecordFields>(&self, mut writer: Writer<'writer>, fields: R) -> std::fmt::Result {
         let mut text = String::new();
         DefaultFields::new().format_fields(Writer::new(&mut text), fields)?;
-        writer.write_str(&escape(&shorten(&text, LONGEST_MESSAGE)))
+        writer.write_str(&escape(&shorten(&conceal(&text), LONGEST_MESSAGE)))
     }
 }
 
@@ -124,7 +133,8 @@ impl MakeWriter<'_> for EscapedJson {
 
 impl Write for EscapedJson {
     fn write(&mut self, entry: &[u8]) -> io::Result<usize> {
-        let line = format!("{}{}", journal::prefix(self.0), escape_json(&String::from_utf8_lossy(entry)));
+        let line =
+            format!("{}{}", journal::prefix(self.0), escape_json(&conceal_json(&String::from_utf8_lossy(entry))));
         stderr().write_all(line.as_bytes())?;
         Ok(entry.len())
     }
@@ -132,6 +142,17 @@ impl Write for EscapedJson {
     fn flush(&mut self) -> io::Result<()> {
         stderr().flush()
     }
+}
+
+/// Conceals each string alone, so that the quotes between them stay.
+fn conceal_json(json: &str) -> String {
+    let mut is_escaped = false;
+    let is_quote = |sign: char| {
+        let is_quote = sign == '"' && !is_escaped;
+        is_escaped = sign == '\\' && !is_escaped;
+        is_quote
+    };
+    json.split_inclusive(is_quote).map(conceal).collect()
 }
 
 fn has_colours() -> bool {

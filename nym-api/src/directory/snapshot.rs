@@ -188,7 +188,7 @@ pub(crate) struct NetworkDetails {
 
 /// The node of the chain is the network's: that of this service is nobody else's business.
 pub(super) fn network_details(network: &Network) -> NetworkDetails {
-    let details = network.details.clone().without_trust_anchor();
+    let details = network.public_details();
     let connected = details.first_endpoint().map(|endpoint| &endpoint.nyxd_url);
     let v2 = json!({
         "network_name": details.network_name,

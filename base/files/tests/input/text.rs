@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind};
 
-use nym_files::{Kind, escape, escape_json, escape_lines, line_at, quote, shell_word, shorten};
+use nym_files::{Kind, conceal, conceal_url, escape, escape_json, escape_lines, line_at, quote, shell_word, shorten};
 use proptest::prelude::*;
 
 #[test]
@@ -57,6 +57,50 @@ fn untrusted_text_is_escaped_and_shortened() {
     assert_eq!(escape_json("\"\u{202e}\u{e0041}\""), r#""\u202e\udb40\udc41""#);
     assert_eq!([5, 6].map(|most| shorten("äbcdeö", most)), ["äb…eö", "äbcdeö"]);
     assert_eq!(quote(&"x".repeat(5 << 20)).chars().count(), 82);
+}
+
+#[test]
+fn a_mnemonic_is_concealed_in_every_spelling_and_with_mistakes() {
+    let words = "legal winner thank year wave sausage worth useful legal winner thank yellow";
+    let numbered = String::from_iter((1..).zip(words.split(' ')).map(|(number, word)| format!("{number}: {word}\n")));
+    for form in [
+        words,
+        &words.to_uppercase(),
+        &words.replace(' ', "\", \""),
+        &words.replace(' ', "\\n"),
+        &words.replace("year", "yaer").replace("useful", "usefull"),
+        &words.replace("wave ", ""),
+        &[words; 2].join(" "),
+        numbered["1: ".len()..].trim_end(),
+    ] {
+        let error = format!("cannot read {form}: No such file or directory");
+        assert_eq!(conceal(&error), "cannot read [a mnemonic, not shown]: No such file or directory");
+        assert_eq!(shorten(form, 30), "[a mnemonic, not shown]");
+    }
+    let prose = "the account has no balance: send it one token, then repeat the command with the other key file";
+    for text in [prose, "issue-ticket-book --output-file first-book --client-secret-file secret-key"] {
+        assert_eq!(conceal(text), text);
+    }
+}
+
+#[test]
+fn a_url_is_printed_without_what_may_be_a_key() {
+    for (text, expected) in [
+        ("(https://rpc.example/v2/a1B2c3), twice", "(https://rpc.example/v2/…), twice"),
+        ("\"wss://me:p#s/s@rpc.example:8/?key=a\"", "\"wss://…@rpc.example:8/?…\""),
+        ("http://a/Key,http://b/qwertyuiopasdfghjk", "http://a/…,http://b/…"),
+    ] {
+        assert_eq!([conceal(text), conceal(expected)], [expected; 2]);
+    }
+    for text in ["http:// or https://", "at http://[::1]:8/api/v1/exit-policy.txt.", "ws://5Fq3@gateway.example:9000"] {
+        assert_eq!(conceal(text), text);
+    }
+    for (value, expected) in
+        [("wss://a/key", "wss://a/…"), ("me:key@a:1?key", "…@a:1?…"), ("a.example/key", "a.example/…")]
+    {
+        assert_eq!(conceal_url(value), expected);
+    }
+    assert_eq!(["2/3", "./a/b", "1.5nym"].map(conceal_url), ["2/3", "./a/b", "1.5nym"]);
 }
 
 #[test]
