@@ -97,7 +97,8 @@ impl Ports {
         };
         let lewes = Signed::new(published_record(&keys, announced.control_port), &secrets.identity);
         let bridge = Bridge::open(config, settings, secrets, tunnels.address())?;
-        let declared = Declaration::new(settings.is_residential, settings.region.as_deref(), bridge.is_some());
+        let region = settings.region.as_deref();
+        let declared = Declaration::new(settings.is_residential, region, bridge.is_some(), announced.demands_tickets);
         let declared = Signed::new(declared, &secrets.identity);
         let bridges =
             bridge.as_ref().map(|bridge| bridge.parameters.clone()).or_else(|| settings.external_bridge.clone());

@@ -18,7 +18,7 @@ use super::gateway::Account;
 use crate::bandwidth::TicketType;
 use crate::error::{GatewayClientError, GatewayResult};
 
-const TYPE: TicketType = TicketType::V1MixnetEntry;
+const HOP: TicketType = TicketType::V1MixnetEntry;
 /// A gateway may have closed the connection during a payment that has taken this long, as one after a check with the signers can.
 const SLOW_PAYMENT: Duration = Duration::from_secs(15);
 
@@ -44,7 +44,7 @@ impl GatewayWallet {
             network,
             route: route.clone(),
             wallet: OnceCell::new(),
-            payer: Mutex::new(Payer::new(TYPE, account.gateway.identity.to_bytes(), account.client_key())),
+            payer: Mutex::new(Payer::new(HOP, account.gateway.identity.to_bytes(), account.client_key())),
             may_retry: AtomicBool::new(false),
             sent: AtomicU64::new(0),
             began: machine_time(),
@@ -59,7 +59,7 @@ impl GatewayWallet {
     /// The gateways that get no ticket from this purse today. A store that fails says so at the payment.
     pub(super) async fn barred(purse: &Purse, network: &NymNetworkDetails, route: &Route) -> Vec<Vec<u8>> {
         let Ok(store) = purse.store().await else { return Vec::new() };
-        Wallet::new(store.clone(), network.clone().into(), route).barred_gateways(TYPE).await.unwrap_or_default()
+        Wallet::new(store.clone(), network.clone().into(), route).barred_gateways(HOP).await.unwrap_or_default()
     }
 
     /// The gateway has been given a packet of this length.
@@ -121,7 +121,7 @@ impl GatewayWallet {
         let mut payer = self.payer.lock().await;
         let running = Duration::from_secs(machine_time().abs_diff(self.began));
         // A gateway may charge twice what the packets cost.
-        let limit = ticket_limit(2 * self.sent.load(Ordering::Relaxed), TYPE.bandwidth(), running);
+        let limit = ticket_limit(2 * self.sent.load(Ordering::Relaxed), payer.worth(), running);
         let has_budget = payer.tickets() < limit;
         let wallet = self.wallet().await?;
         match Box::pin(payer.prepare(wallet, has_budget)).await {

@@ -9,7 +9,7 @@ use crate::payer::{
 };
 use crate::spending::is_redated;
 use crate::store::{HeldTicketbook, book_key};
-use crate::{Apis, Result, Store, TicketbookError, Wallet};
+use crate::{Apis, Result, Store, TicketbookError, Wallet, types_for};
 
 /// Why no payment is made.
 #[derive(Debug, thiserror::Error)]
@@ -27,8 +27,10 @@ pub enum PaymentError {
 /// Each payment takes [`Self::prepare`], [`Self::payment`] and, if the gateway answers, [`Self::settle`], all with the same wallet.
 #[derive(Debug)]
 pub struct Payer {
-    /// What it pays with.
+    /// The own type of the hop that it pays for. Reservations and refusals are kept by it.
     pub ticket_type: TicketType,
+    /// Whether the gateway takes [`crate::COMMON_TYPE`] for this hop. Every mixnet gateway does.
+    pub takes_common_type: bool,
     /// The gateway's identity.
     pub gateway: [u8; 32],
     /// A monitor has to pay every gateway, so it ignores what the others have refused.
@@ -38,6 +40,8 @@ pub struct Payer {
     reservation: Option<Reservation>,
     end: End,
     tickets: u64,
+    /// What they are worth together.
+    bytes: u64,
 }
 
 #[derive(Debug)]
@@ -54,12 +58,32 @@ struct Reservation {
 impl Payer {
     /// One without a reservation.
     pub fn new(ticket_type: TicketType, gateway: [u8; 32], client: [u8; 32]) -> Self {
-        Self { ticket_type, gateway, is_monitor: false, client, reservation: None, end: End::First, tickets: 0 }
+        Self {
+            ticket_type,
+            takes_common_type: ticket_type == TicketType::V1MixnetEntry,
+            gateway,
+            is_monitor: false,
+            client,
+            reservation: None,
+            end: End::First,
+            tickets: 0,
+            bytes: 0,
+        }
+    }
+
+    /// The types that it pays with, in the order in which it spends them.
+    pub fn types(&self) -> Vec<TicketType> {
+        types_for(self.ticket_type, self.takes_common_type)
     }
 
     /// The new tickets that it has taken.
     pub fn tickets(&self) -> u64 {
         self.tickets
+    }
+
+    /// Their average worth in bytes.
+    pub fn worth(&self) -> u64 {
+        self.bytes.checked_div(self.tickets).unwrap_or(self.ticket_type.bandwidth())
     }
 
     /// Whether its next payment needs no new ticket.
@@ -142,9 +166,9 @@ impl Payer {
         loop {
             // Upstream's gateways refuse a payment whose time is from before a long check or download.
             let now = wallet.clock.now().await;
-            let held = store.next_book(self.ticket_type, self.end, EcashDay::containing(now)?).await?;
+            let held = store.next_book(&self.types(), self.end, EcashDay::containing(now)?).await?;
             let owner = Owner::new(store, &self.client)?;
-            match store.try_reserve(&held, self.end, &self.gateway, &owner.name, now).await {
+            match store.try_reserve(&held, self.end, self.ticket_type, &self.gateway, &owner.name, now).await {
                 Ok(Some(payment)) => {
                     self.reserve(payment.clone(), Some(owner));
                     return Ok(payment);
@@ -192,6 +216,7 @@ impl Payer {
     }
 
     fn reserve(&mut self, payment: CredentialSpendingData, owner: Option<Owner>) {
+        self.bytes += payment.payment.ticket_type().unwrap_or(self.ticket_type).bandwidth();
         self.reservation = Some(Reservation { payment, owner, is_inherited: false, rejections: 0 });
         self.tickets += 1;
     }
@@ -214,7 +239,7 @@ impl<L: Ledger, A: Apis> Wallet<L, A> {
         Ok(counts(&self.store, self.today().await?).await? == Counts::CheckDue)
     }
 
-    /// The identities of the gateways that get no more tickets of this type today.
+    /// The identities of the gateways that get no more tickets for this hop today.
     pub async fn barred_gateways(&self, ticket_type: TicketType) -> Result<Vec<Vec<u8>>> {
         let all = self.store.refusals(ticket_type, self.today().await?).await?.into_iter();
         Ok(all.filter(|(_, count)| *count >= MAX_REFUSALS).map(|(gateway, _)| gateway).collect())

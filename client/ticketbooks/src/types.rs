@@ -1,4 +1,4 @@
-//! Which types of tickets pay for a hop, and which are bought (`docs/protocol/spent-tickets.md` §9).
+//! Which types of tickets pay for a hop, and which are bought (`docs/protocol/dvpn.md` §3, §4).
 //!
 //! A hop is named by its own type, the one that upstream's clients pay it with.
 

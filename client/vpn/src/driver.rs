@@ -4,6 +4,7 @@
 mod outage;
 mod records;
 mod selection;
+mod stock;
 mod tickets;
 
 use std::cell::{Cell, RefCell};
@@ -78,6 +79,10 @@ pub(crate) struct Client {
     pub(crate) paid: [Cell<u64>; 2],
     /// and how many of each the person has asked for.
     pub(crate) wished: Cell<u64>,
+    /// Whether the entry, and the exit, of this attempt will soon stop without another ticket.
+    pub(crate) needs_ticket: [Cell<bool>; 2],
+    /// As in the last selection.
+    needs_common_type: Cell<bool>,
     pub(crate) used: Used,
     pub(crate) mixnet: mixnet::Spending,
     /// It has to end before its keys can be used again.
@@ -199,6 +204,8 @@ impl Client {
             advice: Cell::default(),
             paid: Default::default(),
             wished: Cell::new(0),
+            needs_ticket: Default::default(),
+            needs_common_type: Cell::default(),
             used: Used::default(),
             mixnet: mixnet::Spending::default(),
             last_mixnet: RefCell::default(),
@@ -285,8 +292,7 @@ impl Client {
     /// One attempt with WireGuard.
     pub(crate) async fn connect<'a>(&'a self, [first, second]: [&'a Listed; 2], by_bridge: bool) -> Result<Tunnel<'a>> {
         let mut mtu = self.account.home.options()?.mtu;
-        let (mut entry, mut exit) =
-            (Tab::open(self, Kind::Entry, &first.gateway), Tab::open(self, Kind::Exit, &second.gateway));
+        let (mut entry, mut exit) = (Tab::open(self, Kind::Entry, first), Tab::open(self, Kind::Exit, second));
         // Before anybody is paid, and before a check that needs the machine to be online.
         let bridge = if by_bridge { Some(registration::bridge(first).await) } else { None };
         let bridge =

@@ -39,6 +39,11 @@ impl Meter {
         self.owed = self.owed.min(balance);
     }
 
+    /// Whether the next ticket may be due already.
+    pub(crate) fn is_empty(self) -> bool {
+        self.owed == 0
+    }
+
     /// What is missing of a balance that it claims, if no honest count explains that.
     pub fn missing(self, balance: u64, ticket: u64) -> Option<u64> {
         self.owed.checked_sub(balance).filter(|missing| *missing > ticket / SLACK)

@@ -7,15 +7,15 @@ use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use nym_ecash::EcashDay;
 use nym_ecash::TicketType::V1MixnetEntry;
+use nym_ecash::{EcashDay, TicketType};
 use nym_files::failed;
 use nym_netstack::Stack;
 use nym_program::Exit;
 use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
-use nym_ticketbooks::{FEW_TICKETS, Occasion, Payer};
+use nym_ticketbooks::{COMMON_TYPE, FEW_TICKETS, Occasion, Payer};
 use nym_topology::{HopKind, HopStake};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -28,6 +28,8 @@ use crate::{Account, Error, Home, HopStatus, Kind, Result};
 
 /// Holds a client of the mixnet for each of today's entries. An entry keeps the rest of a ticket for those keys.
 const FOLDER: &str = "mixnet";
+/// What every entry takes, in the order in which it is spent.
+const TYPES: [TicketType; 2] = [V1MixnetEntry, COMMON_TYPE];
 /// Entries that get tickets on one day without the user's asking.
 const MOST_PAID: usize = 3;
 /// Bytes of a packet, and how many leave in a second by default.
@@ -44,12 +46,21 @@ const STOCKTAKING: Duration = Duration::from_secs(10);
 pub(crate) struct Spending {
     entries: Cell<u64>,
     tickets: Cell<u64>,
+    /// Bytes that those are worth.
+    worth: Cell<u64>,
     /// Bytes that the time in the mixnet explains.
     cover: Cell<u64>,
-    /// Tickets in the store at the last look.
-    stock: Cell<u64>,
+    /// Tickets of each of the `TYPES` in the store at the last look.
+    stock: [Cell<u64>; 2],
     /// Whether the last tunnel through the mixnet was paid for.
     pub(crate) is_paying: Cell<bool>,
+}
+
+impl Spending {
+    /// A ticket of the common type has left the store, but not for the mixnet.
+    pub(crate) fn note_wireguard_payment(&self) {
+        self.stock[1].update(|left| left.saturating_sub(1));
+    }
 }
 
 /// Removes the keys that were used in the mixnet.
@@ -85,17 +96,24 @@ async fn limit(client: &Client, entry: &Gateway) -> Result<Option<&'static str>>
     }
     // `most_tickets` allows eight times the bytes. Twice is enough for cover traffic.
     let used = client.used.bytes() + spending.cover.get() / 4;
-    let is_spent = spending.tickets.get() >= wished + most_tickets(used, V1MixnetEntry.bandwidth(), Duration::ZERO);
+    let worth = spending.worth.get().checked_div(spending.tickets.get()).unwrap_or(V1MixnetEntry.bandwidth());
+    let is_spent = spending.tickets.get() >= wished + most_tickets(used, worth, Duration::ZERO);
     Ok(is_spent.then_some("tickets are being spent without traffic: disconnect, and choose another entry"))
 }
 
 /// Returns the tickets in the store, and how many have been spent since the last look.
 async fn take_stock(client: &Client) -> Result<(u64, u64)> {
-    let left = client.account.left(V1MixnetEntry).await?;
-    // More than a few at once have expired.
-    let spent = client.mixnet.stock.replace(left).saturating_sub(left).min(FEW_TICKETS);
-    client.mixnet.tickets.update(|tickets| tickets + spent);
-    Ok((left, spent))
+    let (mut all_left, mut all_spent) = (0, 0);
+    for (ticket_type, stock) in TYPES.into_iter().zip(&client.mixnet.stock) {
+        let left = client.account.left(ticket_type).await?;
+        // More than a few at once have expired.
+        let spent = stock.replace(left).saturating_sub(left).min(FEW_TICKETS);
+        client.mixnet.worth.update(|bytes| bytes + spent * ticket_type.bandwidth());
+        all_left += left;
+        all_spent += spent;
+    }
+    client.mixnet.tickets.update(|tickets| tickets + all_spent);
+    Ok((all_left, all_spent))
 }
 
 pub(crate) struct Entered {
@@ -117,15 +135,23 @@ pub(crate) async fn enter(
         forget(home)?;
     }
     let folder = today.join(entry.identity());
-    let (is_first, (left, _)) = (!folder.exists(), take_stock(client).await?);
-    let pays = left > 0 && (is_first || keeps_paying) && limit(client, entry).await?.is_none();
+    let is_first = !folder.exists();
+    take_stock(client).await?;
+    let may_pay = (is_first || keeps_paying) && limit(client, entry).await?.is_none();
+    // In a registration, the tunnel's hops may need all tickets that are left.
+    let auto_buy = client.settings.borrow().auto_buy;
+    if may_pay && auto_buy && client.account.left(COMMON_TYPE).await? > 0 && client.spare_tickets(&TYPES).await? == 0 {
+        client.buy_for(&TYPES).await?;
+    }
+    let pays = may_pay && client.spare_tickets(&TYPES).await? > 0;
     if pays && client.may_prepare(entry).await? {
         // Only a trial: the mixnet client has its own payer and budget.
         client.prepare_payment(&mut Payer::new(V1MixnetEntry, entry.key, [0; 32]), Kind::Entry, entry, true).await?;
     }
     // Tickets that the check has skipped were not paid.
-    let before = account.left(V1MixnetEntry).await?;
-    client.mixnet.stock.set(before);
+    for (ticket_type, stock) in TYPES.into_iter().zip(&client.mixnet.stock) {
+        stock.set(account.left(ticket_type).await?);
+    }
     let requires_floors = home.options()?.require_stake_floors;
     let connecting = async {
         let builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?).await?;
@@ -140,7 +166,7 @@ pub(crate) async fn enter(
     };
     let late = ClientCoreError::Deadline { stage: "connecting to the gateway", limit: PATIENCE };
     let connected = timeout(PATIENCE, connecting).await.unwrap_or_else(|_| Err(late.into()));
-    let has_paid = connected.is_err() && account.left(V1MixnetEntry).await? != before;
+    let has_paid = connected.is_err() && take_stock(client).await?.1 > 0;
     // A first visit that has cost nothing does not count.
     if connected.is_err() && is_first && !has_paid {
         let _never_made = std::fs::remove_dir_all(&folder);
@@ -273,12 +299,11 @@ async fn refusal(client: &Client, entry: &Gateway, error: nym_sdk::Error) -> Res
     if wants_payment && let Some(limit) = limit(client, entry).await? {
         return Ok(entry.fault(Kind::Entry, format_args!("demands a ticket, but {limit}")));
     }
-    if !wants_payment || client.account.left(V1MixnetEntry).await? > 0 {
+    if !wants_payment || client.spare_tickets(&TYPES).await? > 0 {
         return Ok(entry.fault(Kind::Entry, format_args!("does not take this mixnet client: {error}")));
     }
     if !client.settings.borrow().auto_buy {
-        let advice =
-            "there is no ticket for the mixnet: buy some with `nym-vpnc account obtain-ticketbooks --type mixnet`";
+        let advice = "there is no ticket for the mixnet: buy some with `nym-vpnc account obtain-ticketbooks`";
         return Ok(Error::because(Exit::NotFound, advice));
     }
     client.account.restock(V1MixnetEntry, None).await?;

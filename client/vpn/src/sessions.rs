@@ -44,7 +44,7 @@ pub struct Sessions {
 pub struct Session {
     /// The gateway's identity.
     pub gateway: String,
-    /// Whether it is entry or exit.
+    /// Whether it is entry or exit: that hop's own type, whatever tickets have paid for it.
     pub ticket_type: TicketType,
     /// Whether another WireGuard has the key.
     pub is_exported: bool,
@@ -128,6 +128,10 @@ impl Sessions {
 
     pub(crate) fn has_key(&self, kind: Kind, identity: &str, is_exported: bool, now: i64) -> bool {
         self.find(kind, identity, is_exported, now).is_some()
+    }
+
+    pub(crate) fn has_credit(&self, kind: Kind, identity: &str, is_exported: bool, now: i64) -> bool {
+        self.find(kind, identity, is_exported, now).is_some_and(Session::has_credit)
     }
 
     /// The current session, or a new one, which takes over the unanswered payment of an expired one that has carried nothing. A
@@ -226,6 +230,11 @@ impl Sessions {
 }
 
 impl Session {
+    /// Whether it can be used without a new ticket.
+    pub(crate) fn has_credit(&self) -> bool {
+        !self.meter.is_empty() || self.unanswered.is_some()
+    }
+
     fn is_same_hop(&self, other: &Self) -> bool {
         (&self.gateway, self.ticket_type, self.is_exported) == (&other.gateway, other.ticket_type, other.is_exported)
     }

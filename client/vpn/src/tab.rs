@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::time::Duration;
 
-use nym_ecash::CredentialSpendingData;
+use nym_ecash::{CredentialSpendingData, TicketType};
 use nym_program::Exit;
-use nym_ticketbooks::{Fate, Payer};
+use nym_ticketbooks::{COMMON_TYPE, Fate, Payer, types_for};
 use nym_vpn_requests::{Error as Unanswered, Refusal};
 use nym_wireguard::{PublicKey, StaticSecret};
 use nyxd_client::machine_time;
 
 use crate::driver::Client;
-use crate::gateways::Gateway;
+use crate::gateways::{Gateway, Listed};
 use crate::sessions::Session;
 use crate::status::megabytes;
 use crate::{Error, Kind, Result, ticket_type};
@@ -29,6 +29,7 @@ pub(crate) struct Tab<'a> {
     pub(crate) gateway: &'a Gateway,
     pub(crate) kind: Kind,
     pub(crate) session: Session,
+    takes_common_type: bool,
     /// Traffic may flow that the disk does not know of.
     pub(crate) is_carrying: bool,
     /// The risks to the user's anonymity that `status` shows for this hop.
@@ -37,11 +38,25 @@ pub(crate) struct Tab<'a> {
 
 impl<'a> Tab<'a> {
     /// With the key of before, if there is one. A new one is not stored until the gateway has answered.
-    pub(crate) fn open(client: &'a Client, kind: Kind, gateway: &'a Gateway) -> Self {
+    pub(crate) fn open(client: &'a Client, kind: Kind, listed: &'a Listed) -> Self {
+        let gateway = &listed.gateway;
         let (identity, now) = (gateway.identity(), machine_time());
         let session = client.sessions.borrow().open(kind, identity, client.exports, now);
         let warnings = client.warnings(kind, gateway);
-        Self { client, gateway, kind, session, is_carrying: false, warnings }
+        let takes_common_type = kind == Kind::Exit || listed.declared.takes_common_type();
+        let tab = Self { client, gateway, kind, session, takes_common_type, is_carrying: false, warnings };
+        tab.note_need(!tab.session.has_credit());
+        tab
+    }
+
+    /// The types that this gateway is paid with.
+    pub(crate) fn types(&self) -> Vec<TicketType> {
+        types_for(ticket_type(self.kind), self.takes_common_type)
+    }
+
+    /// Tells the other hops whether to leave a ticket for this one.
+    pub(crate) fn note_need(&self, is_balance_low: bool) {
+        self.client.needs_ticket[self.kind as usize].set(is_balance_low && self.gateway.vpn.demands_tickets);
     }
 
     /// Bytes for a ticket.
@@ -55,9 +70,7 @@ impl<'a> Tab<'a> {
             if may_prepare {
                 self.prepare(&mut self.payer()?).await?;
             }
-            if self.client.account.left(ticket_type(self.kind)).await? == 0 {
-                return self.buy().await;
-            }
+            self.find_ticket().await?;
         }
         Ok(())
     }
@@ -78,15 +91,19 @@ impl<'a> Tab<'a> {
         }
         let mut payer = self.payer()?;
         let is_current = self.prepare(&mut payer).await?;
-        if !payer.is_reserved() && account.left(ticket_type(kind)).await? == 0 {
-            self.buy().await?;
+        if !payer.is_reserved() {
+            self.find_ticket().await?;
         }
+        self.note_need(false);
         let (payment, mut payer) = account.payment(kind, payer).await?;
         if self.session.unanswered.replace(payment.to_bytes()).is_none() {
             self.session.is_unchecked = !is_current;
             self.session.tickets += 1;
             self.client.paid[kind as usize].update(|paid| paid + 1);
             self.session.meter.pay(self.worth());
+            if payment.payment.ticket_type() == Ok(COMMON_TYPE) {
+                self.client.mixnet.note_wireguard_payment();
+            }
         }
         // From here on the session owns the payment, because it expires with the session's key.
         self.store()?;
@@ -98,6 +115,7 @@ impl<'a> Tab<'a> {
     fn payer(&self) -> Result<Payer> {
         let key = PublicKey::from(&StaticSecret::from(self.session.keys.secret));
         let mut payer = Payer::new(ticket_type(self.kind), self.gateway.key, key.to_bytes());
+        payer.takes_common_type = self.takes_common_type;
         if let Some(bytes) = &self.session.unanswered {
             let payment = CredentialSpendingData::from_bytes(bytes);
             payer.hold(payment.map_err(|error| Error::value("a stored payment", error))?);
@@ -192,11 +210,25 @@ impl<'a> Tab<'a> {
         sessions.store(&self.client.account.home)
     }
 
-    async fn buy(&self) -> Result<()> {
-        if !self.client.settings.borrow().auto_buy {
-            return Err(Error::NoTickets(self.kind));
+    /// Makes sure of a ticket that this gateway takes and the other one does not need.
+    async fn find_ticket(&self) -> Result<()> {
+        let (client, types) = (self.client, self.types());
+        if client.spare_tickets(&types).await? > 0 {
+            return Ok(());
         }
-        self.client.account.restock(ticket_type(self.kind), None).await
+        let auto_buy = client.settings.borrow().auto_buy;
+        if auto_buy && types.contains(&client.account.wallet.type_to_buy(types[0]).await?) {
+            client.buy_for(&types).await?;
+        } else if !self.takes_common_type && (auto_buy || client.account.left(COMMON_TYPE).await? > 0) {
+            let reason = format!(
+                "there is no ticket for the entry {}, which is not known to take {COMMON_TYPE}: buy some with \
+                 `nym-vpnc account obtain-ticketbooks --type wireguard`, or choose another entry",
+                self.gateway.identity()
+            );
+            // The next attempt fetches the declarations, and prefers an entry that can be paid.
+            return Err(Error::because(if self.is_carrying { Exit::Node } else { Exit::NotFound }, reason));
+        }
+        if client.spare_tickets(&types).await? > 0 { Ok(()) } else { Err(Error::NoTickets(self.kind)) }
     }
 }
 

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use crate::gateways::Gateway;
 use crate::meter::Pace;
 use crate::tab::{Answer, Tab, soon};
-use crate::{Error, HopStatus, Kind, Result, ticket_type};
+use crate::{Error, HopStatus, Kind, Result};
 
 /// Between two looks at the client's own count.
 const TICK: Duration = Duration::from_millis(100);
@@ -225,6 +225,7 @@ impl<'a> Keeper<'a> {
     async fn take(&mut self, balance: u64) -> Result<()> {
         self.count();
         (self.expected, self.shown.tickets) = (balance, self.tab.session.tickets);
+        self.note_need();
         self.shown.balance = self.tab.gateway.vpn.demands_tickets.then_some(balance);
         // Nobody knows whether an unanswered ticket is in it.
         if self.shown.balance.is_some() && self.tab.session.unanswered.is_none() {
@@ -243,6 +244,12 @@ impl<'a> Keeper<'a> {
         let seconds = std::mem::replace(&mut self.last_count, Instant::now()).elapsed().as_secs();
         self.pace.carry(bytes / seconds.max(1), self.began.elapsed());
         self.tab.session.meter.carry(bytes);
+        self.note_need();
+    }
+
+    /// With less than half a ticket here, a ticket for the other hop would mostly be lost.
+    fn note_need(&self) {
+        self.tab.note_need(self.expected < self.tab.worth() / 2 && self.tab.session.unanswered.is_none());
     }
 
     /// What the person should know of the tickets that are left, unless the client may buy more.
@@ -251,7 +258,7 @@ impl<'a> Keeper<'a> {
         if !gateway.vpn.demands_tickets || client.settings.borrow().auto_buy {
             return Ok(None);
         }
-        let Stock { left, expiring } = client.account.wallet.stock(ticket_type(kind)).await?;
+        let Stock { left, expiring } = client.account.wallet.stock_of(&self.tab.types()).await?;
         let warning = if left <= FEW_TICKETS {
             Some(format!("tickets left for the {kind}: {left}"))
         } else {

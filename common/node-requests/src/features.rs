@@ -17,6 +17,8 @@ const RESIDENTIAL: &str = "residential";
 const REGION: &str = "region";
 const BRIDGE: &str = "bridge";
 const BUILT_IN: &str = "built-in";
+const ENTRY_TICKETS: &str = "entry-tickets";
+const COMMON_TYPE: &str = "v1-wireguard-exit";
 
 /// A gateway in a nym-api's list of features.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,11 +89,12 @@ impl GatewayFeatures {
 
 impl Declaration {
     /// The arguments are what the methods return.
-    pub fn new(is_residential: bool, region: Option<&str>, has_built_in_bridge: bool) -> Self {
+    pub fn new(is_residential: bool, region: Option<&str>, has_built_in_bridge: bool, takes_common_type: bool) -> Self {
         let properties = [
             (NETWORK, is_residential.then_some(RESIDENTIAL)),
             (REGION, region),
             (BRIDGE, has_built_in_bridge.then_some(BUILT_IN)),
+            (ENTRY_TICKETS, takes_common_type.then_some(COMMON_TYPE)),
         ];
         let properties = properties.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())));
         Self { properties: properties.collect() }
@@ -110,6 +113,11 @@ impl Declaration {
     /// Whether its bridge also takes registration and QUIC datagrams.
     pub fn has_built_in_bridge(&self) -> bool {
         self.property(BRIDGE) == Some(BUILT_IN)
+    }
+
+    /// Whether it also takes an exit's tickets as an entry.
+    pub fn takes_common_type(&self) -> bool {
+        self.property(ENTRY_TICKETS) == Some(COMMON_TYPE)
     }
 
     fn property(&self, name: &str) -> Option<&str> {

@@ -34,7 +34,7 @@ pub enum Question {
         proof: Proof,
         /// Its payment.
         ticket: Option<Box<Ticket>>,
-        /// What it says the ticket is; not in version 5. A ticket without it is sent as an entry's.
+        /// The own type of the hop that it pays for; not in version 5. A ticket without it is sent as an entry's.
         kind: Option<TicketType>,
     },
     /// For a peer's balance.

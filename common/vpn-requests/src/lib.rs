@@ -47,7 +47,7 @@ pub struct Addresses {
 pub struct Claim {
     /// The ticket.
     pub ticket: Box<Ticket>,
-    /// What the client says it is. Only the type inside the ticket is signed.
+    /// The own type of the hop that it pays for. The signed type inside the ticket may be another.
     pub kind: TicketType,
 }
 

@@ -53,7 +53,7 @@ impl Payer {
         let ticket_type = data.payment.ticket_type().map_err(Rejection::InvalidTicket)?;
         let bytes = match self {
             Self::Client(..) => ticket_type.bandwidth(),
-            Self::Peer(peers, applicant) if applicant.ticket_type() == ticket_type => {
+            Self::Peer(peers, applicant) if applicant.may_pay_with(ticket_type) => {
                 peers.bytes_for(ticket_type.bandwidth())
             }
             Self::Peer(_, applicant) => return Err(Unserved::TicketType(applicant.ticket_type()).into()),

@@ -60,7 +60,9 @@ impl Authenticator {
         let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
         Some(match question {
             Question::Begin(key) => self.begin(key).await?,
-            Question::Finish { proof, ticket, .. } => Answer::Registered(self.finish(&proof, ticket.as_deref()).await?),
+            Question::Finish { proof, ticket, kind } => {
+                Answer::Registered(self.finish(&proof, ticket.as_deref(), kind).await?)
+            }
             Question::Available(key) => Answer::Available(self.desk.peers.balance(key.to_bytes()).map(signed)),
             Question::TopUp(key, ticket) => {
                 Answer::ToppedUp(signed(self.desk.top_up(key.to_bytes(), &ticket).await.ok()?))
@@ -88,15 +90,17 @@ impl Authenticator {
         &self,
         proof: &authenticator::Proof,
         ticket: Option<&CredentialSpendingData>,
+        hop: Option<TicketType>,
     ) -> Option<Registered> {
         let (key, place) = (proof.key.to_bytes(), Place::of(proof.addresses.ipv4));
         if !proof.holds(&self.secret, self.nonce(&proof.key, place)) {
             return None;
         }
         let kind = match (ticket.map(|ticket| ticket.payment.ticket_type()), self.desk.peers.get(&key)) {
-            (Some(Ok(TicketType::V1WireguardExit)), _) => Kind::Exit,
+            // An exit's ticket pays for either hop. Version 5 cannot name one.
+            (Some(Ok(TicketType::V1WireguardExit)), _) if hop != Some(TicketType::V1WireguardEntry) => Kind::Exit,
             (None, Some(peer)) => peer.kind,
-            // Only a ticket says which hop is meant. An exit's peer reaches other exits as well.
+            // Only a payment says which hop is meant. An exit's peer reaches other exits as well.
             (None, None) if self.desk.announced.is_exit => Kind::Exit,
             _ => Kind::Entry,
         };

@@ -247,7 +247,12 @@ impl Place {
 }
 
 impl Applicant {
-    /// What it has to pay with.
+    /// An exit's tickets pay for either hop, as the gateway declares.
+    pub(crate) fn may_pay_with(&self, ticket_type: TicketType) -> bool {
+        [self.ticket_type(), TicketType::V1WireguardExit].contains(&ticket_type)
+    }
+
+    /// Its hop's own type.
     pub(crate) fn ticket_type(&self) -> TicketType {
         match self.kind {
             Kind::Entry => TicketType::V1WireguardEntry,

@@ -9,7 +9,7 @@ use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
 use nym_net::Route;
 use nym_network::Network;
 use nym_program::{Check, Verdict};
-use nym_ticketbooks::{Buyer, Deadlines, HttpApis, Progress, Store, TicketbookError};
+use nym_ticketbooks::{Buyer, COMMON_TYPE, Deadlines, HttpApis, Progress, Store, TicketbookError, types_for};
 use nyxd_client::ecash::Ecash;
 use nyxd_client::{AccountId, ClientError, Ledger, QueryClient, QuorumContracts};
 use tokio::runtime::Handle;
@@ -23,7 +23,7 @@ use crate::metrics::Metrics;
 use crate::service::Roles;
 use crate::tasks;
 
-const TYPE: TicketType = TicketType::V1MixnetEntry;
+const HOP: TicketType = TicketType::V1MixnetEntry;
 /// How long loops wait for a purchase. It goes on without them.
 const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -142,13 +142,15 @@ impl Purchases {
         if tickets_left(&buyer.store, now).await? > 0 {
             return Ok(());
         }
+        // With another type than the clients', gateways would recognise the monitor.
+        let ticket_type = if buyer.ecash.is_upstream().await? { HOP } else { COMMON_TYPE };
         let (price, balance) = quote(&buyer.ecash, &self.account).await?;
         let before = self.budget.allow(&price, balance, now)?;
         // Counted before it is sent, so that no crash lets the monitor exceed its limit.
         self.budget.record(before.plus(&price))?;
         let mut is_sent = false;
         let mut watch = |step: Progress| is_sent |= matches!(step, Progress::Depositing { .. });
-        let issued = buyer.issue_with_new_key(&self.user, TYPE, &mut watch).await;
+        let issued = buyer.issue_with_new_key(&self.user, ticket_type, &mut watch).await;
         if !is_sent {
             self.budget.record(before)?;
         }
@@ -174,6 +176,10 @@ async fn tickets_in(file: &Path, now: u64) -> Result<u64, TicketbookError> {
 }
 
 async fn tickets_left(store: &Store, now: u64) -> Result<u64, TicketbookError> {
-    let books = store.usable(TYPE, EcashDay::containing(now.cast_signed())?).await?;
-    Ok(books.iter().map(|book| book.left()).sum())
+    let today = EcashDay::containing(now.cast_signed())?;
+    let mut left = 0;
+    for ticket_type in types_for(HOP, true) {
+        left += store.tickets_left(ticket_type, today).await?;
+    }
+    Ok(left)
 }

@@ -126,6 +126,11 @@ impl Directory {
         self.answers.files.set_ports(statements.iter().flatten());
     }
 
+    /// The gateways' declarations and bridges that it serves.
+    pub fn features(&self) -> &watch::Sender<Vec<GatewayFeatures>> {
+        &self.answers.features
+    }
+
     /// Tells everybody.
     pub fn publish(&mut self) {
         self.nodes = self.listed.iter().map(|node| node.basic.clone()).collect();

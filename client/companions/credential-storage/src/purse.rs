@@ -70,7 +70,7 @@ struct Memory {
     buying: Mutex<HashSet<u32>>,
     /// The held purchases of this run, for a store that does not take or list them.
     held: Mutex<Vec<IssuanceTicketBook>>,
-    /// By ticket type and provider.
+    /// By hop and provider.
     unanswered: Mutex<HashMap<(TicketType, [u8; 32]), Unanswered>>,
     /// A store that counts wrongly would have its owner blacklisted. It grows by a ticket that was paid for.
     spent: Mutex<HashSet<SerialNumber>>,
@@ -189,7 +189,7 @@ impl Purse {
         {
             *payment = current;
         } else {
-            let withdrawn = self.withdraw(wallet.buyer(), payer.ticket_type).await?;
+            let withdrawn = self.withdraw(wallet.buyer(), payer).await?;
             let built = match self.build(wallet, payer, &withdrawn.ticketbook).await {
                 Ok(built) => built,
                 Err(error) => return self.storage.give_back(&withdrawn).await.and(Err(error)),
@@ -224,17 +224,22 @@ impl Purse {
     async fn withdraw(
         &self,
         buyer: Option<&Buyer<impl Ledger, impl Apis>>,
-        ticket_type: TicketType,
+        payer: &Payer,
     ) -> Result<RetrievedTicketbook> {
-        for _ in 0..MOST_SKIPPED {
-            let next = self.storage.withdraw(ticket_type).await?;
-            let next = next.ok_or(TicketbookError::NoTickets { ticket_type, wanted: 1, left: 0 })?;
-            let Some(buyer) = buyer else { return Ok(next) };
-            if !buyer.is_next_ticket_spent(&next.ticketbook.0, next.total_tickets.into()).await? {
-                return Ok(next);
+        let mut skipped = 0;
+        for ticket_type in payer.types() {
+            while let Some(next) = self.storage.withdraw(ticket_type).await? {
+                let Some(buyer) = buyer else { return Ok(next) };
+                if !buyer.is_next_ticket_spent(&next.ticketbook.0, next.total_tickets.into()).await? {
+                    return Ok(next);
+                }
+                skipped += 1;
+                if skipped == MOST_SKIPPED {
+                    return Err(StorageError::database_inconsistency("it keeps returning spent tickets"));
+                }
             }
         }
-        Err(StorageError::database_inconsistency("it keeps returning spent tickets"))
+        Err(TicketbookError::NoTickets { ticket_type: payer.ticket_type, wanted: 1, left: 0 }.into())
     }
 
     /// The payment with the next ticket of `book`.
@@ -257,7 +262,7 @@ impl Purse {
         }
         let store = once.store().await?.clone();
         store.insert(&book.0, book.0.spent_tickets.saturating_add(1)).await?;
-        let mut paid = store.pay(payer.ticket_type, 1, &payer.gateway, wallet.clock.now().await).await?;
+        let mut paid = store.pay(book.0.ticketbook_type, 1, &payer.gateway, wallet.clock.now().await).await?;
         Ok(Unanswered { payment: paid.remove(0).data, store })
     }
 

@@ -1,4 +1,5 @@
 //! How many tickets in a row each gateway has refused as spent. It is on disk, so that a client that restarts loses no more.
+//! A row's `ticket_type` names the hop.
 
 use std::collections::BTreeMap;
 

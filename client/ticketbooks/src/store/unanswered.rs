@@ -2,7 +2,7 @@
 //! would reveal the payer, and a new ticket would be money lost (`docs/protocol/spent-tickets.md` §9).
 //!
 //! A row's `provider` is the provider's identity followed by the name of the row's owner. Releases up to 0.3.0 have stored
-//! the empty name.
+//! the empty name. Its `ticket_type` names the hop that is paid, and need not be the type of the ticket.
 
 use nym_ecash::{CredentialSpendingData, EcashDay, PayInfo, TicketType};
 use rand::rngs::OsRng;
@@ -20,14 +20,12 @@ impl Store {
     /// # Errors
     /// When the database fails or a row is unusable.
     pub async fn reserved_for(&self, held: &HeldTicketbook) -> Result<Vec<[u8; 32]>> {
-        let rows =
-            sqlx::query("SELECT data FROM unanswered WHERE ticket_type = ? AND day BETWEEN ? AND ? ORDER BY provider")
-                .bind(i64::from(held.ticket_type.number()))
-                .bind(i64::from(held.expiration.first_spending_day()?.timestamp()))
-                .bind(i64::from(held.expiration.timestamp()))
-                .fetch_all(&self.pool)
-                .await
-                .map_err(TicketbookError::database("list unanswered payments"))?;
+        let rows = sqlx::query("SELECT data FROM unanswered WHERE day BETWEEN ? AND ? ORDER BY provider")
+            .bind(i64::from(held.expiration.first_spending_day()?.timestamp()))
+            .bind(i64::from(held.expiration.timestamp()))
+            .fetch_all(&self.pool)
+            .await
+            .map_err(TicketbookError::database("list unanswered payments"))?;
         let payments = rows.iter().map(read).collect::<Result<Vec<_>>>()?;
         Ok(payments.iter().filter(|paid| held.index_in(paid).is_some()).map(|paid| *paid.pay_info.provider()).collect())
     }
@@ -41,12 +39,12 @@ impl Store {
         Ok(books)
     }
 
-    /// The ticketbook that has the ticket at this end of the store.
-    pub(crate) async fn next_book(&self, ticket_type: TicketType, end: End, today: EcashDay) -> Result<HeldTicketbook> {
-        let mut usable = self.usable(ticket_type, today).await?.into_iter();
+    /// The ticketbook that has the ticket at this end of the store. `types` is from [`crate::types_for`].
+    pub(crate) async fn next_book(&self, types: &[TicketType], end: End, today: EcashDay) -> Result<HeldTicketbook> {
+        let mut usable = self.usable_of(types, today).await?.into_iter();
         let has_begun = |held: &HeldTicketbook| held.expiration.first_spending_day().is_ok_and(|first| first <= today);
         let held = if end == End::First { usable.next() } else { usable.rfind(has_begun) };
-        held.ok_or(TicketbookError::NoTickets { ticket_type, wanted: 1, left: 0 })
+        held.ok_or(TicketbookError::NoTickets { ticket_type: types[0], wanted: 1, left: 0 })
     }
 
     /// Takes the ticket at one end of a ticketbook. `None` if somebody else has taken one meanwhile, which cannot go on for ever.
@@ -54,6 +52,7 @@ impl Store {
         &self,
         held: &HeldTicketbook,
         end: End,
+        hop: TicketType,
         provider: &[u8; 32],
         owner: &[u8],
         now: i64,
@@ -77,7 +76,7 @@ impl Store {
         if count.execute(&mut *change).await.map_err(failed())?.rows_affected() == 0 {
             return Ok(None);
         }
-        keep(&mut *change, held.ticket_type, owner, &built).await?;
+        keep(&mut *change, hop, owner, &built).await?;
         self.commit_count(change).await.map_err(failed())?;
         Ok(Some(built))
     }

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 use futures::future::join_all;
 use nym_ecash::{CredentialSpendingData, TicketType};
-use nym_ticketbooks::{Answer, Clock, Fate, Payer, PaymentError, Stop, Store, Wallet};
+use nym_ticketbooks::{Answer, COMMON_TYPE, Clock, Fate, Payer, PaymentError, Stop, Store, TicketbookError, Wallet};
 use sqlx::{Connection, SqliteConnection};
 use tempfile::TempDir;
 
@@ -170,6 +170,30 @@ async fn three_refusals_bar_a_gateway_and_two_such_gateways_stop_the_store_until
     }
     site.quorum.buyer(client.wallet.store).check_tickets(site.quorum.day().await).await.unwrap();
     assert_eq!(stop(1).await, None);
+}
+
+#[tokio::test]
+async fn the_common_type_pays_after_the_hops_own_and_is_reserved_for_one_hop() {
+    let site = Site::new().await;
+    let mut mixnet = site.client(1, 0).await;
+    let store = mixnet.wallet.store.clone();
+    site.quorum.buyer(store.clone()).issue(&user(1), COMMON_TYPE, &mut |_| {}).await.unwrap();
+    store.reserve(TYPE, 49, site.quorum.day().await).await.unwrap();
+    assert_eq!(mixnet.pay().await.unwrap().payment.ticket_type(), Ok(TYPE));
+    mixnet.hear(Answer::Accepted).await;
+    let unanswered = mixnet.pay().await.unwrap();
+    assert_eq!((unanswered.payment.ticket_type(), mixnet.payer.worth()), (Ok(COMMON_TYPE), 350_000_000));
+    drop(mixnet);
+
+    let mut entry = site.client(1, 0).await;
+    entry.payer = Payer::new(TicketType::V1WireguardEntry, [1; 32], [0; 32]);
+    entry.prepare(true).await.unwrap();
+    assert!(matches!(entry.payer.payment(&entry.wallet).await, Err(TicketbookError::NoTickets { .. })));
+    entry.payer.takes_common_type = true;
+    assert_ne!(entry.pay().await.unwrap().payment.serial_numbers(), unanswered.payment.serial_numbers());
+    assert_eq!(site.client(1, 0).await.pay().await.unwrap().to_bytes(), unanswered.to_bytes());
+    let common = store.ticketbooks().await.unwrap().remove(1);
+    assert_eq!((common.left(), store.reserved_for(&common).await.unwrap().len()), (48, 2));
 }
 
 impl Site {

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use nym_program::Exit;
+use nym_ticketbooks::COMMON_TYPE;
 use nym_topology::{ExitStanding, HopKind, HopStake, Ports};
 use nyxd_client::machine_time;
 
 use super::Client;
 use crate::gateways::{Choice, Directory, Gateway, Listed, MAX_LIST_AGE, Selection};
 use crate::options::Route;
-use crate::{Error, Kind, Result, mixnet};
+use crate::{Error, Kind, Result, mixnet, ticket_type};
 
 impl Client {
     /// The entry and the exit. If they are chosen `anew`, those that have been paid or drawn get no preference.
@@ -22,6 +23,8 @@ impl Client {
     ) -> Result<[Listed; 2]> {
         self.account.wallet.route().restrict(route.uses_bridge);
         self.advice.take();
+        self.needs_common_type.set(false);
+        self.needs_ticket.iter().for_each(|hop| hop.set(false));
         if anew {
             self.sessions.borrow_mut().forget_draws();
         }
@@ -29,6 +32,7 @@ impl Client {
             Some(listed) => listed,
             None => directory.list(route.needs_features()).await?,
         };
+        let listed = Box::pin(self.consider_tickets(directory, choice, route, anew, listed)).await?;
         let pair = self.with_selection(choice, route, anew, |selection| {
             selection.pair(&listed).inspect(|pair| self.advice.set(selection.advice(*pair, &listed)))
         });
@@ -84,7 +88,33 @@ impl Client {
         let failed = self.machine.borrow().avoided().iter().map(|(who, (at, _))| (who.clone(), *at)).collect();
         let visited = mixnet::visited(&self.account.home);
         let untried = Selection::new(choice, route, &self.entries, &sessions);
-        choose(&Selection { failed, visited, exports: self.exports, anew, ..untried })
+        let needs_common_type = self.needs_common_type.get();
+        choose(&Selection { failed, visited, exports: self.exports, anew, needs_common_type, ..untried })
+    }
+
+    /// Makes the selection prefer entries that take the common type, if no other can pay. The features are fetched only if the
+    /// first entry is not known to take it, so that an old list never makes the client leave that entry.
+    async fn consider_tickets(
+        &self,
+        directory: &mut Directory,
+        choice: &Choice,
+        route: &Route,
+        anew: bool,
+        listed: Vec<Listed>,
+    ) -> Result<Vec<Listed>> {
+        let auto_buy = self.settings.borrow().auto_buy;
+        if route.mixnet.is_some() || !auto_buy && self.account.left(COMMON_TYPE).await? == 0 {
+            return Ok(listed);
+        }
+        let first = self.with_selection(choice, route, anew, |selection| selection.entries(&listed))?[0].clone();
+        let has_entry_tickets = self.account.left(ticket_type(Kind::Entry)).await? > 0;
+        self.needs_common_type.set(!has_entry_tickets);
+        // The entry's own tickets may run out while the tunnel stands.
+        if first.accepts_common_type() || has_entry_tickets && directory.has_recent_features() {
+            return Ok(listed);
+        }
+        self.note_named(&first.gateway);
+        Ok(directory.list_with_features(&first, route).await)
     }
 
     /// The node list from the entry that the stored list leads to. `None` if the stored list will not do.

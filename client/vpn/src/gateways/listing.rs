@@ -15,6 +15,7 @@ use nym_sdk::mixnet::Recipient;
 use nym_topology::{EntryGateway, HopKind, HopStake, Node, Pool, Ports, Service, Site, Stakes, Topology};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
+use reqwest::StatusCode;
 
 use super::{Choice, Directory, Gateway, Wish};
 use crate::access::{ENTRY_NAME, has_route};
@@ -52,12 +53,18 @@ pub(crate) struct Listed {
 }
 
 impl Directory {
-    /// All nodes that can be an entry or an exit. Their features take another request.
+    /// All nodes that can be an entry or an exit. Current features take another request.
     pub(crate) async fn list(&mut self, with_features: bool) -> Result<Vec<Listed>> {
         self.follower.set_gateway(EntryGateway::of_relay(&self.route));
         let topology = self.follower.read().await?;
-        let features = if with_features { self.features().await } else { BTreeMap::new() };
+        let features = if with_features { self.features().await } else { self.stored_features() };
         Ok(self.listed(topology, features))
+    }
+
+    /// The list that this entry is from, with current features. They are asked for through the entry.
+    pub(crate) async fn list_with_features(&mut self, entry: &Listed, route: &Route) -> Vec<Listed> {
+        self.use_entry(entry, route);
+        Listed::all(&entry.network, self.features().await)
     }
 
     /// The same as they were last read.
@@ -69,7 +76,7 @@ impl Directory {
     /// The same from the folder, with its age, if an entry could prove a newer list. Nothing is sent.
     pub(crate) fn stored(&self, with_features: bool) -> Option<(Vec<Listed>, Duration)> {
         let topology = self.follower.stored()?;
-        if with_features && self.features.metadata().ok()?.modified().ok()?.elapsed().ok()? > FEATURES_MAX_AGE {
+        if with_features && !self.has_recent_features() {
             return None;
         }
         let age = topology.status.age();
@@ -106,6 +113,11 @@ impl Directory {
         listed
     }
 
+    pub(crate) fn has_recent_features(&self) -> bool {
+        let age = || self.features.metadata().ok()?.modified().ok()?.elapsed().ok();
+        age().is_some_and(|age| age <= FEATURES_MAX_AGE)
+    }
+
     fn stored_features(&self) -> Features {
         let stored = read(&self.features).ok().flatten().and_then(|text| serde_json::from_slice(&text).ok());
         by_identity(stored.unwrap_or_default())
@@ -129,7 +141,13 @@ impl Directory {
         let asking = self.apis.iter().map(async |url| {
             let features =
                 NymApiClient::over(http_client(PATIENCE, &self.route)?, url.clone()).gateway_features().await;
-            features.inspect_err(|error| tracing::debug!(%error, "cannot fetch the features of gateways"))
+            match features {
+                // Upstream's have no such list.
+                Err(error) if error.status_code() == Some(StatusCode::NOT_FOUND) => Ok(Vec::new()),
+                features => {
+                    features.inspect_err(|error| tracing::debug!(%error, "cannot fetch the features of gateways"))
+                }
+            }
         });
         let lists: Vec<_> = join_all(asking).await.into_iter().flatten().collect();
         if lists.is_empty() {
@@ -174,6 +192,11 @@ impl Listed {
             site: node.site(),
             network: network.clone(),
         })
+    }
+
+    /// Whether a client that has only tickets of the common type can use it as a WireGuard entry.
+    pub(crate) fn accepts_common_type(&self) -> bool {
+        !self.gateway.vpn.demands_tickets || self.declared.takes_common_type()
     }
 
     /// In NYM, capped at saturation.

@@ -29,6 +29,8 @@ pub(crate) struct Selection<'a> {
     pub(crate) exports: bool,
     /// Gateways that have been paid get no preference.
     pub(crate) anew: bool,
+    /// Whether a WireGuard entry can only be paid with the common type.
+    pub(crate) needs_common_type: bool,
     /// For the entry and for the exit: whether any gateway that has the other role will do.
     pub(crate) allows_conflict: [bool; 2],
 }
@@ -45,6 +47,7 @@ impl<'a> Selection<'a> {
             visited: BTreeSet::new(),
             exports: false,
             anew: false,
+            needs_common_type: false,
             allows_conflict: [false; 2],
         }
     }
@@ -55,7 +58,8 @@ impl<'a> Selection<'a> {
         Ok([entry, self.exits(entry, listed)?.0[0]])
     }
 
-    /// One at least, in the order of the user's list. One that is paid goes first, and those that have failed go last.
+    /// One at least, in the order of the user's list. One that is paid goes first, and those that have failed go last,
+    /// followed by those that cannot be paid.
     pub(crate) fn entries<'l>(&self, listed: &'l [Listed]) -> Result<Vec<&'l Listed>> {
         let mut pool = self.usable(Kind::Entry, listed)?;
         if let Ok(exits) = self.usable(Kind::Exit, listed) {
@@ -78,7 +82,10 @@ impl<'a> Selection<'a> {
         };
         let extra: Vec<&Listed> = all.into_iter().filter(is_extra).collect();
         order.extend(extra);
-        order.sort_by_cached_key(|entry| (self.failure(entry), self.payment_rank(Kind::Entry, entry)));
+        // The draw ignores the declarations, because nym-apis could omit all but that of their own gateway.
+        order.sort_by_cached_key(|entry| {
+            (!self.can_pay(entry), self.failure(entry), self.payment_rank(Kind::Entry, entry))
+        });
         Ok(order)
     }
 
@@ -179,6 +186,12 @@ impl<'a> Selection<'a> {
     fn relation(&self, entry: &Listed, exit: &Listed) -> Option<Relation> {
         let relation = entry.site_as_entry(self.route).relation(&exit.site);
         relation.filter(|relation| relation.is_refused(self.choice.allow_related))
+    }
+
+    fn can_pay(&self, entry: &Listed) -> bool {
+        !self.needs_common_type
+            || entry.accepts_common_type()
+            || self.sessions.has_credit(Kind::Entry, &entry.gateway.identity(), self.exports, machine_time())
     }
 
     fn failure(&self, one: &Listed) -> Option<Duration> {

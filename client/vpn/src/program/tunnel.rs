@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand, ValueEnum, value_parser};
-use nym_ecash::TicketType;
 use nym_files::{read_text, wipe};
 use nym_net::fronting::Policy;
 use nym_program::quoted;
+use nym_ticketbooks::COMMON_TYPE;
 use serde_json::json;
 
 use super::control::Request;
@@ -238,9 +238,9 @@ fn kind(options: &Options) -> &'static str {
 fn advise(context: &Context, before: &Options, options: &Options) {
     let Some(timing) = options.route().mixnet else { return };
     if before.route().mixnet != Some(timing) && timing.idle_rate() > 0.0 {
-        let minutes = TicketType::V1MixnetEntry.bandwidth() as f64 / (timing.idle_rate() * PACKET) / 60.0;
+        let minutes = COMMON_TYPE.bandwidth() as f64 / (timing.idle_rate() * PACKET) / 60.0;
         context.note(format_args!(
-            "mixnet mode spends mixnet tickets. Its cover traffic uses a ticket every {minutes:.1} minutes, also while idle"
+            "mixnet mode's cover traffic uses a ticket of 500 MB every {minutes:.1} minutes, also while idle"
         ));
     }
     if options.circumvention_transports {

@@ -77,7 +77,7 @@ async fn nothing_leaks_whoever_is_killed_in_whichever_state() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs root"]
 async fn nothing_leaks_whatever_happens_to_the_machine() {
-    let (internet, mut machine) = Internet::start(Some(3_000_000), [1, 5, 0]).await;
+    let (internet, mut machine) = Internet::start(Some(3_000_000), [1, 1, 0]).await;
     // The daemon's clock will jump by two hours. Late in the day it starts behind, because gateways refuse a ticket dated tomorrow.
     let ahead = if std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() % 86_400 < 21 * 3600 { 7200 } else { 0 };
     machine.run(&format!("echo {:+} >clock", ahead - 7200)).await;
@@ -114,7 +114,7 @@ async fn nothing_leaks_whatever_happens_to_the_machine() {
     machine.run(&format!("kill {own}")).await;
     assert!(machine.daemon.take().unwrap().wait().await.unwrap().success());
     machine.fails(&format!("curl -s {WEB}"), 7).await;
-    machine.give(&internet.mint, [5, 0, 0]).await;
+    machine.give(&internet.mint, [5, 5, 0]).await;
     machine.start_daemon().await;
     machine.gets_through().await;
     assert_eq!(capture.leaks().await, "");

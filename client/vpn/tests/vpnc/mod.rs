@@ -13,6 +13,7 @@ mod proxies;
 mod released;
 mod roles;
 mod tap;
+mod types;
 
 use std::sync::LazyLock;
 

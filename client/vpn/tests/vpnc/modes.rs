@@ -17,7 +17,7 @@ async fn mixnet_mode_pays_its_entry_once_and_says_when_it_cannot() {
     let ((_gateways, person), port) = (world(configs.into(), None).await, server().await);
     person.types("tunnel set --two-hop off --message-sending-delay 5").await;
     assert_eq!(person.types("gateway list mixnet-exit").await.as_array().unwrap().len(), 1);
-    person.fails("connect --wait", 10, "obtain-ticketbooks --type mixnet").await;
+    person.fails("connect --wait", 10, "no ticket for the mixnet").await;
 
     let (store, (bundle, revision)) =
         (Store::open(&person.home.path(TICKETS)).await.unwrap(), MINT.bundle(TicketType::V1MixnetEntry));

@@ -19,10 +19,10 @@ async fn each_gateway_is_topped_up_with_its_own_tickets_until_there_are_none() {
     // The entry is generous, so that a ticket for one balance at the other gateway would show.
     let configs = vec![paid("CH", Some(100 * TICKET)), paid("JP", Some(TICKET))];
     let ((_gateways, person), port) = (world(configs, Some(TICKET)).await, server().await);
-    give(&person, [0, 3]).await;
-    person.fails("connect --wait", 10, "no ticket for the entry").await;
-    assert_eq!(person.types("status").await["state"], "disconnected");
     give(&person, [9, 0]).await;
+    person.fails("connect --wait", 10, "no ticket for the exit").await;
+    assert_eq!(person.types("status").await["state"], "disconnected");
+    give(&person, [0, 3]).await;
     assert_eq!(person.left().await, [9, 3]);
 
     let status = person.connects().await;
@@ -244,5 +244,5 @@ async fn a_blocked_port_is_gone_around_through_the_mixnet_if_that_is_allowed() {
         tap.cut(cut);
         person.connects().await;
     }
-    assert_eq!(person.left().await, [49; 2]);
+    assert_eq!(person.left().await, [49, 48], "one has paid for the mixnet");
 }

@@ -5,7 +5,7 @@ use nym_sdk::mixnet::{IncludedSurbs, MixnetMessageSender, Recipient};
 use nym_vpn_requests::authenticator::{Answer, Proof, Question, Request, Response, VERSION};
 use nym_wireguard::{Entry, Hop, PublicKey};
 
-use super::{ENTRY, MINT, WORTH, available, in_time, paid, path, pause};
+use super::{ENTRY, EXIT, MINT, WORTH, available, in_time, paid, path, pause};
 
 #[tokio::test]
 async fn a_proof_and_a_ticket_register_a_peer_and_all_doors_know_the_same_payments() {
@@ -32,7 +32,8 @@ async fn a_proof_and_a_ticket_register_a_peer_and_all_doors_know_the_same_paymen
 
         let Answer::Pending { nonce, proof, .. } = ask(Question::Begin(key)).await else { panic!("no challenge") };
         assert!(proof.key == theirs && proof.holds(&peer.secret, nonce));
-        let [first, second] = [(); 2].map(|()| Box::new(MINT.pay(ENTRY, &peer.gateway.identity)));
+        // The request names the hop, so an exit's ticket makes it a peer of the entry.
+        let [first, second] = [EXIT, ENTRY].map(|ticket_type| Box::new(MINT.pay(ticket_type, &peer.gateway.identity)));
         let finish = |secret, ticket: Option<_>| {
             let mut proof = Proof::new(secret, &theirs, proof.addresses, nonce);
             proof.key = key;

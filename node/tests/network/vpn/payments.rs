@@ -17,9 +17,12 @@ async fn only_a_ticket_for_this_gateway_and_hop_counts_and_only_once() {
         let [here, elsewhere] = [0, 1].map(|number| &gateways.described[number].identity);
         let [peer, thief] = [0; 2].map(|number| gateways.described[number].entry_peer());
         let forged = Mint::default().pay(ENTRY, here);
-        for wrong in
-            [MINT.pay(ENTRY, elsewhere), MINT.pay(EXIT, here), MINT.pay(TicketType::V1MixnetEntry, here), forged]
-        {
+        for wrong in [
+            MINT.pay(ENTRY, elsewhere),
+            MINT.pay(TicketType::V1MixnetExit, here),
+            MINT.pay(TicketType::V1MixnetEntry, here),
+            forged,
+        ] {
             assert!(matches!(refusal(peer.pay(&wrong).await), Refusal::Ticket(_)));
         }
         assert_eq!(peer.register().await.unwrap(), None);
@@ -81,8 +84,8 @@ async fn a_download_goes_on_after_a_top_up_and_what_was_used_stays_used() {
             (|| MINT.pay(ENTRY, &entry.gateway.identity), || MINT.pay(EXIT, &exit.gateway.identity));
         let first = for_exit();
         let path = path(entry.hop(entry.pay(&for_entry()).await.unwrap()), exit.hop(exit.pay(&first).await.unwrap()));
-        for _ in 0..9 {
-            top_up::<Entry>(&path, &for_entry()).await.unwrap();
+        for ticket_type in [ENTRY, EXIT, EXIT].repeat(3) {
+            top_up::<Entry>(&path, &MINT.pay(ticket_type, &entry.gateway.identity)).await.unwrap();
         }
         assert!(matches!(refusal(top_up::<Exit>(&path, &for_entry()).await), Refusal::Ticket(_)));
         let paying = async {
