@@ -82,7 +82,9 @@ pub async fn check_membership(group: &Group<Arc<dyn Ledger>>, multisig: &Account
             let is_governed = group.admin().await.is_ok_and(|admin| admin.as_deref() == Some(multisig.as_ref()));
             let group = group.address();
             let remedy = if is_governed {
-                format!("a member can propose to add it with nym-cli quorum propose add-member {account}")
+                format!(
+                    "a member can propose to add it with nym-cli quorum propose add-member {account} --governance-key ADDRESS"
+                )
             } else {
                 let add = format!(r#"{{"update_members":{{"add":[{{"addr":"{account}","weight":1}}],"remove":[]}}}}"#);
                 format!("its admin can add it with nym-cli cosmwasm execute {group} '{add}'")

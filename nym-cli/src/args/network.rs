@@ -138,8 +138,8 @@ pub(super) struct Joining {
     /// Run a public RPC endpoint at this URL
     #[arg(long, value_name = "URL")]
     rpc: Option<Url>,
-    /// Run a signer at this URL. Its server needs this account's mnemonic
-    #[arg(long, value_name = "URL")]
+    /// Run a signer at this URL. Its server needs this account's mnemonic, so it also needs --governance-key
+    #[arg(long, value_name = "URL", requires = "governance_key")]
     signer: Option<Url>,
     /// The account that casts the signer's governance votes and stays off its server: an address, or a stored key's name
     #[arg(long, value_name = "ACCOUNT", requires = "signer")]

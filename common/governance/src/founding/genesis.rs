@@ -386,6 +386,10 @@ mod tests {
 
     /// The genesis and the deployment of a small network, whose plan is edited.
     fn founded(edit: fn(String) -> String) -> [Vec<u8>; 2] {
+        found(edit, true).unwrap()
+    }
+
+    fn found(edit: fn(String) -> String, has_governance_key: bool) -> Result<[Vec<u8>; 2]> {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name);
         let key = |index| AccountKey::from_mnemonic(&format!("{}about", "abandon ".repeat(11)), index, "n").unwrap();
@@ -403,32 +407,41 @@ mod tests {
         let joins = (1..=5).map(|index| {
             let url = (index == 1).then(|| "https://one.example/".parse().unwrap());
             let validator = (index == 2).then(|| ("two.example".to_owned(), Home::new(folder.path())));
+            let governance_key = (index == 1 && has_governance_key).then(|| key(6).address().clone());
             Join::new(
                 &plan,
                 &format!("o{index}"),
-                Roles { validator, rpc: url.clone(), signer: url, node: true, ..Roles::default() },
+                Roles { validator, rpc: url.clone(), signer: url, node: true, governance_key, ..Roles::default() },
                 &key(index),
             )
         });
-        let founding = Founding::new(plan.clone(), joins.collect::<Result<_>>().unwrap()).unwrap();
+        let founding = Founding::new(plan.clone(), joins.collect::<Result<_>>()?)?;
 
         let code_ids = CONTRACTS.iter().map(|contract| contract.name).zip(1..).collect();
         let messages = founding.deployment().unwrap().at_once(key(0).address(), &code_ids).unwrap();
         let deployment = messages.into_iter().flat_map(|message| message.value).collect();
-        [founding.genesis(folder.path()).unwrap(), deployment]
+        Ok([founding.genesis(folder.path()).unwrap(), deployment])
     }
 
     /// Operators may run different builds, and later releases check earlier foundings.
     #[test]
     fn format_1_always_gives_the_same_genesis_and_deployment() {
-        let founded = founded(|plan| {
+        let edit = |plan: String| {
             let plan = plan.replace("shared_ticketbook_key = true", "");
-            plan.replace("format = 2", "format = 1").replace("\"4days\"", "\"2days\"")
-        });
+            plan.replace("format = 3", "format = 1").replace("\"4days\"", "\"2days\"")
+        };
         assert_eq!(
-            founded.map(|bytes| hex::encode(&Sha256::digest(bytes)[..16])),
+            found(edit, false).unwrap().map(|bytes| hex::encode(&Sha256::digest(bytes)[..16])),
             ["743d48c2a2c86d36b4791a9077632f5c", "858edb5bc2dc5cb3d6d5f7ba33101adf"]
         );
+    }
+
+    #[test]
+    fn only_an_earlier_format_takes_a_signer_without_a_governance_key() {
+        let refusal = found(|plan| plan, false).unwrap_err().to_string();
+        assert!(refusal.contains("a signer needs a governance key"), "{refusal}");
+        let [genesis, _] = found(|plan| plan.replace("format = 3", "format = 2"), false).unwrap();
+        assert_eq!(Founding::from_genesis(&genesis, "a test").unwrap().plan.format, 2);
     }
 
     #[test]

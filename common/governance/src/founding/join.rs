@@ -12,7 +12,7 @@ use url::Url;
 use crate::founding::error::{FoundingError, Result, invalid};
 use crate::founding::home::Home;
 use crate::founding::parameters::PREFIX;
-use crate::founding::plan::{NAME_RULE, Plan, canonical, is_name};
+use crate::founding::plan::{NAME_RULE, Plan, canonical, field, is_name};
 use crate::founding::validator::{Gentx, Validator};
 use crate::founding::values::{NEEDS_TLS, Reach, lacks_tls};
 
@@ -33,7 +33,7 @@ pub struct Roles {
     /// In place of `validator`, one whose keys are elsewhere: its host, its node id, and its public consensus key in base64 or as
     /// `nyxd comet show-validator` prints it.
     pub remote_validator: Option<[String; 3]>,
-    /// The account that casts a signer's governance votes.
+    /// The account that casts a signer's governance votes. Only plans before format 3 accept a signer without one.
     pub governance_key: Option<AccountId>,
 }
 
@@ -157,9 +157,15 @@ impl Join {
         if operator.validator.is_none() && operator.rpc.is_none() && operator.signer.is_none() && !operator.node {
             return Err(operator.refused("it has no role: pass --validator, --rpc, --signer or --node"));
         }
+        if plan.format > 2 && operator.signer.is_some() && operator.governance_key.is_none() {
+            return Err(operator.refused("a signer needs a governance key: join again with --governance-key"));
+        }
         if let Some(key) = &operator.governance_key {
-            if operator.signer.is_none() || plan.format == 1 {
-                return Err(operator.refused("only a signer has a governance key, and not with a plan of format 1"));
+            if operator.signer.is_none() {
+                return Err(operator.refused("only a signer has a governance key"));
+            }
+            if plan.format == 1 {
+                return Err(field("format", "format 1 has no governance keys: make a new plan"));
             }
             if key.prefix() != PREFIX || *key == operator.address || *key == plan.deployer()? {
                 return Err(

@@ -22,7 +22,7 @@ use crate::founding::parameters::{LEAST_NODES, PREFIX, Parameters, objection_to_
 use crate::founding::values::{self, EPOCH_SECS, MAX_PLACES, Reach, weakness_of_threshold};
 
 /// Of plans, join files and the genesis that follows from them. Whatever changes a byte of that genesis needs a new one.
-pub(crate) const FORMAT: u32 = 2;
+pub(crate) const FORMAT: u32 = 3;
 /// Accounts of `nyxd`'s modules. A genesis that funds one cannot start.
 const MODULES: [&str; 12] = [
     "bonded_tokens_pool",
@@ -265,7 +265,7 @@ impl Plan {
 
     pub(crate) fn warnings(&self) -> Vec<String> {
         let threshold = weakness_of_threshold(self.quorum.threshold, self.operators.signers.into());
-        let format = (self.format < FORMAT).then(|| {
+        let format = (self.format == 1).then(|| {
             format!(
                 "with format 1, a third of the validators can replace the contracts in a day: write format = {FORMAT}"
             )

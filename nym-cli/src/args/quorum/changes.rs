@@ -37,9 +37,9 @@ pub(in crate::args) enum Change {
     AddMember {
         /// Its account
         address: String,
-        /// The account that casts its manual votes
+        /// The account that casts its manual votes and stays off its server
         #[arg(long, value_name = "ACCOUNT")]
-        governance_key: Option<String>,
+        governance_key: String,
     },
     /// Propose to remove a signer, and to reshare the key
     RemoveMember {
@@ -54,7 +54,7 @@ pub(in crate::args) enum Change {
         new: String,
         /// The account that casts its manual votes; it may be that of the member who leaves
         #[arg(long, value_name = "ACCOUNT")]
-        governance_key: Option<String>,
+        governance_key: String,
     },
     /// Propose to replace a member's lost or stolen governance key
     GovernanceKey {
@@ -267,11 +267,11 @@ impl Change {
         let account = |address: &str| session.address_or_own(Some(address));
         match self {
             Self::AddMember { address, governance_key } => {
-                builder.members(None, Some(account(&address)?), governance_key).await
+                builder.members(None, Some((account(&address)?, governance_key))).await
             }
-            Self::RemoveMember { address } => builder.members(Some(account(&address)?), None, None).await,
+            Self::RemoveMember { address } => builder.members(Some(account(&address)?), None).await,
             Self::ReplaceMember { old, new, governance_key } => {
-                builder.members(Some(account(&old)?), Some(account(&new)?), governance_key).await
+                builder.members(Some(account(&old)?), Some((account(&new)?, governance_key))).await
             }
             Self::GovernanceKey { member, account: key } => {
                 let member = account(&member)?;
@@ -363,6 +363,13 @@ impl Change {
             Self::Cancel { proposal } => one(MultisigMsg::Cancel { proposal_id: proposal }.into()),
             Self::Message { contract, message } => {
                 let msg = Binary::from(message::read(&message)?.get().as_bytes());
+                if let Some(Message::Group(group::ExecuteMsg::UpdateMembers { add, .. })) =
+                    Message::parse(contract, &msg)
+                {
+                    for member in add {
+                        builder.require_member_or_key(&account(&member.addr)?).await?;
+                    }
+                }
                 let contract_addr = builder.address(contract)?.to_string();
                 Ok(vec![WasmMsg::Execute { contract_addr, msg, funds: vec![] }.into()])
             }
@@ -403,6 +410,15 @@ impl Builder<'_> {
         weight.map(drop).ok_or_else(|| CliError::value("the account", account, "it is not a member"))
     }
 
+    async fn require_member_or_key(&self, account: &AccountId) -> Result<(), CliError> {
+        let QuorumContracts { group, multisig, .. } = &self.quorum;
+        if group.member(account).await?.is_none() && multisig.governance_key(account).await?.is_none() {
+            let reason = "a new member needs a governance key: propose `add-member` with --governance-key";
+            return Err(CliError::value("the account", account, reason));
+        }
+        Ok(())
+    }
+
     async fn key_of(
         &self,
         member: &AccountId,
@@ -420,12 +436,13 @@ impl Builder<'_> {
         self.execute(MultisigMsg::SetGovernanceKey { member: member.to_string(), key: Some(key.to_string()) })
     }
 
-    async fn members(&self, leaving: Option<AccountId>, joining: Option<AccountId>, key: Option<String>) -> Messages {
+    /// Whoever joins comes with its governance key.
+    async fn members(&self, leaving: Option<AccountId>, joining: Option<(AccountId, String)>) -> Messages {
         let QuorumContracts { group, dkg, .. } = &self.quorum;
         if let Some(leaving) = &leaving {
             self.require_member(leaving).await?;
         }
-        if let Some(joining) = &joining {
+        if let Some((joining, _)) = &joining {
             if group.member(joining).await?.is_some() {
                 return Err(CliError::value("the account", joining, "it is a member already"));
             }
@@ -440,15 +457,11 @@ impl Builder<'_> {
                 ));
             }
         }
-        let add = joining.iter().map(|address| cw4::Member { addr: address.to_string(), weight: 1 }).collect();
+        let add = joining.iter().map(|(address, _)| cw4::Member { addr: address.to_string(), weight: 1 }).collect();
         let remove = leaving.iter().map(ToString::to_string).collect();
         let mut messages = vec![self.execute(group::ExecuteMsg::UpdateMembers { remove, add })?];
-        match joining.as_ref().zip(key.as_deref()) {
-            Some((member, key)) => messages.push(self.key_of(member, key, leaving.as_ref()).await?),
-            None if joining.is_some() => {
-                progress("note: without --governance-key, the key on the new member's server will govern")
-            }
-            None => {}
+        if let Some((member, key)) = &joining {
+            messages.push(self.key_of(member, key, leaving.as_ref()).await?);
         }
         let keys = dkg.key_generations().await?;
         if keys.in_service.is_some() && keys.ceremony.is_none() {

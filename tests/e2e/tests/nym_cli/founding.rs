@@ -16,6 +16,8 @@ use crate::nym_cli::{nym_cli, only_for_owner, text};
 
 const DEPLOYER: u32 = 0;
 const SIGNERS: [u32; 3] = [2, 3, 4];
+/// The signers' governance keys.
+const COLD: [u32; 3] = [11, 12, 13];
 const LARGER_POOL: &str =
     r#"{"update_rewarding_params":{"updated_params":{"reward_pool":"260000000000000"},"force_immediately":true}}"#;
 const ALL_THREE: &str = r#"{"update_rules":{"threshold":{"absolute_percentage":{"percentage":"0.67"}}}}"#;
@@ -42,7 +44,10 @@ impl Founders {
         for index in 1..=9 {
             let role = match index {
                 1 => "--validator v.test --home home --rpc http://127.0.0.1:1/".to_owned(),
-                2..=4 => format!("--signer http://127.0.0.1:{index}/"),
+                2..=4 => {
+                    let key = founders.address(COLD[index as usize - 2]);
+                    format!("--signer http://127.0.0.1:{index}/ --governance-key {key}")
+                }
                 _ => "--node".to_owned(),
             };
             let join = founders.types(index, &format!("network join plan.toml --name o{index} {role}"), 0, "signature");
@@ -100,9 +105,9 @@ impl Founders {
     /// Proposes and seconds a change. Returns the command that executes it.
     #[track_caller]
     fn pass(&self, change: &str, shown: &str) -> String {
-        let made = self.on_chain(SIGNERS[0], &format!("-o json quorum propose {change}"), 0, shown);
+        let made = self.on_chain(COLD[0], &format!("-o json quorum propose {change}"), 0, shown);
         let id = &serde_json::from_str::<Value>(&made).unwrap()["proposal_id"];
-        self.on_chain(SIGNERS[1], &format!("quorum vote {id} yes"), 0, shown);
+        self.on_chain(COLD[1], &format!("quorum vote {id} yes"), 0, shown);
         format!("quorum execute {id}")
     }
 
@@ -177,8 +182,8 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
     founders.write("home/config/config.toml", &settings);
     founders.genesis(&format!("plan.toml {JOINS} --home home"), 0, "kept ./network.env");
     assert_eq!(founders.read("home/config/config.toml"), settings);
-    founders
-        .write("2.join", &founders.types(2, "network join plan.toml --name o2 --signer https://moved.test/", 0, ""));
+    let moved = format!("--signer https://moved.test/ --governance-key {}", founders.address(COLD[0]));
+    founders.write("2.join", &founders.types(2, &format!("network join plan.toml --name o2 {moved}"), 0, ""));
     founders.genesis(&format!("plan.toml {JOINS}"), 0, "wrote ./network.env");
     assert!(founders.read("network.env").contains("moved.test"));
 
@@ -196,11 +201,13 @@ fn slips_in_a_founding_are_refused_or_warned_of() {
     for host in ["203.0.113.256", "26656", "0.0.0.0"] {
         join(&format!("--validator {host} --home x"), 9, "write HOST");
     }
-    for role in ["--rpc https://$HOST/", "--signer http://0.0.0.0:8000/", "--rpc https://a.test/,https://b.test/"] {
+    let signer = |url: &str| format!("--signer {url} --governance-key {}", founders.address(14));
+    for role in ["--rpc https://$HOST/", &signer("http://0.0.0.0:8000/"), "--rpc https://a.test/,https://b.test/"] {
         join(role, 9, "nobody can reach it");
     }
-    join("--signer http://a.test/", 9, "write an https:// URL");
-    join("--signer http://192.168.1.20/", 0, "is a local address");
+    join("--signer https://a.test/", 2, "--governance-key");
+    join(&signer("http://a.test/"), 9, "write an https:// URL");
+    join(&signer("http://192.168.1.20/"), 0, "is a local address");
     founders.genesis(&format!("plan.toml {JOINS} --home rpc"), 0, "of o2 is a local address");
     assert!(founders.read("rpc/config/config.toml").contains(r#"cors_allowed_origins = ["*"]"#));
     assert!(founders.read("rpc/config/app.toml").contains(r#"query-gas-limit = "10000000""#));
@@ -216,8 +223,9 @@ fn slips_in_a_founding_are_refused_or_warned_of() {
     assert!(large.contains("entry_gateways = 67\nexit_gateways = 67"), "{large}");
     founders.write("plan.toml", &plan.replace("signers = 3", "signers = 7").replace("0.666666666", "51%"));
     join("--node", 0, "4 of 7 members can take all funds");
-    founders.write("plan.toml", &plan.replace("format = 2", "format = 1"));
-    join("--node", 0, "write format = 2");
+    founders.write("plan.toml", &plan.replace("format = 3", "format = 1"));
+    join("--node", 0, "write format = 3");
+    join(&signer("https://a.test/"), 9, "make a new plan");
 }
 
 #[tokio::test]
@@ -226,7 +234,11 @@ async fn a_proposal_shows_what_it_replaces_and_slips_are_refused() {
     let chain = founders.start_chain();
     founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
     let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
-    let member = format!("add-member {}", contracts.mixnet_contract_address.unwrap());
+    let raw = json!({"update_members": {"add": [{"addr": founders.address(6), "weight": 1}], "remove": []}});
+    let raw = format!("message group {raw}");
+    let keyless = format!("add-member {}", founders.address(6));
+    let member =
+        format!("add-member {} --governance-key {}", contracts.mixnet_contract_address.unwrap(), founders.address(7));
     for (change, code, words) in [
         ("parameters --epoch 1M", 6, "epoch"),
         ("parameters --epoch 2days", 6, "an epoch would last 2days"),
@@ -242,8 +254,10 @@ async fn a_proposal_shows_what_it_replaces_and_slips_are_refused() {
         ("node-version 2026.4.0", 0, "this cannot be undone"),
         ("threshold 51%", 0, "the threshold becomes 51% (now 66.6666666%)"),
         (&member, 9, "it is a contract"),
+        (&raw, 9, "a new member needs a governance key"),
+        (&keyless, 2, "--governance-key"),
     ] {
-        founders.on_chain(SIGNERS[0], &format!("quorum propose {change} --dry-run"), code, words);
+        founders.on_chain(COLD[0], &format!("quorum propose {change} --dry-run"), code, words);
     }
     // Voters see the warning, also if the proposer has avoided the refusal.
     let slip = r#"{"update_default_deposit_value":{"new_deposit":{"denom":"unym","amount":"60000000000000"}}}"#;
@@ -256,11 +270,11 @@ async fn a_proposal_shows_what_it_replaces_and_slips_are_refused() {
     founders.on_chain(5, &execute, 0, "");
     founders.pass("places --mixnodes 30", "exit gateways: 20");
     for words in ["exit gateways becomes 1 (now 1, queued 20)", "a queued change replaces these places"] {
-        founders.on_chain(SIGNERS[0], "quorum propose places --mixnodes 30 --immediately --dry-run", 0, words);
+        founders.on_chain(COLD[0], "quorum propose places --mixnodes 30 --immediately --dry-run", 0, words);
     }
     for (name, code, words) in [("Number", 0, "its effect is not shown"), ("RawValue", 9, "cannot be used")] {
         let hidden = format!(r#"{{"update_rules":{{"delay_secs":60,"x":{{"$serde_json::private::{name}":"!"}}}}}}"#);
-        founders.on_chain(SIGNERS[0], &format!("quorum propose message multisig {hidden} --dry-run"), code, words);
+        founders.on_chain(COLD[0], &format!("quorum propose message multisig {hidden} --dry-run"), code, words);
     }
 }
 
@@ -278,13 +292,12 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     assert_eq!(compared.lines().filter(|line| line.starts_with("same ")).count(), 9, "{compared}");
     founders.on_chain(DEPLOYER, "quorum propose price 1nym", 6, "not a voting member");
 
-    founders.on_chain(SIGNERS[0], "quorum propose places --mixnodes 0", 6, "could not execute");
-    founders.on_chain(SIGNERS[0], "quorum propose periods --delay 1m", 9, "stakers need two epochs");
-    founders
-        .write("unsigned.json", &founders.on_chain(SIGNERS[0], "quorum propose price 50nym --generate-only", 0, ""));
-    founders.on_chain(SIGNERS[0], "tx sign unsigned.json", 0, r#""amount":"50000000""#);
-    founders.on_chain(SIGNERS[0], "quorum propose threshold 0.67", 9, "it needs 3 of 3 votes");
-    founders.on_chain(SIGNERS[0], "quorum propose parameters --reward-pool 250000001nym", 6, "first send 1000000unym");
+    founders.on_chain(COLD[0], "quorum propose places --mixnodes 0", 6, "could not execute");
+    founders.on_chain(COLD[0], "quorum propose periods --delay 1m", 9, "stakers need two epochs");
+    founders.write("unsigned.json", &founders.on_chain(COLD[0], "quorum propose price 50nym --generate-only", 0, ""));
+    founders.on_chain(COLD[0], "tx sign unsigned.json", 0, r#""amount":"50000000""#);
+    founders.on_chain(COLD[0], "quorum propose threshold 0.67", 9, "it needs 3 of 3 votes");
+    founders.on_chain(COLD[0], "quorum propose parameters --reward-pool 250000001nym", 6, "first send 1000000unym");
     let mut code = fs::read(founders.path("target/contracts/cw4_group.wasm")).unwrap();
     code.extend(b"\0\x02\x01x");
     fs::write(founders.path("cw4_group.wasm"), code).unwrap();
@@ -310,23 +323,24 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     founders.on_chain(5, "network code --proposal 2 --contracts target/contracts", 11, "DIFFERS  group");
     founders.on_chain(5, "network code --proposal 3 --contracts .", 9, "it migrates no contract");
     founders.on_chain(5, "quorum proposals --governance --limit 1", 0, "proposal 3: passed, can be executed from");
-    founders.on_chain(SIGNERS[0], "quorum propose price 70nym --dry-run", 0, "proposal 3 is about the same");
+    founders.on_chain(COLD[0], "quorum propose price 70nym --dry-run", 0, "proposal 3 is about the same");
     let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
     let multisig = contracts.multisig_contract_address.unwrap();
     let future_code = json!({"wasm": {"migrate": {"contract_addr": multisig, "new_code_id": 11, "msg": "e30="}}});
     let payment =
         json!({"bank": {"send": {"to_address": founders.address(5), "amount": [{"denom": "unym", "amount": "1"}]}}});
     let proposal = json!({"propose_governance": {"description": "", "msgs": [future_code, payment]}});
-    founders.on_chain(SIGNERS[0], &format!("cosmwasm execute {multisig} {proposal}"), 0, "");
-    founders.on_chain(SIGNERS[1], &format!("quorum vote {} yes", delayed.len() + 2), 6, "does not exist yet");
+    founders.on_chain(COLD[0], &format!("cosmwasm execute {multisig} {proposal}"), 0, "");
+    founders.on_chain(COLD[1], &format!("quorum vote {} yes", delayed.len() + 2), 6, "does not exist yet");
     let premature = format!("network code --proposal {} --contracts target/contracts", delayed.len() + 2);
     founders.on_chain(5, &premature, 11, "code 11: does not exist yet\nnot compared: message 2");
     founders.on_chain(5, "network code --proposal 99 --contracts target/contracts", 10, "there is no proposal 99");
     founders.on_chain(5, "quorum show 3", 0, "the proposer says: cheaper");
     founders.on_chain(5, &founders.pass("ceremony cancel", "end the running ceremony"), 0, "");
-    let replacement = format!("replace-member {} {}", founders.address(SIGNERS[2]), founders.address(6));
+    let [old, new, key] = [SIGNERS[2], 6, 7].map(|index| founders.address(index));
+    let replacement = format!("replace-member {old} {new} --governance-key {key}");
     founders.on_chain(5, &founders.pass(&replacement, "change the members"), 0, "");
-    founders.on_chain(SIGNERS[2], "quorum propose ceremony", 6, "not a voting member");
+    founders.on_chain(COLD[2], "quorum propose ceremony", 6, "not a voting member");
 
     chain.chain().warp(Moment::By(Duration::from_secs(3 * 86_400))).await.unwrap();
     // To the multisig that was a halt. It wants a block for every 10 s of the delay.
@@ -367,7 +381,7 @@ async fn floors_wait_for_the_delay_and_certain_mistakes_are_refused() {
     };
     end_epoch().await;
     let propose = |options: &str, code: i32, words: &str| {
-        founders.on_chain(SIGNERS[0], &format!("quorum propose floors {options} --dry-run"), code, words);
+        founders.on_chain(COLD[0], &format!("quorum propose floors {options} --dry-run"), code, words);
     };
     propose("--layer 30nym", 2, "--entry");
     propose("--layer 0.5nym --entry 0 --exit 0", 6, "check the amount's unit");
@@ -445,7 +459,6 @@ fn a_validator_joins_with_public_keys_and_programs_start_from_the_genesis() {
 
 #[tokio::test]
 async fn governance_keys_govern_and_emergencies_do_not_wait() {
-    const COLD: [u32; 2] = [12, 13];
     let founders = Founders::new();
     let join = |signer: u32, key: &str, code, words: &str| {
         let role = format!("--signer http://127.0.0.1:{signer}/ --governance-key {key}");
@@ -460,6 +473,11 @@ async fn governance_keys_govern_and_emergencies_do_not_wait() {
     let _chain = founders.start_chain();
     founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
     assert_eq!(founders.failures("genesis.json"), [""; 0]);
+    // As a member that joined before keys were required.
+    let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
+    let multisig = contracts.multisig_contract_address.unwrap();
+    let removal = json!({"set_governance_key": {"member": founders.address(SIGNERS[2]), "key": null}});
+    founders.on_chain(COLD[2], &format!("cosmwasm execute {multisig} {removal}"), 0, "");
     let exposed = format!("governance     {} govern with the keys on their servers", founders.address(SIGNERS[2]));
     founders.on_chain(5, "network check", 11, &exposed);
 
@@ -492,9 +510,7 @@ async fn governance_keys_govern_and_emergencies_do_not_wait() {
 
     // No key has been replaced yet, so only the raw message gets past the dry run.
     founders.on_chain(COLD[0], "quorum propose revoke-key 0", 6, "could not execute");
-    let contracts = Network::read_env_file(&founders.path("network.env")).unwrap().details.contracts;
-    let (multisig, dkg) =
-        (contracts.multisig_contract_address.unwrap(), contracts.coconut_dkg_contract_address.unwrap());
+    let dkg = contracts.coconut_dkg_contract_address.unwrap();
     let revoke = cosmwasm_std::wasm_execute(dkg, &json!({"end_key_generation": {"epoch_id": 0}}), vec![]).unwrap();
     let proposal = json!({"propose_governance": {"description": "", "msgs": [{"wasm": revoke}]}});
     founders.on_chain(COLD[0], &format!("cosmwasm execute {multisig} {proposal}"), 0, "");

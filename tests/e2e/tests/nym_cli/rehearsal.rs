@@ -194,7 +194,8 @@ async fn leaked_key(rehearsal: &mut Rehearsal, spare: localnet::LocalSigner) {
     let leaked = rehearsal.network.quorum.dkg.in_service().await.unwrap().unwrap().epoch_id;
     rehearsal.pass("pause-payouts 2days", &[], false).await;
     let [old, new] = [&rehearsal.network.signers[2], &spare].map(|signer| signer.account.address.to_string());
-    rehearsal.pass("replace-member", &[("OLD", &old), ("NEW", &new)], false).await;
+    let key = rehearsal.network.governance_key(3).address.to_string();
+    rehearsal.pass("replace-member", &[("OLD", &old), ("NEW", &new), ("KEY", &key)], false).await;
     // The new signer starts late, so that the resharing is still running.
     assert_ne!(rehearsal.network.quorum.dkg.current_epoch().await.unwrap().state, EpochState::InProgress);
     std::mem::replace(&mut rehearsal.network.signers[2], spare).stop().await;
@@ -211,10 +212,13 @@ async fn leaked_key(rehearsal: &mut Rehearsal, spare: localnet::LocalSigner) {
     rehearsal.pass("pause-payouts 0s", &[], false).await;
 }
 
-/// The member that has just joined has none.
+/// The member that has just joined gives up its key first, so that it is like one that never had any.
 async fn governance_keys(rehearsal: &mut Rehearsal) {
     let (member, multisig) = (rehearsal.network.signers[2].account.clone(), rehearsal.network.quorum.multisig.clone());
     let [first, second] = [0, 1].map(|index| rehearsal.network.accounts.users[index].address.clone());
+    let removal = serde_json::json!({"set_governance_key": {"member": member.address, "key": null}});
+    let holder = rehearsal.network.client(&rehearsal.network.governance_key(3));
+    holder.execute(multisig.address(), &removal, vec![], "").await.unwrap();
     rehearsal.shell.store_key("server-account", &member);
     // An address would have to be confirmed on a terminal.
     rehearsal.run("quorum governance-key", &[("$ADDRESS", "carol")], "now casts the manual votes");

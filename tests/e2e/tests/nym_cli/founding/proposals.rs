@@ -39,7 +39,7 @@ impl Founders {
 
     /// One member makes many proposals.
     async fn flood(&self, count: usize) {
-        let key = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, SIGNERS[2], "n").unwrap();
+        let key = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, COLD[2], "n").unwrap();
         let client = SigningClient::new(QueryClient::from_network(&self.network()).unwrap(), key);
         let msgs = vec![BankMsg::Send { to_address: self.address(STRANGER), amount: coins(1, "unym") }.into()];
         let message = AnyExecuteMsg::ProposeGovernance { description: String::new(), msgs };
@@ -128,7 +128,7 @@ async fn proposals_keep_their_json() {
         ),
     ];
     for (change, _) in cases {
-        founders.on_chain(SIGNERS[0], &format!("quorum propose {}", fill(change)), 0, "");
+        founders.on_chain(COLD[0], &format!("quorum propose {}", fill(change)), 0, "");
     }
     let listed = founders.json("quorum proposals");
     for (index, (change, expected)) in cases.iter().rev().enumerate() {
@@ -151,9 +151,9 @@ async fn what_is_pending_leads_the_list_and_no_later_proposals_hide_it() {
     assert!(founders.on_chain(STRANGER, "quorum proposals", 0, "").starts_with("No governance proposal is pending\n"));
 
     let offer = format!("offer-admin mixnet {}", founders.address(STRANGER));
-    founders.on_chain(SIGNERS[0], "quorum propose price 50nym", 0, "proposal 2");
+    founders.on_chain(COLD[0], "quorum propose price 50nym", 0, "proposal 2");
     founders.pass("price 60nym", "");
-    founders.on_chain(SIGNERS[0], &format!("quorum propose {offer}"), 0, "proposal 4");
+    founders.on_chain(COLD[0], &format!("quorum propose {offer}"), 0, "proposal 4");
     founders.pass(&format!("{offer} --description Routine\u{1b}[2Kupkeep"), "");
     founders.pass("migrate mixnet --code-id 1", "");
     founders.on_chain(STRANGER, &founders.pass("cancel 6", ""), 0, "");
@@ -249,7 +249,7 @@ async fn members_have_names_and_refusals_have_remedies() {
         "resharing": false,
     }});
     founders.on_chain(SIGNERS[1], &format!("cosmwasm execute {} {registration}", founders.contract("dkg")), 0, "");
-    founders.on_chain(SIGNERS[0], "quorum propose price 60nym", 0, "proposal 2");
+    founders.on_chain(COLD[0], "quorum propose price 60nym", 0, "proposal 2");
     let shown =
         founders.on_chain(STRANGER, "quorum show 2", 0, &format!("votes: 1 yes of 3, 2 needed\nyes: {first}\n"));
     let waiting = shown.lines().find(|line| line.starts_with("yet to vote: ")).unwrap();
@@ -257,12 +257,12 @@ async fn members_have_names_and_refusals_have_remedies() {
 
     let stranger = founders.address(STRANGER);
     founders.on_chain(STRANGER, "quorum vote 2 yes", 6, &format!("{stranger} is neither a voting member"));
-    let replace = format!("replace-member {second} {}", founders.address(6));
+    let replace = format!("replace-member {second} {} --governance-key {}", founders.address(6), founders.address(7));
     founders.on_chain(STRANGER, &founders.pass(&replace, &format!("{second} (second.example) leaves")), 0, "");
-    founders.on_chain(6, "quorum vote 2 yes", 6, "was not yet a member when proposal 2 was made");
+    founders.on_chain(7, "quorum vote 2 yes", 6, "was not yet a member when proposal 2 was made");
     assert_eq!(founders.json("quorum show 2")["yet_to_vote"], json!([third]));
 
-    founders.on_chain(SIGNERS[2], "quorum vote 2 yes", 0, "passed");
+    founders.on_chain(COLD[2], "quorum vote 2 yes", 0, "passed");
     let standing = founders.json("quorum show 2")["standing"].take();
     let from = standing.as_str().unwrap().split(' ').find(|word| word.ends_with('Z')).unwrap();
     founders.on_chain(
@@ -279,14 +279,9 @@ async fn members_have_names_and_refusals_have_remedies() {
     let (names, multisig) = (made["contract_address"].as_str().unwrap(), founders.contract("multisig"));
     founders.write("network.env", &founders.read("network.env").replace(&founders.contract("names"), names));
     let admin = format!("the admin of the names contract is {stranger}, not the multisig");
-    founders.on_chain(SIGNERS[0], "quorum propose offer-admin names", 6, &admin);
+    founders.on_chain(COLD[0], "quorum propose offer-admin names", 6, &admin);
     let remedy = format!(r#"cosmwasm execute {names} {{"offer_admin":{{"admin":"{multisig}"}}}}"#);
-    founders.on_chain(
-        SIGNERS[0],
-        "quorum propose accept-admin names",
-        6,
-        &format!("{}'`", remedy.replace(" {", " '{")),
-    );
+    founders.on_chain(COLD[0], "quorum propose accept-admin names", 6, &format!("{}'`", remedy.replace(" {", " '{")));
     founders.on_chain(STRANGER, &remedy, 0, "");
-    founders.on_chain(SIGNERS[0], "quorum propose accept-admin names", 0, "names: accept its administration");
+    founders.on_chain(COLD[0], "quorum propose accept-admin names", 0, "names: accept its administration");
 }
