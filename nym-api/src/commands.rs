@@ -176,7 +176,7 @@ impl Cli {
             Command::Init(init) => init.run(env_file, output).await,
             Command::Run(run) => run.run(env_file).await,
             Command::Config { command: ConfigCommand::Show(instance) } => show(&instance, output).await,
-            Command::Config { command: ConfigCommand::Check(instance) } => check(&instance, output).await,
+            Command::Config { command: ConfigCommand::Check(instance) } => check(&instance, env_file, output).await,
             Command::Doctor(instance) => doctor::run(&instance, env_file, output).await,
             Command::Dkg { command: DkgCommand::Status { instance, watch } } => {
                 dkg_status(&instance, env_file, watch, output == Format::Json).await
@@ -209,7 +209,7 @@ impl Command {
     fn uses_env_file(&self) -> bool {
         !matches!(
             self,
-            Self::Config { .. }
+            Self::Config { command: ConfigCommand::Show(_) }
                 | Self::Backup { .. }
                 | Self::Restore(_)
                 | Self::Upstream { .. }
@@ -227,12 +227,22 @@ async fn show(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-async fn check(instance: &Instance, output: Format) -> anyhow::Result<ExitCode> {
+async fn check(instance: &Instance, env_file: Option<PathBuf>, output: Format) -> anyhow::Result<ExitCode> {
     let config = instance.load().await?;
     config.check()?;
     check_words(&config)?;
     Options::load(&config)?.history.check()?;
-    output.print("the configuration is complete", &json!({ "ok": true }));
+    let mut text = "the configuration is complete".to_owned();
+    match config.ecash_signer.enabled.then(|| network(env_file, &config)) {
+        None => {}
+        // Before the first start, only the arguments of `run` may name it.
+        Some(Err(error)) if error.is::<Missing>() => text += "; to check its RPC node too, pass --config-env-file",
+        Some(network) => {
+            let network = network?;
+            node::require_trusted(&node::settle(config, &network, Duration::ZERO).await, &network)?;
+        }
+    }
+    output.print(text, &json!({ "ok": true }));
     Ok(ExitCode::SUCCESS)
 }
 

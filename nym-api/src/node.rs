@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nym_files::is_private;
+use nym_files::{Reach, is_private};
 use nym_network::{Network, TrustAnchor};
 use nym_program::{Check, Verdict};
 use nyxd_client::{
@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use url::Url;
 
 use crate::QuorumKind;
-use crate::config::Config;
+use crate::config::{Config, ConfigError};
 use crate::metrics::Metrics;
 
 /// How long a node may take to start together with this signer.
@@ -28,6 +28,27 @@ pub const START_PATIENCE: Duration = Duration::from_secs(30);
 const LOOK: Duration = Duration::from_secs(1);
 /// For a connection to a node, or the address of its name.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(5);
+
+/// Refuses a signer that would believe a public endpoint of the network, whose operator could obtain the shares of all such
+/// signers. A node that the network does not list, or that has a local address, is taken for the signer's own.
+///
+/// # Errors
+/// [`ConfigError::Invalid`], which says what to set.
+pub fn require_trusted(config: &Config, network: &Network) -> Result<(), ConfigError> {
+    let (first, second) = endpoints(config, network);
+    let is_listed = |url: &Url| network.details.endpoints.iter().any(|listed| place(&listed.nyxd_url) == place(url));
+    let is_own = first.iter().all(|url| Reach::of_url(url) != Reach::Everybody || !is_listed(url));
+    let is_checked = network.details.trust_anchor().is_some() || second.iter().any(|url| !first.contains(url));
+    if !config.ecash_signer.enabled || is_own || is_checked {
+        return Ok(());
+    }
+    Err(ConfigError::Invalid(
+        "a signer does not start on the network's RPC endpoint alone, whose operator could forge deposits and obtain its \
+         key share: set base.local_validator to a node of your own, base.second_validator to another operator's, or \
+         NYXD_TRUST_ANCHOR in the network file"
+            .to_owned(),
+    ))
+}
 
 /// A client of the signer's own node, or of the network's nodes if it has none.
 ///
@@ -219,7 +240,7 @@ pub async fn settle(mut config: Config, network: &Network, patience: Duration) -
     while !answers(&local).await {
         if Instant::now() >= end {
             tracing::warn!(
-                "no RPC node is running at {local}, the default of an earlier release: trusting {other} instead. Set \
+                "no RPC node is running at {local}, the default of an earlier release: asking {other} instead. Set \
                  base.local_validator to your own node, or to \"\" to use the network's node without this startup \
                  delay"
             );
@@ -318,6 +339,29 @@ mod tests {
             assert_eq!(toml::from_str::<Config>(&toml::to_string(&config).unwrap()).unwrap(), config);
             let found = endpoints(&config, &network);
             assert!(found.0.iter().eq(first) && found.1.iter().eq(second), "{written}: {found:?}");
+        }
+    }
+
+    #[test]
+    fn a_signer_needs_its_own_node_an_anchor_or_a_second_node() {
+        let public = Network::local("https://rpc.example/", "https://api.example/").unwrap();
+        let details = public.details.clone().with_trust_anchor(TrustAnchor::new(12, [0xab; 32]));
+        let anchored = Network::from(details);
+        let local = Network::local("http://127.0.0.1:1/", "http://127.0.0.1:1/").unwrap();
+        for (network, settings, starts) in [
+            (&public, "", false),
+            (&public, "local_validator = 'https://rpc.example/my-key'", false),
+            (&public, "second_validator = 'https://rpc.example/'", false),
+            (&public, "local_validator = 'http://localhost:26657'", true),
+            (&public, "local_validator = 'https://mine.example/'", true),
+            (&public, "second_validator = 'https://other.example/'", true),
+            (&anchored, "", true),
+            (&local, "", true),
+        ] {
+            let mut config: Config = toml::from_str(&format!("[base]\n{settings}")).unwrap();
+            assert!(require_trusted(&config, network).is_ok(), "one that does not sign");
+            config.ecash_signer.enabled = true;
+            assert_eq!(require_trusted(&config, network).is_ok(), starts, "{:?}, {settings}", network.nyxd_url());
         }
     }
 

@@ -208,6 +208,12 @@ impl Api {
     }
 
     async fn check_trust(&self, checks: &mut Checks) {
+        // One that runs may have its node from an argument.
+        if self.process.report.is_none()
+            && let Err(refusal) = node::require_trusted(&self.config, &self.network)
+        {
+            return checks.bad("node", refusal);
+        }
         let trust = node::check_trust(&self.config, &self.network, &self.chain, self.second_chain.as_ref()).await;
         if trust.result == Verdict::Good && self.rpc_in_use().result != Verdict::Good {
             checks.unknown(trust.name, trust.detail);

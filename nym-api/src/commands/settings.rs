@@ -17,7 +17,7 @@ use url::Url;
 /// What may be set at `init` and overridden at `run`.
 #[derive(Debug, Args)]
 pub(super) struct Settings {
-    /// CometBFT RPC URL of your own chain node [default: the network's node, trusted without verification]
+    /// CometBFT RPC URL of your own chain node [default: the network's; a signer then needs a trust anchor or --second-validator]
     #[arg(long, env = "NYMAPI_NYXD_VALIDATOR_ARG", value_name = "URL", value_parser = http_url)]
     nyxd_validator: Option<Url>,
     /// CometBFT RPC URL of another operator's node, used to cross-check responses; repeat it or use commas to add fallbacks

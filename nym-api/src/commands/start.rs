@@ -153,6 +153,7 @@ impl Run {
         plan.store_share_backup()?;
         nym_server::open_files::raise(health::OPEN_FILES);
         let config = node::settle(plan.config, &network, node::START_PATIENCE).await;
+        node::require_trusted(&config, &network)?;
         let handle = Service::start_with(config.clone(), plan.options, &network).await?;
         let stop = stop_signal()?;
         config.record_relative_paths(&self.instance.file());

@@ -58,6 +58,7 @@ pub(super) async fn on_network(
 ) -> Result<Handle, ServiceError> {
     config.check()?;
     options.history.check()?;
+    node::require_trusted(&config, network)?;
     let metrics = Metrics::new();
     QuorumKind::of(&config).adjust(&mut config);
     let (ledger, watcher) = node::watched_ledger(&config, network, &metrics)?;

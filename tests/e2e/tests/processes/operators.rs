@@ -131,8 +131,18 @@ fn a_signer_is_installed_without_its_words_and_every_slip_is_named() {
     }
     fs::write(&file, complete.replace("[base]\n", "[base]\nlisten = 8000\n")).unwrap();
     types("config check --folder one", 0, "line 2: base.listen has no effect");
-    fs::write(&file, complete).unwrap();
+    fs::write(&file, &complete).unwrap();
     assert_eq!(types("config check --folder one", 0, ""), "the configuration is complete\n");
+
+    // Both refuse before they connect.
+    let public = nym_network::Network::local("https://rpc.example/", "http://127.0.0.1:2/").unwrap();
+    public.write_env_file(&folder.path().join("public.env")).unwrap();
+    types("-c public.env config check --folder one", 0, "complete");
+    fs::write(&file, complete.replace("http://localhost:26657/", "")).unwrap();
+    for command in ["config check", "run"] {
+        types(&format!("-c public.env {command} --folder one"), 9, "a signer does not start on the network's RPC");
+    }
+    fs::write(&file, complete).unwrap();
 
     // The network is remembered, and a check-up changes nothing.
     let identity = &config.base.storage_paths.private_identity_key_file;
