@@ -31,6 +31,9 @@ pub enum CopyError {
         "{0} is not empty: choose an empty folder; `restore --replace` replaces a stopped signer, and keeps its newer shares"
     )]
     Taken(PathBuf),
+    /// The copy is written, but has the signer's damage.
+    #[error("the files are copied, but a restore will refuse them, so keep the earlier backups: {0}")]
+    Damaged(String),
     /// A file cannot be read or written.
     #[error(transparent)]
     File(#[from] FileError),
@@ -53,16 +56,15 @@ pub fn config_file(folder: &Path) -> PathBuf {
 /// which is written last: without one a copy is not complete. Only its owner may read it.
 ///
 /// # Errors
-/// [`CopyError`]; then the folder is as it was.
+/// [`CopyError`]; then the folder is as it was, except after [`CopyError::Damaged`].
 pub async fn copy(config: &Config, folder: &Path) -> Result<Config> {
     let backup = NewBackup::begin(folder)?.ok_or_else(|| CopyError::Taken(folder.to_owned()))?;
     let copy = in_folder(config, folder);
     fill(&backup, config, &copy).await?;
     restore::warn_of_missing_keys(&copy);
-    if let Err(error) = Box::pin(restore::check(folder, &copy)).await {
-        tracing::warn!("a restore will refuse this backup, so keep the earlier ones: {error}");
-    }
+    let checked = Box::pin(restore::check(folder, &copy)).await;
     backup.finish()?;
+    checked.map_err(|error| CopyError::Damaged(error.to_string()))?;
     Ok(copy)
 }
 

@@ -78,6 +78,16 @@ fn a_copied_folder_uses_its_own_files_and_network() {
     }
 }
 
+/// The package's timer deletes earlier backups after a success.
+#[test]
+fn a_backup_that_cannot_be_restored_fails() {
+    let machine = Machine::new();
+    machine.types(&format!("{INIT} one"), 0);
+    fs::write(machine.path("one/data/options.toml"), "[").unwrap();
+    assert!(machine.types("backup saved --folder one", 9).contains("keep the earlier backups"));
+    assert!(machine.path("saved/data/private_identity.pem").exists());
+}
+
 #[test]
 fn a_lost_file_is_named_and_a_restore_brings_it_back() {
     let machine = Machine::new();

@@ -82,7 +82,7 @@ impl Backup {
         backup.finish()?;
         files.log_others();
         if let Err(Damage { reason, .. }) = start_checks::check_copy(&to) {
-            tracing::warn!("a restore may refuse this backup, so keep the earlier ones: {reason}");
+            anyhow::bail!("the files are copied, but a restore may refuse them, so keep the earlier backups: {reason}");
         }
         output.print(
             format!(
