@@ -67,7 +67,8 @@ impl Rewarder {
             self.roles.context.fence.active().await;
             // First, so that the descriptions are approved before the roles are.
             voter.step(&self).await;
-            let step = if voter.early_until.is_some() { Ok(Step::Waiting) } else { driver.step().await };
+            let is_idle = voter.early_until.is_some() && driver.has_returned_in(voter.epoch);
+            let step = if is_idle { Ok(Step::Waiting) } else { driver.step().await };
             failures = if step.is_ok() { 0 } else { failures.saturating_add(1) };
             match step {
                 Ok(Step::Sent(sent)) => self.metrics.gas.inc_by(sent.gas_used),

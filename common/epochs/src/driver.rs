@@ -2,6 +2,7 @@
 //! driver can be stopped anywhere (`docs/protocol/epochs.md` §5).
 
 mod approving;
+mod returning;
 
 use std::fmt;
 use std::sync::Arc;
@@ -56,6 +57,7 @@ pub struct Driver {
     archive: Archive,
     evidence: Option<Arc<dyn Evidence>>,
     progress: approving::Progress,
+    returns: returning::Returns,
     /// The sheet that it has written last.
     draft: Option<Sheet>,
     /// How many go into one transaction. Users wait until a transition is over, so it is as many as fit.
@@ -74,7 +76,19 @@ impl Driver {
     pub fn new(mixnet: Mixnet, history: Arc<dyn History>, observer: Arc<dyn Observer>, archive: Archive) -> Self {
         let (rewards_at_once, requests_at_once) = (REWARDS_AT_ONCE, REQUESTS_AT_ONCE);
         let (evidence, progress) = (None, approving::Progress::default());
-        Self { mixnet, history, observer, archive, evidence, progress, draft: None, rewards_at_once, requests_at_once }
+        let returns = returning::Returns::default();
+        Self {
+            mixnet,
+            history,
+            observer,
+            archive,
+            evidence,
+            progress,
+            returns,
+            draft: None,
+            rewards_at_once,
+            requests_at_once,
+        }
     }
 
     /// Lets it fetch the reward inputs of other members. Without that it approves only proposals that equal its own view.
@@ -96,9 +110,10 @@ impl Driver {
         Box::pin(async move {
             let facts = self.mixnet.epoch_transition().await?;
             let account = self.mixnet.ledger().sender().map(ToString::to_string).unwrap_or_default();
-            if (facts.now >= facts.epoch_end || facts.state != EpochState::InProgress)
-                && let Some(approvals) = self.mixnet.epoch_approvals().await?.filter(|approvals| approvals.required)
-            {
+            if facts.now < facts.epoch_end && facts.state == EpochState::InProgress {
+                return Ok(self.return_delegations(&facts, &account).await);
+            }
+            if let Some(approvals) = self.mixnet.epoch_approvals().await?.filter(|approvals| approvals.required) {
                 return self.step_with_approvals(&facts, &approvals, &account).await;
             }
             let holder = facts.holder.as_ref().filter(|holder| holder.rewarder.as_str() == account);

@@ -23,7 +23,7 @@ const MAX_VOTES_AT_ONCE: u32 = 4;
 /// What a rewarder remembers of the current epoch. It loses nothing but time if it forgets.
 #[derive(Default)]
 pub(super) struct Voter {
-    epoch: EpochId,
+    pub(super) epoch: EpochId,
     failures: u32,
     /// If the last step found the epoch in progress and far from its end: the block time until which there is nothing to do.
     pub(super) early_until: Option<u64>,

@@ -119,7 +119,7 @@ pub async fn unbond(transactions: &Mixnet<SigningClient>) -> Result<Done, CliErr
     Ok(Done::new(format!("node {node_id} unbonds {when}; {operator} of pledge and rewards are returned then"), &sent))
 }
 
-/// Says that unbonding does not return the delegations to the owner's node. A failed query does not stop the command.
+/// Says what becomes of the delegations to the owner's node. A failed query does not stop the command.
 pub(crate) async fn warn_of_delegations(mixnet: &Mixnet<impl Ledger>, owner: &AccountId) {
     let Ok(Some(node)) = mixnet.owned_node(owner).await else { return };
     let (bond, stake) = (node.bond_information, node.rewarding_details);
@@ -129,11 +129,11 @@ pub(crate) async fn warn_of_delegations(mixnet: &Mixnet<impl Ledger>, owner: &Ac
         count => format!("{count} delegations"),
     };
     let amount = for_people(&Coin::new(stake.delegates.to_uint_floor(), bond.original_pledge.denom));
-    say(&format!(
-        "warning: {amount} in {count} stay behind and earn nothing after the unbonding: tell your delegators, or refund them \
-         afterwards with `nym-cli mixnet delegators return-all --mix-id {}`",
-        bond.node_id
-    ));
+    let end = match mixnet.is_upstream().await {
+        Ok(false) => "the rewarders return them to their owners",
+        _ => "tell your delegators to undelegate",
+    };
+    say(&format!("note: the node loses {amount} in {count}: after the unbonding, {end}"));
 }
 
 /// Changes how the node is reached, at once.

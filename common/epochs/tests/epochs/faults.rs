@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use cosmwasm_std::Decimal;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
+use nym_contract_scenarios::MultiTest;
 use nym_epochs::{EpochError, History as _, Step, Transition, Verdict};
 use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_mixnet_contract::types::NodeConfigUpdate;
@@ -185,4 +186,31 @@ async fn a_hundred_epochs_with_random_kills_lose_nothing() {
     }
     assert!(takeovers > 50, "{takeovers}");
     assert_eq!(holdings(&world).await, (staked + recomputed, pool - recomputed));
+}
+
+#[tokio::test]
+async fn one_rewarder_returns_the_delegations_of_unbonded_nodes_in_bounded_calls() {
+    let mut world = World::usual().await;
+    let crowd = |number: u32| format!("delegator {number}");
+    world.act(move |mixnet| (0..320).for_each(|number| drop(mixnet.delegate(&crowd(number), 5, 1_000_000)))).await;
+    world.turn().await;
+    for operator in ["operator 2", "operator 5"] {
+        world.send(operator, ExecuteMsg::UnbondNymNode {}).await;
+    }
+    // One call for node 2, and nine of thirty for node 5. Each of the six other nodes has a delegation.
+    for (transactions, left) in [(10, 321 - 270), (2, 0), (0, 0)] {
+        world.turn().await;
+        world.node.past.lock().sent.clear();
+        let facts = world.facts().await;
+        let first = world.index_of(facts.turns[0].rewarder.as_str());
+        for index in 0..4 {
+            while world.step(index).await {
+                assert_eq!(index, first);
+            }
+            assert!(world.members[index].driver.has_returned_in(facts.epoch));
+        }
+        assert_eq!(world.node.past.lock().sent.len(), transactions);
+        assert_eq!(world.mixnet.totals().await.unwrap().delegations, 6 + left);
+    }
+    assert!(world.act(move |mixnet| mixnet.balance(&MultiTest::address(&crowd(0)))).await >= 1_000_000);
 }

@@ -139,9 +139,9 @@ async fn small_losses_are_named_and_a_node_that_has_left_is_unbonded() {
     node(1, "rewards claim --force", 0, "claimed");
     world.types(4, "mixnet delegators rewards claim --all --force", 0, "claimed");
 
-    assert!(!node(2, "unbond", 0, "unbonds").contains("stay behind"));
-    node(1, "unbond --dry-run", 0, " nym in 1 delegation stay behind");
-    node(1, "unbond", 0, "return-all --mix-id 1");
+    assert!(!node(2, "unbond", 0, "unbonds").contains("the node loses"));
+    node(1, "unbond --dry-run", 0, " nym in 1 delegation: after the unbonding");
+    node(1, "unbond", 0, "the rewarders return them");
     let identity = world.asks("mixnet query node 1")["bond_information"]["node"]["identity_key"].clone();
     world.turn_epoch(&contract, &[1, 2], &[]).await;
     let unbonded = format!("node 1 of {} unbonded in block ", world.account(1));
