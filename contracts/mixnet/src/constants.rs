@@ -29,6 +29,9 @@ pub const MINIMUM_KEY_VALIDITY_EPOCHS: u32 = 3;
 /// The longest that a message sets: a rotation that has begun lasts to its end, also after a slip.
 pub const MAXIMUM_KEY_VALIDITY_EPOCHS: u32 = 720;
 
+/// Seconds for which the offer of a node can be accepted.
+pub const NODE_OFFER_SECS: u64 = 7 * 86_400;
+
 /// Title of a proposal that removes a node. Programs do not vote on it.
 pub const REMOVAL_PROPOSAL_TITLE: &str = "mixnet-removal";
 
@@ -48,6 +51,8 @@ pub mod pages {
     pub const DETAILED: PageSize = (50, 75);
     /// Nodes that have left.
     pub const UNBONDED: PageSize = (100, 200);
+    /// Offers of nodes.
+    pub const OFFERS: PageSize = (100, 200);
     /// Delegations.
     pub const DELEGATIONS: PageSize = (100, 500);
     /// Queued requests.

@@ -221,8 +221,8 @@ fn execute_addition(deps: DepsMut, env: &Env, info: MessageInfo, msg: ExecuteMsg
         }
         ExecuteMsg::UpdateKeyValidity { epochs } => key_rotation::update_key_validity(deps, &info, epochs),
         ExecuteMsg::CancelRequest { request } => undo::cancel_request(deps, &Party::from(&info), request),
-        ExecuteMsg::OfferNode { to } => handover::offer_node(deps, &info, to.as_deref()),
-        ExecuteMsg::AcceptNode { node_id } => handover::accept_node(deps, &info, node_id),
+        ExecuteMsg::OfferNode { to } => handover::offer_node(deps, env, &info, to.as_deref()),
+        ExecuteMsg::AcceptNode { node_id } => handover::accept_node(deps, env, &info, node_id),
         ExecuteMsg::UpdateIdentityKey { identity_key, owner_signature } => {
             handover::update_identity_key(deps, &Party::from(&info), identity_key, &owner_signature)
         }
@@ -340,6 +340,7 @@ pub fn migrate(mut deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response,
         STATE.save(deps.storage, &state)?;
     }
     let response = migration::convert(deps.storage, &env)?;
+    handover::migrate_offers(deps.storage, &env)?;
     rewards::note_initial_emission(deps.storage)?;
     directory::rebuild(deps.storage)?;
     Ok(response)

@@ -108,7 +108,9 @@ pub enum ContractError {
 
     #[error("no such request is pending: it was never made, or was already executed")]
     NothingQueued,
-    #[error("node {node_id} was not offered to {address}: its owner has to send 'offer_node' with this address first")]
+    #[error(
+        "node {node_id} was not offered to {address}, or the offer has expired: its owner has to send 'offer_node' first"
+    )]
     NodeNotOffered { node_id: NodeId, address: Addr },
     #[error("no node {node_id} is bonded")]
     NymNodeBondNotFound { node_id: NodeId },

@@ -22,7 +22,7 @@ use crate::types::{
     PendingIntervalEventKind, UnbondedNymNode,
 };
 use crate::vesting::Party;
-use crate::{directory, moves, params, queue, stakes};
+use crate::{directory, handover, moves, params, queue, stakes};
 
 /// Executes at most `limit` requests of the epoch queue, adds what they report and pay to
 /// `response`, and returns how many there were.
@@ -312,6 +312,7 @@ fn unbond(
     let bond = bonds().may_load(storage, node_id)?.ok_or(ContractError::NymNodeBondNotFound { node_id })?;
     let settled = settle_with_operator(storage, env, created_at, &bond)?;
     bonds().replace(storage, node_id, None, Some(&bond))?;
+    handover::end_offer(storage, node_id);
     directory::commit_bonds(storage, &[node_id])?;
     stakes::count_nodes(storage, -1)?;
     Ok(settled)

@@ -142,6 +142,7 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         | QueryMsg::GetUnpaid { .. }
         | QueryMsg::GetUnpaidPaged { .. }
         | QueryMsg::GetUnpaidVested { .. }
+        | QueryMsg::GetNodeOffers { .. }
         | QueryMsg::GetRewarders {}
         | QueryMsg::GetEpochTransition {}
         | QueryMsg::GetWorkFactors {}

@@ -74,6 +74,8 @@ pub const NEXT_INTERVAL_CONFIG: Item<NextIntervalConfig> = Item::new("next_inter
 pub const UNBONDING: Map<NodeId, EpochEventId> = Map::new("unbonding");
 /// Whom nodes are offered to.
 pub const NODE_OFFERS: Map<NodeId, Addr> = Map::new("node_offers");
+/// When those offers expire, in Unix seconds. An offer that is missing here has lapsed.
+pub const NODE_OFFER_ENDS: Map<NodeId, u64> = Map::new("node_offer_ends");
 /// Delegations whose return waits for the end of the epoch, with the number of the request.
 pub const UNDELEGATING: Map<DelegationKey, EpochEventId> = Map::new("undelegating");
 /// Coins that wait to be delegated, with the number of the request; what is added joins them.

@@ -1,9 +1,10 @@
 //! Lists, page by page (`docs/protocol/mixnet-contract.md §4`).
 
+use futures::TryStreamExt;
 use futures::stream::BoxStream;
 use nym_mixnet_contract::constants::pages;
 use nym_mixnet_contract::msg::{
-    NymNodeVersionHistoryResponse, PagedAllDelegationsResponse, PagedDelegatorDelegationsResponse,
+    NodeOffer, NymNodeVersionHistoryResponse, PagedAllDelegationsResponse, PagedDelegatorDelegationsResponse,
     PagedNodeDelegationsResponse, PagedNymNodeBondsResponse, PagedNymNodeDetailsResponse,
     PagedUnbondedNymNodesResponse, PagedUnpaidResponse, PendingEpochEventsResponse, PendingIntervalEventsResponse,
     QueryMsg, UnpaidResponse,
@@ -65,6 +66,25 @@ impl<L: Ledger> Mixnet<L> {
         question: impl Fn(Option<u32>, Option<NodeId>) -> QueryMsg + Send + Sync + 'a,
     ) -> BoxStream<'a, Result<UnbondedNymNode, ClientError>> {
         self.list(pages::UNBONDED, question, |page: PagedUnbondedNymNodesResponse| (page.nodes, page.start_next_after))
+    }
+
+    /// The offers of nodes that have not expired, by ascending node. A contract that cannot list them gives none.
+    ///
+    /// # Errors
+    /// When the node does not answer.
+    pub async fn node_offers(&self) -> Result<Vec<NodeOffer>, ClientError> {
+        let offers = self.list(
+            pages::OFFERS,
+            |limit, start_after| QueryMsg::GetNodeOffers { limit, start_after },
+            |page: Vec<NodeOffer>| {
+                let last = page.last().map(|offer| offer.node_id);
+                (page, last)
+            },
+        );
+        match offers.try_collect::<Vec<_>>().await {
+            Err(error) if error.is_unknown_message() => Ok(Vec::new()),
+            offers => offers,
+        }
     }
 
     /// Delegations to one node, by ascending owner.

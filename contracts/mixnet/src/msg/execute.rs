@@ -206,7 +206,7 @@ pub enum ExecuteMsg {
         /// Which one.
         request: QueuedRequest,
     },
-    /// Offer the node to an account; nothing changes until it accepts. Replaces an earlier offer.
+    /// Offer the node to an account for seven days; nothing changes until it accepts. Replaces an earlier offer.
     OfferNode {
         /// Who is asked; nobody any more when absent.
         to: Option<String>,

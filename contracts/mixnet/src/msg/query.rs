@@ -317,6 +317,14 @@ pub enum QueryMsg {
     /// Who was asked to become the admin and has not accepted yet.
     #[returns(AdminResponse)]
     GetOfferedAdmin {},
+    /// The offers of nodes that have not expired, by ascending node. An empty page is the last.
+    #[returns(Vec<NodeOffer>)]
+    GetNodeOffers {
+        /// Page size.
+        limit: Option<u32>,
+        /// Last node of the page before.
+        start_after: Option<NodeId>,
+    },
     /// Who may turn epochs.
     #[returns(Rewarders)]
     GetRewarders {},

@@ -77,6 +77,17 @@ pub struct PagedUnbondedNymNodesResponse {
     pub start_next_after: Option<NodeId>,
 }
 
+/// A node that an account can take over, with its pledge and rewards.
+#[cw_serde]
+pub struct NodeOffer {
+    /// The node.
+    pub node_id: NodeId,
+    /// Who may accept it.
+    pub to: Addr,
+    /// When the offer expires, in Unix seconds.
+    pub until: u64,
+}
+
 /// The node that an account owns.
 #[cw_serde]
 pub struct NodeOwnershipResponse {

@@ -8,7 +8,7 @@ use super::{after, limit_of};
 use crate::constants::pages;
 use crate::msg::{NodeRoleResponse, PagedUnpaidResponse, QueryMsg, SolvencyResponse, UnpaidResponse};
 use crate::state::{MULTISIG, OWED, PENDING_POOL_CHANGE, REWARDING_PARAMS, STATE, TOTALS, UNPAID, UNPAID_VESTED};
-use crate::{approvals, epochs, exits, key_rotation, moves, rewarders, rewards, roles};
+use crate::{approvals, epochs, exits, handover, key_rotation, moves, rewarders, rewards, roles};
 
 /// Answers a question that the reference does not have (`docs/protocol/mixnet-contract.md` §4.1).
 #[inline(never)]
@@ -41,6 +41,9 @@ pub(super) fn answer_addition(deps: Deps, env: &Env, question: &QueryMsg) -> Std
         QueryMsg::GetOfferedAdmin {} => {
             let admin = OFFERED_ADMIN.may_load(deps.storage)?.map(String::from);
             to_json_binary(&AdminResponse { admin })
+        }
+        QueryMsg::GetNodeOffers { limit, start_after } => {
+            to_json_binary(&handover::offers(deps.storage, env, *start_after, limit_of(*limit, pages::OFFERS))?)
         }
         QueryMsg::GetRewarders {} => to_json_binary(&rewarders::settings(deps.storage)?),
         QueryMsg::GetEpochTransition {} => to_json_binary(&rewarders::transition(deps, env)?),

@@ -1,6 +1,6 @@
 //! What operators and delegators can put right: requests taken back, nodes with other owners and identities.
 
-use nym_mixnet_contract::msg::{ExecuteMsg, NumberOfPendingEventsResponse, QueryMsg};
+use nym_mixnet_contract::msg::{ExecuteMsg, NodeOffer, NumberOfPendingEventsResponse, QueryMsg};
 use nym_mixnet_contract::types::{NymNode, PendingNodeChanges, QueuedRequest};
 
 use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
@@ -75,6 +75,16 @@ pub(super) fn another_owner_and_identity<E: Engine>(engine: &mut E) {
     mixnet.refuses(&other, &accept, &[], "has bonded node 2 already");
     mixnet.takes(&old, &offer(&new), &[]);
     mixnet.refuses(&other, &accept, &[], "was not offered to");
+    let offers = |mixnet: &mut Mixnet<E>| {
+        let offers: Vec<NodeOffer> = mixnet.ask(&QueryMsg::GetNodeOffers { limit: None, start_after: None });
+        Vec::from_iter(offers.into_iter().map(|offer| (offer.node_id, offer.to)))
+    };
+    mixnet.engine.advance_time(6 * 86_400);
+    assert_eq!(offers(&mut mixnet), [(node_id, new.clone())]);
+    mixnet.engine.advance_time(86_400);
+    assert_eq!(offers(&mut mixnet), []);
+    mixnet.refuses(&new, &accept, &[], "the offer has expired");
+    mixnet.takes(&old, &offer(&new), &[]);
     let executed = mixnet.takes(&new, &accept, &[]);
     assert_eq!(attributes_of(&executed, "v2_nymnode_handover")[1], ("from".to_owned(), old.to_string()));
     mixnet.refuses(&old, &ExecuteMsg::UnbondNymNode {}, &[], "has bonded no node");
@@ -94,7 +104,9 @@ pub(super) fn another_owner_and_identity<E: Engine>(engine: &mut E) {
     assert_eq!((bond.owner, bond.node.identity_key), (new.clone(), identity.to_base58()));
     assert_eq!(mixnet.rewarding(node_id).unique_delegations, 1);
 
+    mixnet.takes(&new, &offer(&old), &[]);
     mixnet.takes(&new, &ExecuteMsg::UnbondNymNode {}, &[]);
     mixnet.turn(&[]);
+    assert_eq!(offers(&mut mixnet), []);
     assert_eq!((mixnet.balance(&new), mixnet.balance(&old)), (100_000_000, 0));
 }

@@ -5,8 +5,8 @@ use cosmwasm_std::{Order, Storage};
 use nym_contract_scenarios::mixnet::{Mixnet, nym, percent};
 use nym_contract_scenarios::{Engine, MultiTest};
 use nym_mixnet_contract::contract::migrate;
-use nym_mixnet_contract::msg::MigrateMsg;
-use nym_mixnet_contract::state::{INTERVAL_EVENTS, REWARDING, bonds, unbonded};
+use nym_mixnet_contract::msg::{ExecuteMsg, MigrateMsg, NodeOffer, QueryMsg};
+use nym_mixnet_contract::state::{INTERVAL_EVENTS, NODE_OFFER_ENDS, REWARDING, bonds, unbonded};
 use nym_mixnet_contract::types::{NodeCostParams, PendingIntervalEventData, PendingIntervalEventKind};
 
 #[test]
@@ -37,4 +37,22 @@ fn long_texts_go_at_once_and_history_in_parts() {
         assert!(old.storage.range(None, None, Order::Ascending).all(|(_, value)| value.len() < 2000));
         assert_eq!(REWARDING.load(&old.storage, node_id).unwrap(), mixnet.rewarding(node_id));
     }
+}
+
+#[test]
+fn an_offer_without_an_end_lasts_seven_days_from_the_first_migration() {
+    let mut engine = MultiTest::default();
+    let mut mixnet = Mixnet::deploy(&mut engine);
+    let costs = NodeCostParams { profit_margin_percent: percent("0.2"), interval_operating_cost: nym(7) };
+    let (owner, node_id) = mixnet.bond(1, 100_000_000, costs);
+    let to = MultiTest::address("buyer");
+    mixnet.takes(&owner, &ExecuteMsg::OfferNode { to: Some(to.to_string()) }, &[]);
+    mixnet.engine.remove_raw(&mixnet.contract, &NODE_OFFER_ENDS.key(node_id));
+    mixnet.engine.advance_time(30 * 86_400);
+    mixnet.migrate(&MigrateMsg::default()).unwrap();
+    let until = mixnet.engine.block_time() + 7 * 86_400;
+    mixnet.engine.advance_time(86_400);
+    mixnet.migrate(&MigrateMsg::default()).unwrap();
+    let offers: Vec<NodeOffer> = mixnet.ask(&QueryMsg::GetNodeOffers { limit: None, start_after: None });
+    assert_eq!(offers, [NodeOffer { node_id, to, until }]);
 }
