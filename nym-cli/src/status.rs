@@ -15,6 +15,7 @@ use clap::Args;
 use cosmwasm_std::Coin;
 use nym_files::shell_word;
 use nym_governance::{Governance, Pending};
+use nym_mixnet_contract::msg::NodeOffer;
 use nym_network::Network;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::vesting::Schedule;
@@ -56,6 +57,9 @@ struct Facts {
     other_admins: Known<Vec<String>>,
     #[serde(serialize_with = "or_null")]
     vesting: Known<Option<Schedule>>,
+    /// The nodes that this account can take over.
+    #[serde(serialize_with = "or_null")]
+    offers: Known<Vec<NodeOffer>>,
     #[serde(serialize_with = "or_null")]
     operator: Known<Option<Operator>>,
     #[serde(serialize_with = "or_null")]
@@ -131,10 +135,11 @@ async fn gather(session: &Session, network: Network, address: AccountId) -> Resu
     let (apis, time) = (network.details.nym_apis().cloned().collect(), time.unsigned_abs());
     let governance = Governance::new(chain.clone(), &network)?;
     let reader = Reader { session, network, apis, address, time, deadline };
-    let ((pending, member), (operator, delegator, market), vesting, epoch, other_admins) = tokio::join!(
+    let ((pending, member), (operator, delegator, market), vesting, offers, epoch, other_admins) = tokio::join!(
         Box::pin(reader.quorum(&governance)),
         Box::pin(reader.stakes()),
         reader.in_time(reader.vesting()),
+        reader.in_time(reader.offers()),
         reader.in_time(reader.epoch()),
         reader.in_time(admins::read(&chain, &governance)),
     );
@@ -146,6 +151,7 @@ async fn gather(session: &Session, network: Network, address: AccountId) -> Resu
         governance: pending,
         other_admins,
         vesting,
+        offers,
         operator,
         delegator,
         member,
@@ -213,6 +219,12 @@ impl Reader<'_> {
             }
             _ => Ok(None),
         }
+    }
+
+    async fn offers(&self) -> Result<Vec<NodeOffer>, CliError> {
+        let mut offers = self.mixnet()?.node_offers().await?;
+        offers.retain(|offer| offer.to.as_str() == self.address.as_ref());
+        Ok(offers)
     }
 
     async fn epoch(&self) -> Result<Epoch, CliError> {

@@ -77,13 +77,26 @@ impl Asker {
     /// `program` is what nodes read in their logs. Nodes at addresses that are not of the public internet are asked, and believed,
     /// only in a network that is `local`.
     pub fn new(program: &str, is_local: bool) -> Self {
-        let http = Route::direct()
-            .http()
+        Self::build(program, is_local, false)
+    }
+
+    /// The same for a user's questions to one node. They go through the user's proxy, if there is one.
+    pub fn for_user(program: &str, is_local: bool, node: &NymNode) -> Self {
+        let has_proxy = |place: &Url| nym_net::Proxy::for_destination(place.authority(), false).is_some();
+        Self::build(program, is_local, places(node, is_local).iter().any(has_proxy))
+    }
+
+    fn build(program: &str, is_local: bool, uses_proxy: bool) -> Self {
+        let mut http = Route::direct().http();
+        if !uses_proxy {
+            http = http
+                .connect_timeout(CONNECTION_PATIENCE)
+                .no_proxy()
+                .dns_resolver(std::sync::Arc::new(Resolver { is_local }));
+        }
+        let http = http
             .timeout(ANSWER_PATIENCE)
-            .connect_timeout(CONNECTION_PATIENCE)
             .redirect(reqwest::redirect::Policy::none())
-            .no_proxy()
-            .dns_resolver(std::sync::Arc::new(Resolver { is_local }))
             // Nodes are asked a few things in a row, and then nothing for minutes.
             .pool_idle_timeout(ANSWER_PATIENCE)
             // In a local network hundreds of nodes may share a process, and its file descriptors.

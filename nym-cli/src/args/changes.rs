@@ -24,7 +24,7 @@ pub(super) enum Operating {
         #[arg(value_enum)]
         request: Request,
     },
-    /// Offer the node, its pledge and its rewards to another account; nothing changes until it accepts
+    /// Offer the node, its pledge and its rewards to another account for seven days; nothing changes until it accepts
     Offer {
         /// Address of the new owner; omit to withdraw the offer
         #[arg(long, value_name = "ADDRESS")]
@@ -113,9 +113,15 @@ impl Operating {
             Self::Offer { to } => {
                 let to = to.map(|to| session.address_or_own(Some(&to))).transpose()?;
                 let node_id = operators::owned(&transactions).await?.bond_information.node_id;
+                if let Some(to) = &to
+                    && let Some(owned) = transactions.owned_node(to).await?
+                {
+                    let reason = format!("it owns node {}, and can own no second", owned.bond_information.node_id);
+                    return Err(CliError::value("the account", to, reason));
+                }
                 let outcome = match &to {
                     Some(to) => format!(
-                        "{to} gets node {node_id} with its pledge and rewards once it runs: \
+                        "{to} gets node {node_id} with its pledge and rewards if it runs this within seven days: \
                          nym-cli mixnet operators nymnode accept --node-id {node_id}"
                     ),
                     None => format!("the offer of node {node_id} is withdrawn"),

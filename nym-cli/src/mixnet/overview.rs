@@ -3,6 +3,8 @@
 use std::fmt;
 
 use cosmwasm_std::Coin;
+use nym_files::format_time;
+use nym_mixnet_contract::msg::NodeOffer;
 use nym_mixnet_contract::types::{NodeCostParams, NymNodeDetails, PendingEpochEventKind, PendingIntervalEventKind};
 use nyxd_client::Ledger;
 use nyxd_client::mixnet::Mixnet;
@@ -25,6 +27,8 @@ pub struct Overview {
     pub claimable_reward: Option<Coin>,
     /// What waits, and when it counts, in words.
     pub queued: Vec<String>,
+    /// Who can take it over.
+    pub offer: Option<NodeOffer>,
     /// Set by [`Overview::with_figures`], as is the score.
     #[serde(flatten)]
     pub(super) figures: Option<Figures>,
@@ -39,6 +43,9 @@ impl fmt::Display for Overview {
         let host = nym_files::escape(&bond.node.host);
         writeln!(f, "node {} at {host}{port}, identity {}", bond.node_id, bond.node.identity_key)?;
         writeln!(f, "owner    {}", bond.owner)?;
+        if let Some(NodeOffer { to, until, .. }) = &self.offer {
+            writeln!(f, "offered  to {to} until {}", format_time(*until))?;
+        }
         match self.node.role {
             Some(role) => writeln!(f, "role     {role} in this epoch")?,
             None => {
@@ -117,7 +124,8 @@ pub async fn overview(mixnet: &Mixnet<impl Ledger>, details: NymNodeDetails) -> 
     }
     let claimable_reward = mixnet.pending_node_operator_reward(node_id).await?.amount_earned;
     let role = query::role_of(mixnet, node_id).await?;
-    Ok(Overview { node: Node { details, role }, claimable_reward, queued, figures: None, score: None })
+    let offer = mixnet.node_offers().await?.into_iter().find(|offer| offer.node_id == node_id);
+    Ok(Overview { node: Node { details, role }, claimable_reward, queued, offer, figures: None, score: None })
 }
 
 /// What an operator has asked to keep from the next interval on.

@@ -6,11 +6,13 @@ use cosmwasm_std::{Coin, Decimal, coin};
 use futures::TryStreamExt;
 use nym_epochs::scores::GOOD_SCORE;
 use nym_files::format_date;
+use nym_governance::relative;
 use nym_history::{MovementKind, Statement};
 use nym_io::clock::SECONDS_PER_DAY;
-use nym_mixnet_contract::types::{NodeId, Role};
-use nym_program::Check;
-use nym_topology::{HopReport, HopsReport, Service};
+use nym_mixnet_contract::msg::NodeOffer;
+use nym_mixnet_contract::types::{NodeId, NymNode, Role};
+use nym_program::{Check, Verdict};
+use nym_topology::{Asker, AskingError, HopReport, HopsReport, Service, Sources};
 use serde::Serialize;
 
 use super::advice::USUALLY_ACTIVE;
@@ -42,6 +44,9 @@ pub(super) enum Operator {
 #[derive(Serialize)]
 pub(super) struct Bonded {
     node: Overview,
+    /// Why the node did not answer with its bonded identity, if it did not.
+    #[serde(skip)]
+    fault: Known<Option<AskingError>>,
     #[serde(serialize_with = "or_null")]
     clients: Known<Clients>,
     #[serde(serialize_with = "or_null")]
@@ -73,13 +78,14 @@ struct Income {
 }
 
 impl Operator {
-    /// From the chain alone. [`Bonded::read_traffic`] adds what only a nym-api knows.
+    /// From the chain alone. [`Bonded::read_traffic`] adds what the node and a nym-api say.
     pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
         let mixnet = reader.mixnet()?;
         if let Some(details) = mixnet.owned_node(&reader.address).await? {
             let node = overview(&mixnet, details).await?;
             return Ok(Some(Self::Bonded(Box::new(Bonded {
                 node,
+                fault: Err(String::new()),
                 clients: Err(String::new()),
                 income: Err(String::new()),
             }))));
@@ -92,10 +98,20 @@ impl Operator {
 }
 
 impl Bonded {
+    /// The chain and the nym-apis list a node for a while after it has stopped.
+    fn if_answering(&self, check: Check) -> Check {
+        if check.result != Verdict::Good || matches!(self.fault, Ok(None)) {
+            return check;
+        }
+        Check::unknown(check.name, format!("{}, but the node has not answered", check.detail)).with_next(DOCTOR)
+    }
+
     pub(super) async fn read_traffic(&mut self, reader: &Reader<'_>) {
         let since = reader.time.saturating_sub(u64::from(RECENT_DAYS - 1) * SECONDS_PER_DAY).cast_signed();
         let route = format!("v1/history/accounts/{}/statement?since={}", reader.address, format_date(since));
-        let (hops, statement) = tokio::join!(
+        let bond = &self.node.node.details.bond_information;
+        let (fault, hops, statement) = tokio::join!(
+            reader.in_time(async { Ok::<_, String>(ask(&bond.node, reader).await.err()) }),
             reader.in_time(from_any_api::<HopsReport>(&reader.apis, "v1/nym-nodes/hops", "list of hops")),
             reader.in_time(from_best_history::<Statement>(
                 &reader.apis,
@@ -105,10 +121,17 @@ impl Bonded {
                 HISTORY_TIMEOUT
             )),
         );
-        let bond = &self.node.node.details.bond_information;
+        self.fault = fault;
         self.clients = hops.map(|hops| Clients::of(bond.node_id, &hops));
         self.income = statement.map(|statement| Income::of(statement, since, &bond.original_pledge.denom));
     }
+}
+
+/// Asks at the bonded address, as the monitors do, and checks the identity.
+async fn ask(node: &NymNode, reader: &Reader<'_>) -> Result<(), AskingError> {
+    let is_local = Sources::of(&reader.network.details).is_ok_and(|sources| sources.are_local());
+    let asker = Asker::for_user("nym-cli", is_local, node);
+    Asker::patiently(async { asker.signed(&asker.find(node).await?, &node.identity_key).await.map(drop) }).await
 }
 
 impl Clients {
@@ -162,20 +185,35 @@ pub(super) fn judge(operator: &Operator, facts: &Facts, commands: &Commands) -> 
         .and_then(|market| market.nodes.get(&bond.node_id).ok_or("the node has just unbonded"));
     let label = offer.map_or_else(|_| format!("node {}", bond.node_id), Offer::label);
     let found = format!("{label} at {}, with a pledge of {}", bond.node.host, for_people(&bond.original_pledge));
-    let mut checks = vec![if bond.is_unbonding {
+    let mut checks = Vec::new();
+    if bond.is_unbonding {
         let next = commands.transaction("mixnet operators nymnode cancel unbond") + "  # to keep it";
-        Check::doubtful("node", format!("{found}, is unbonding")).with_next(next)
-    } else {
-        Check::good("node", found)
-    }];
+        checks.push(Check::doubtful("node", format!("{found}, is unbonding")).with_next(next));
+    }
+    match &bonded.fault {
+        Ok(None) if bond.is_unbonding => {}
+        Ok(None) => checks.push(Check::good("node", found)),
+        Ok(Some(fault)) => checks.push(Check::bad("node", format!("{found}: {fault}")).with_next(DOCTOR)),
+        Err(reason) => checks.push(Check::unknown("node", format!("{found}: {reason}")).with_next(DOCTOR)),
+    }
+    checks.extend(overview.offer.as_ref().map(|NodeOffer { to, until, .. }| {
+        let expiry = relative(*until, facts.time);
+        let next = commands.transaction("mixnet operators nymnode offer") + "  # to withdraw it";
+        Check::doubtful("offer", format!("{to} can take the node and its pledge; the offer expires {expiry}"))
+            .with_next(next)
+    }));
     match offer {
         Ok(offer) => {
             let missing = facts.market.as_ref().ok().and_then(|market| market.missing_scores.as_deref());
-            checks.extend([role(offer), score(offer, missing, commands), saturation(offer, bonded, commands)]);
+            checks.extend([
+                bonded.if_answering(role(offer)),
+                score(offer, missing, commands),
+                saturation(offer, bonded, commands),
+            ]);
         }
         Err(reason) => checks.push(commands.unread("score", reason)),
     }
-    checks.push(clients(bonded, facts, commands));
+    checks.push(bonded.if_answering(clients(bonded, facts, commands)));
     let claimable = overview.claimable_reward.clone().unwrap_or_else(|| coin(0, &bond.original_pledge.denom));
     let earned = bonded.income.as_ref().map(|income| format!("; earned {}", income.describe(&income.rewards)));
     checks.push(Check::good("rewards", format!("{} to claim{}", for_people(&claimable), earned.unwrap_or_default())));

@@ -5,6 +5,7 @@ use std::fmt;
 use cosmwasm_std::coin;
 use nym_files::{escape, shell_word};
 use nym_governance::{PendingProposal, relative};
+use nym_mixnet_contract::msg::NodeOffer;
 use nym_program::{Check, Verdict};
 use serde::{Serialize, Serializer};
 use serde_json::json;
@@ -164,6 +165,15 @@ fn account(facts: &Facts, commands: &Commands) -> Vec<Check> {
             format!("of {granted}, {locked} are locked in the contract and {free} can be withdrawn"),
         )]
     }));
+    match &facts.offers {
+        Ok(offers) => checks.extend(offers.iter().map(|NodeOffer { node_id, until, .. }| {
+            let expiry = relative(*until, facts.time);
+            let next = commands.transaction(&format!("mixnet operators nymnode accept --node-id {node_id}"));
+            Check::doubtful("offer", format!("this account can take over node {node_id}; the offer expires {expiry}"))
+                .with_next(next)
+        })),
+        Err(reason) => checks.push(commands.unread("offer", reason)),
+    }
     if is_staker || matches!(facts.member, Ok(Some(_))) {
         checks.push(epoch(&facts.epoch, facts.time, commands));
     } else if matches!((&facts.operator, &facts.delegator, &facts.member), (Ok(None), Ok(None), Ok(None))) {

@@ -5,8 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{StatusCode, Uri};
+use ed25519_dalek::SigningKey;
 use localnet::{Account, Localnet, Setup};
+use nym_files::ED25519;
 use nym_network::NymContracts;
+use nym_node_requests::{HostInformation, HostKeys, Signed, SphinxPublicKey};
 use nyxd_client::AccountId;
 use nyxlet::chain::Moment;
 use parking_lot::Mutex;
@@ -72,25 +75,42 @@ impl Staking {
     async fn start() -> Self {
         let (world, answers) = (World::start(), Arc::new(Mutex::new(json!({}))));
         let contract = world.deploy_mixnet();
-        for owner in [1, 2, 0] {
-            world.types(owner, &format!("mixnet operators identity-key generate --private-key {owner}.pem"), 0, "");
-            let bond =
-                format!("mixnet operators nymnode bond --host a.example --amount 150nym --private-key {owner}.pem");
-            world.types(owner, &bond, 0, "bonded");
-        }
         let chosen = answers.clone();
         let api = serve(axum::Router::new().fallback(async move |uri: Uri| {
             let answer = chosen.lock().get(uri.path().rsplit('/').next().unwrap()).map(Value::to_string);
             answer.ok_or(StatusCode::NOT_FOUND)
         }));
-        let staking = Self { world, contract, api: api.await, answers };
+        let api = api.await;
+        let port = api.trim_end_matches('/').rsplit(':').next().unwrap();
+        for owner in [1, 2, 0] {
+            let file = world.folder.path().join(format!("{owner}.pem"));
+            nym_files::write_private(&file, ED25519.private_pem(&[owner; 32]).as_bytes()).unwrap();
+            let node = format!("--host 127.0.0.1 --http-api-port {port} --private-key {owner}.pem");
+            world.types(owner.into(), &format!("mixnet operators nymnode bond {node} --amount 150nym"), 0, "bonded");
+        }
+        let staking = Self { world, contract, api, answers };
         staking.set_scores([100, 100, 100]);
+        staking.run_node_of(1);
         staking
     }
 
     /// `route` is the last part of the path.
     fn answer(&self, route: &str, answer: Value) {
         self.answers.lock()[route] = answer;
+    }
+
+    /// All nodes are bonded at the nym-api's address. It answers as that of this account.
+    fn run_node_of(&self, owner: u8) {
+        let (identity, public_key) = (SigningKey::from_bytes(&[owner; 32]), [7; 32]);
+        let keys = HostKeys {
+            ed25519_identity: identity.verifying_key().to_bytes(),
+            x25519_sphinx: public_key,
+            primary_x25519_sphinx_key: SphinxPublicKey { rotation_id: 0, public_key },
+            pre_announced_x25519_sphinx_key: None,
+            x25519_versioned_noise: None,
+        };
+        let host = HostInformation { ip_address: vec![[127, 0, 0, 1].into()], hostname: None, keys };
+        self.answer("host-information", json!(Signed::new(host, &identity)));
     }
 
     fn set_scores(&self, scores: [u8; 3]) {
@@ -243,7 +263,7 @@ async fn an_operator_sees_its_node_from_the_bond_until_after_the_unbonding() {
     let claimable = number(&world.asks("mixnet query node 1")["claimable_reward"]["amount"]) / TOKEN as f64;
     assert!(claimable > 0.0);
     for (name, words) in [
-        ("node", "at a.example, with a pledge of 150 nym"),
+        ("node", "at 127.0.0.1, with a pledge of 150 nym"),
         ("role", "exit gateway in this epoch"),
         ("score", "1"),
         ("saturation", "50 % with a stake of"),
@@ -255,6 +275,16 @@ async fn an_operator_sees_its_node_from_the_bond_until_after_the_unbonding() {
     ] {
         well.has("good", name, words);
     }
+
+    staking.run_node_of(2);
+    staking.status(1).has("bad", "node", "not signed by its bonded identity key");
+    staking.answers.lock().as_object_mut().unwrap().remove("host-information");
+    let stopped = staking.status(1);
+    assert!(stopped.has("bad", "node", "does not answer").starts_with("nym-node doctor"));
+    for name in ["role", "clients"] {
+        stopped.has("unknown", name, "but the node has not answered");
+    }
+    staking.run_node_of(1);
 
     staking.set_scores([74, 100, 100]);
     hops(2, 3);
@@ -272,6 +302,30 @@ async fn an_operator_sees_its_node_from_the_bond_until_after_the_unbonding() {
     let left = staking.status(1);
     left.has("good", "node", "node 1 was unbonded in block");
     left.has("doubtful", "epoch", "should have ended 2 hours ago");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_offer_of_a_node_shows_to_both_sides_until_it_expires() {
+    let staking = Staking::start().await;
+    let (world, buyer) = (&staking.world, staking.world.account(DELEGATOR));
+    let offer =
+        |to: &str, code, words| world.types(1, &format!("mixnet operators nymnode offer --to {to}"), code, words);
+    let shows = |account| staking.status(account).checks().iter().any(|check| check["name"] == "offer");
+    offer(&world.account(2), 9, "it owns node 2");
+    offer(&buyer, 0, "within seven days");
+    world.types(2, "mixnet query node 1", 0, &format!("offered  to {buyer} until "));
+    assert!(!shows(2));
+    staking.follow(1, staking.status(1).has("doubtful", "offer", &format!("{buyer} can take the node")));
+    assert!(!shows(1) && !shows(DELEGATOR));
+
+    offer(&buyer, 0, "");
+    world.chain.chain().warp(Moment::By(Duration::from_secs(7 * 86_400))).await.unwrap();
+    assert!(!shows(1) && !shows(DELEGATOR));
+    world.types(DELEGATOR, "mixnet operators nymnode accept --node-id 1", 6, "the offer has expired");
+
+    offer(&buyer, 0, "");
+    staking.follow(DELEGATOR, staking.status(DELEGATOR).has("doubtful", "offer", "can take over node 1"));
+    staking.status(DELEGATOR).has("good", "node", "node 1");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -307,7 +361,7 @@ async fn the_account_needs_no_passphrase_and_a_silent_nym_api_is_unknown() {
     for name in ["score", "scores", "clients", "delegation"] {
         status.has("unknown", name, "");
     }
-    status.has("good", "node", "node 1 at a.example");
+    status.has("good", "node", "node 1 at 127.0.0.1");
 }
 
 /// A world with a multisig, and an RPC endpoint that never answers a question to it.
