@@ -121,8 +121,8 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             Wait::Window(window) => (None, *window * 2),
         };
         let ecash = self.ecash.address();
-        let mut keys = vec![(ecash, UNRECORDED_WORTH.as_slice()), (ecash, NEXT_DEPOSIT.as_slice())];
-        keys.extend(mixnet.map(|mixnet| (mixnet, INTERVAL.as_slice())));
+        let mut keys = vec![(ecash, UNRECORDED_WORTH.as_slice().to_vec()), (ecash, NEXT_DEPOSIT.as_slice().to_vec())];
+        keys.extend(mixnet.map(|mixnet| (mixnet, INTERVAL.as_slice().to_vec())));
         let values = self.stored(&keys).await?;
         if values[0].is_empty() && !self.store.is_own_contract(ecash).await? && self.ecash.is_upstream().await? {
             return Ok(at_once);

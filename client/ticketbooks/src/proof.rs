@@ -25,7 +25,7 @@ impl<L: Ledger, A: Sync> Buyer<L, A> {
     }
 
     /// The bytes under keys of contracts, proved where that is possible.
-    pub(crate) async fn stored(&self, keys: &[(&AccountId, &[u8])]) -> Result<Vec<Vec<u8>>, ClientError> {
+    pub(crate) async fn stored(&self, keys: &[(&AccountId, Vec<u8>)]) -> Result<Vec<Vec<u8>>, ClientError> {
         let proved = self.prove(|state| async move {
             let mut values = Vec::new();
             for (contract, key) in keys {
