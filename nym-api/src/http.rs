@@ -111,6 +111,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(ecash::verify_ecash_ticket).layer(middleware::from_fn(limits::say_consumed)))
         .routes(route!(ecash::batch_redeem_ecash_tickets).layer(DefaultBodyLimit::max(MAX_LIST_BODY)))
         .routes(route!(ecash::payee_statement))
+        .routes(route!(ecash::hold_transaction))
         .routes(route!(ecash::double_spending_filter_v1))
         .routes(route!(ecash::issued_ticketbooks_count))
         .routes(route!(ecash::issued_ticketbooks_for_count))

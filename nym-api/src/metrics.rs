@@ -19,6 +19,8 @@ pub struct Metrics {
     pub repeated_signatures: IntCounter,
     /// Requests under blacklisted keys.
     pub blacklisted_requests: IntCounter,
+    /// Attempts to broadcast buyers' transactions, and transactions that found no room, by outcome.
+    pub(crate) held_transactions: IntCounterVec,
     /// Tickets, by what was said of them.
     pub tickets: IntCounterVec,
     /// Tickets verified together.
@@ -235,6 +237,7 @@ impl Metrics {
             issued: counters("ticketbooks_issued_total", "ticketbooks signed", "type"),
             repeated_signatures: counter("signatures_repeated_total", "answers repeated to the same request"),
             blacklisted_requests: counter("blacklisted_requests_total", "requests under blacklisted keys"),
+            held_transactions: counters("held_transactions_total", "what came of buyers' transactions", "outcome"),
             tickets: counters("tickets_total", "tickets presented", "outcome"),
             batch_size: register(
                 &registry,

@@ -4,6 +4,8 @@
 
 #[path = "chain/exactly_once.rs"]
 mod exactly_once;
+#[path = "chain/foreign.rs"]
+mod foreign;
 #[path = "chain/later.rs"]
 mod later;
 #[path = "chain/pool.rs"]

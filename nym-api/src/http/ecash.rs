@@ -15,6 +15,7 @@ use nym_api_requests::ecash::{
 };
 use nym_api_requests::error::{CONSUMED_HEADER, PAYABLE_HEADER, RECORDED_HEADER};
 use nym_api_requests::filter::{ShardKind, SpentTicketsStatus, segment_headers};
+use nym_api_requests::held::{HoldTransactionBody, HoldTransactionResponse};
 use nym_api_requests::issued::{
     IssuedTicketbooksChallengeCommitmentResponseBody, IssuedTicketbooksCountResponse,
     IssuedTicketbooksDataResponseBody, IssuedTicketbooksForCountResponse, IssuedTicketbooksForResponseBody,
@@ -210,6 +211,20 @@ pub(super) async fn blind_sign(
     let mut response = query.output.unwrap_or_default().write(&BlindedSignatureResponse { blinded_signature });
     mark(&mut response, Consumed::Yes);
     Ok(response)
+}
+
+/// Holds a buyer's signed transaction, and broadcasts it after a delay.
+#[utoipa::path(post, path = "/hold-transaction", tag = "ecash", params(OutputQuery),
+    request_body = HoldTransactionBody,
+    responses((status = 200, body = HoldTransactionResponse), Refusal, BodyRefusal))]
+pub(super) async fn hold_transaction(
+    State(roles): State<Arc<Roles>>,
+    Query(query): Query<OutputQuery>,
+    Decoded(body): Decoded<HoldTransactionBody>,
+) -> ApiResult<Response> {
+    let no_signer = || ApiError::refused(ErrorCode::NotASigner, "this API holds no transactions: ask a signer");
+    roles.held.as_ref().ok_or_else(no_signer)?.hold(body).await?;
+    Ok(query.output.unwrap_or_default().write(&HoldTransactionResponse { held: true }))
 }
 
 /// Verifies a spent ticket and records it.

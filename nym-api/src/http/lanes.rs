@@ -9,7 +9,7 @@ use crate::workers::{Caller, Workers};
 /// Requests of most kinds that are handled at the same time. An address gets half of them: what a gateway relays at most, and as
 /// many again for its own.
 const REQUESTS: usize = 4 * MAX_TUNNELS_PER_SERVER;
-/// Requests for signatures on ticketbooks. Each has a question to the chain.
+/// Requests for signatures on ticketbooks, and as many to hold a transaction. Each has a question to the chain.
 const SIGNING: usize = 256;
 /// Requests for the history and for dashboards, which are computed each time.
 const REPORTS: usize = 128;
@@ -57,6 +57,7 @@ pub(super) struct Lanes {
 struct RouteLanes {
     tickets: Lane,
     signing: Lane,
+    holding: Lane,
     reports: Lane,
     lists: Lane,
     questions: Lane,
@@ -93,6 +94,7 @@ impl RouteLanes {
         Self {
             tickets: with_own(REQUESTS),
             signing: with_own(SIGNING),
+            holding: with_own(SIGNING),
             reports: with_own(REPORTS),
             lists: Lane { answers: Answers::new(LONG_LISTS), ..questions.clone() },
             questions,
@@ -105,6 +107,8 @@ impl RouteLanes {
             &self.tickets
         } else if route.ends_with("/blind-sign") {
             &self.signing
+        } else if route.ends_with("/hold-transaction") {
+            &self.holding
         } else if route.starts_with("/v1/history/")
             || super::node_status::PREFIXES.iter().any(|prefix| route.starts_with(prefix))
         {
@@ -137,6 +141,7 @@ mod tests {
 
     const CHALLENGE: &str = "/v1/ecash/issued-ticketbooks-challenge-commitment";
     const BLIND_SIGN: &str = "/v1/ecash/blind-sign";
+    const HOLD: &str = "/v1/ecash/hold-transaction";
     const REDEEM: &str = "/v1/ecash/batch-redeem-ecash-tickets";
     const STRANGER: [u8; 4] = [203, 0, 113, 1];
     const NAMED: [u8; 4] = [198, 51, 100, 7];
@@ -160,7 +165,7 @@ mod tests {
     /// The same for all of these lanes and their worker.
     async fn flood_all(lanes: &RouteLanes) -> Vec<Box<dyn Any>> {
         let mut held: Vec<Box<dyn Any>> = vec![Box::new(lanes.questions.caller.workers.acquire().await.unwrap())];
-        for lane in [&lanes.tickets, &lanes.signing, &lanes.reports, &lanes.lists, &lanes.questions] {
+        for lane in [&lanes.tickets, &lanes.signing, &lanes.holding, &lanes.reports, &lanes.lists, &lanes.questions] {
             held.extend(flood(lane).await);
         }
         held
@@ -220,6 +225,16 @@ mod tests {
         assert_eq!(taken.len(), 120);
     }
 
+    #[test]
+    fn a_flood_of_transactions_through_one_gateway_stops_neither_collections_nor_other_gateways() {
+        let (lanes, gateway) = (lanes(), Peer::at(STRANGER.into()));
+        let take = |route, peer| lanes.of(route, peer, true).requests.take(peer, 1);
+        let flood: Vec<_> = std::iter::from_fn(|| take(HOLD, gateway)).collect();
+        assert!(flood.len() >= MAX_TUNNELS_PER_SERVER, "the gateway's own limit comes first");
+        assert!(take(BLIND_SIGN, gateway).is_some());
+        assert!(take(HOLD, Peer::at([203, 0, 113, 2].into())).is_some());
+    }
+
     #[tokio::test]
     async fn strangers_who_read_slowly_take_no_room_from_what_signers_ask_one_another() {
         let (lanes, signer) = (lanes(), Peer::at([198, 51, 100, 1].into()));
@@ -245,7 +260,7 @@ mod tests {
             let lane = lanes.of(&format!("/v1/ecash/{route}"), gateway, false);
             (0..count).filter_map(|_| lane.requests.take(gateway, 1)).collect()
         };
-        for flooded in own.into_iter().chain(["blind-sign"]) {
+        for flooded in own.into_iter().chain(["blind-sign", "hold-transaction"]) {
             let _relayed = take(flooded, MAX_TUNNELS_PER_SERVER);
             for route in own {
                 assert_eq!(take(route, OWN_REQUESTS).len(), OWN_REQUESTS, "{route} during a flood of {flooded}");

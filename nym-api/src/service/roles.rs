@@ -8,6 +8,7 @@ use nym_api_requests::payouts::PAYABLE_DAYS;
 use nym_ecash::CoinIndexProof;
 use nym_ecash::verifier::{PaymentVerifier, Rules};
 use nym_epochs::Archive;
+use nyxd_client::QueryClient;
 
 use super::start::Parts;
 use crate::QuorumKind;
@@ -16,6 +17,7 @@ use crate::context::Context;
 use crate::directory::Directory;
 use crate::error::ApiResult;
 use crate::governance::Feed;
+use crate::held::HeldTransactions;
 use crate::history::YieldsCache;
 use crate::issuance::{Commitments, Issuance};
 use crate::keys::{Generation, KeyFollower};
@@ -35,6 +37,8 @@ pub(crate) struct Roles {
     pub(crate) memory: Arc<Memory>,
     pub(crate) signatures: Arc<Signatures>,
     pub(crate) issuance: Arc<Issuance>,
+    /// Of a signer that has a node to broadcast to.
+    pub(crate) held: Option<Arc<HeldTransactions>>,
     pub(crate) payees: Arc<Payees>,
     pub(crate) spent_tickets: Arc<SpentTickets>,
     pub(crate) spending: Arc<Spending>,
@@ -73,6 +77,7 @@ impl Roles {
         parts: &Parts,
         directory: Directory,
         history: Option<nym_history::Store>,
+        node: Option<QueryClient>,
     ) -> Result<(Self, BoxFuture<'static, ()>)> {
         let Parts { config, context, chain, storage, metrics, .. } = parts;
         let workers = Workers::new(config.ecash_signer.debug.workers);
@@ -114,6 +119,9 @@ impl Roles {
             memory,
             signatures,
             issuance,
+            held: node
+                .filter(|_| context.is_enabled)
+                .map(|node| Arc::new(HeldTransactions::new(node, chain.clone(), metrics.held_transactions.clone()))),
             payees: spending.payees.clone(),
             spent_tickets: spending.spent_tickets.clone(),
             spending,

@@ -143,7 +143,7 @@ fn open(
             config.directory_file(),
         )?;
         let parts = Parts { config, options, context, chain, storage, database, metrics, shutdown: Shutdown::new() };
-        let (roles, batching) = Roles::open(&parts, directory, history).await?;
+        let (roles, batching) = Roles::open(&parts, directory, history, node.clone()).await?;
         let status = Status::new(parts.context.clone(), roles.directory.clone(), network.cloned().zip(node));
         let mut handle = serve(&parts, roles, status, lock)?;
         handle.tasks.sign(&parts, &handle.roles, batching);

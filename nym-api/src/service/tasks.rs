@@ -94,6 +94,9 @@ impl Tasks {
             settings: settings.clone(),
         };
         self.workers.spawn("cleaner", cleaner.run(shutdown.clone()));
+        if let Some(held) = roles.held.clone() {
+            self.workers.spawn("held transactions", shutdown.until(idle(held.run())));
+        }
         if context.is_enabled {
             self.workers.spawn("voter", roles.proposals.clone().run(chain_rate, shutdown.clone()));
         }
