@@ -1,10 +1,13 @@
-//! Honest users: one pays its own deposits, and one orders at the credential proxy. Both repeat what has failed.
+//! Honest users: one pays its own deposits, and one orders at the credential proxy. Both repeat what has failed. Signers
+//! hold their transactions.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::path::Path;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -16,23 +19,34 @@ use nym_ecash::{CredentialSpendingData, EcashDay, SecretKeyUser, TicketType};
 use nym_net::Route;
 use nym_ticketbooks::collection::Collection;
 use nym_ticketbooks::store::Purchase;
-use nym_ticketbooks::{Apis as _, Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError};
+use nym_ticketbooks::{Apis as _, Buyer, CredentialProxy, HttpApis, Progress, Recovered, Store, TicketbookError, Wait};
 use nyxd_client::{SigningClient, machine_time};
-use parking_lot::Mutex;
 use rand::rngs::OsRng;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::sleep;
 
-use super::chain::{Account, Chain, FIRST_RPC_PORT, FUNDS};
+use super::chain::{Account, Chain, DENOM, FIRST_RPC_PORT, FUNDS};
+use super::holding::{HAND_OVERS, Treatment};
 use super::servers::{Gateway, PROXY_URL};
 use super::trials::Trial;
 
 pub const TICKET_TYPE: TicketType = TicketType::V1MixnetEntry;
+/// A purchase fits into an episode.
+const WINDOW: Duration = Duration::from_secs(12);
 
 pub type QuorumBuyer = Buyer<SigningClient, HttpApis>;
 
+/// The buyer's program stands still after so many steps, as on a laptop that sleeps, or ends there. Each report of progress is a
+/// step, and so is each hand-over. With 0 steps nothing happens.
+#[derive(Clone, Copy, Default)]
+pub struct Interruption {
+    pub steps: usize,
+    pub pause: Duration,
+    pub is_killed: bool,
+}
+
 pub struct Buyers {
     pub direct: QuorumBuyer,
-    customer: QuorumBuyer,
+    pub customer: QuorumBuyer,
     pub proxy: CredentialProxy,
     user: SecretKeyUser,
     /// Held during a purchase, and during an order.
@@ -41,6 +55,8 @@ pub struct Buyers {
     pub orders: Cell<u64>,
     /// The tickets that gateways have given bandwidth for, and when.
     pub served: RefCell<Vec<(Vec<u8>, Duration)>>,
+    /// The number and expiration of each ticketbook that the direct buyer has had.
+    books: RefCell<BTreeSet<(i64, u32)>>,
     /// Deposits that are not used before the end, each with its key, and with its request from then on.
     savings: RefCell<Vec<(u32, SigningKey, Option<Purchase>)>>,
 }
@@ -59,38 +75,65 @@ impl Buyers {
             (buyer(&root.join("buyer.db"), chain).await, buyer(&root.join("customer.db"), chain).await);
         let (proxy, user) = (CredentialProxy::new(PROXY_URL, account.key).unwrap(), SecretKeyUser::random(&mut OsRng));
         Self {
-            direct,
-            customer,
+            direct: Buyer { wait: Wait::Window(WINDOW), ..direct },
+            customer: Buyer { wait: Wait::Window(WINDOW), ..customer },
             proxy,
             user,
             turns: Default::default(),
             orders: Cell::default(),
             served: RefCell::default(),
+            books: RefCell::default(),
             savings: RefCell::default(),
         }
     }
 
-    /// The buyer's program stands still after so many steps, as on a laptop that sleeps, or ends there.
-    pub async fn buy(&self, steps: usize, pause: Duration, is_killed: bool) -> Result<(), TicketbookError> {
+    /// False if the buyer was killed.
+    pub async fn buy(&self, interruption: Interruption, treatment: Treatment) -> Result<bool, TicketbookError> {
         let _turn = self.turns[0].lock().await;
-        let (mut taken, stopped_until) = (0, Arc::new(Mutex::new(None)));
-        let shared = stopped_until.clone();
-        let mut progress = move |_: Progress| {
-            taken += 1;
-            *shared.lock() = (taken == steps).then(|| Instant::now() + pause);
-        };
+        treatment.apply_to_next();
+        let reports = AtomicUsize::new(0);
+        let earlier = HAND_OVERS.load(SeqCst);
+        let has_come = || (1..=reports.load(SeqCst) + HAND_OVERS.load(SeqCst) - earlier).contains(&interruption.steps);
+        let mut progress = |_: Progress| _ = reports.fetch_add(1, SeqCst);
         let mut purchase = pin!(self.direct.issue(&self.user, TICKET_TYPE, &mut progress));
-        loop {
-            let step = poll_fn(|context| match purchase.as_mut().poll(context) {
-                Poll::Ready(outcome) => Poll::Ready(Ok(outcome)),
-                Poll::Pending => stopped_until.lock().take().map_or(Poll::Pending, |end| Poll::Ready(Err(end))),
-            });
-            match step.await {
-                Ok(outcome) => return outcome.map(|book| self.check_book(book.epoch_id, book.expiration_date))?.await,
-                Err(_) if is_killed => return Ok(()),
-                Err(end) => sleep_until(end).await,
+        let until_interrupted = poll_fn(|context| match purchase.as_mut().poll(context) {
+            Poll::Pending if has_come() => Poll::Ready(None),
+            poll => poll.map(Some),
+        });
+        let book = match until_interrupted.await {
+            Some(outcome) => outcome?,
+            None if interruption.is_killed => return Ok(false),
+            None => {
+                sleep(interruption.pause).await;
+                purchase.await?
             }
-        }
+        };
+        self.check_book(book.epoch_id, book.expiration_date).await.map(|()| true)
+    }
+
+    /// As `--now` does.
+    pub async fn buy_at_once(&self) -> Result<(), TicketbookError> {
+        let _turn = self.turns[0].lock().await;
+        let Buyer { store, ecash, dkg, apis, .. } = &self.direct;
+        let buyer = Buyer::new(store.clone(), ecash.clone(), dkg.clone(), apis.clone());
+        let book = buyer.issue(&self.user, TICKET_TYPE, &mut drop).await?;
+        self.check_book(book.epoch_id, book.expiration_date).await
+    }
+
+    /// How many deposits the direct buyer has paid, by its balance. All its fees are less than one.
+    pub async fn deposits(&self) -> usize {
+        let account = self.direct.ecash.ledger();
+        let balance = account.queries().balance(account.address(), DENOM).await.unwrap().amount.u128();
+        let price = self.direct.ecash.default_deposit().await.unwrap().amount.u128();
+        ((FUNDS - balance) / price).try_into().unwrap()
+    }
+
+    /// How many ticketbooks it has got for them.
+    pub async fn ticketbooks(&self) -> usize {
+        let held = self.direct.store.ticketbooks().await.unwrap();
+        let mut books = self.books.borrow_mut();
+        books.extend(held.iter().map(|book| (book.id, book.expiration.timestamp())));
+        books.len()
     }
 
     /// A purchase is finished only if its ticketbook can be spent without anything else.
@@ -112,20 +155,7 @@ impl Buyers {
 
     /// Goes on with what is unfinished. Returns why something still is.
     pub async fn resume(&self) -> Vec<String> {
-        let mut obstacles = Vec::new();
-        match self.turns[0].try_lock() {
-            Err(_) => obstacles.push("a purchase is under way".to_owned()),
-            Ok(_turn)
-                if self.direct.store.purchases().await.unwrap().iter().all(|purchase| purchase.stage.is_missed()) => {}
-            Ok(_turn) => {
-                for outcome in self.direct.recover(&mut drop).await.unwrap() {
-                    match outcome {
-                        Recovered::Failed(error) => obstacles.push(format!("a paid purchase: {error}")),
-                        _ => Trial::ResumedPurchases.count(),
-                    }
-                }
-            }
-        }
+        let mut obstacles = self.resume_purchases().await;
         let Ok(_turn) = self.turns[1].try_lock() else { return vec!["an order is under way".to_owned()] };
         while self.orders.get() > 0 {
             if let Err(error) = self.customer.order(&self.proxy, TICKET_TYPE).await {
@@ -134,6 +164,30 @@ impl Buyers {
             }
             self.orders.update(|wanted| wanted - 1);
             Trial::Orders.count();
+        }
+        obstacles
+    }
+
+    async fn resume_purchases(&self) -> Vec<String> {
+        let Ok(_turn) = self.turns[0].try_lock() else { return vec!["a purchase is under way".to_owned()] };
+        let purchases = self.direct.store.purchases().await.unwrap();
+        let (deposits, known) = (self.deposits().await, self.ticketbooks().await + purchases.len());
+        assert!(deposits <= known, "a purchase is paid once: {deposits} deposits for {known} purchases");
+        if purchases.iter().all(|purchase| purchase.stage.is_missed()) {
+            return Vec::new();
+        }
+        let mut obstacles = Vec::new();
+        for outcome in self.direct.recover(&mut drop).await.unwrap() {
+            match outcome {
+                Recovered::Failed(error) => obstacles.push(format!("a paid purchase: {error}")),
+                // With tickets left it has the long window, until the user needs it and repeats the command.
+                Recovered::Pending { .. } if rand::random() => obstacles.push("signers hold a purchase".to_owned()),
+                Recovered::Pending { .. } => match self.direct.issue(&self.user, TICKET_TYPE, &mut drop).await {
+                    Ok(_) => Trial::ResumedPurchases.count(),
+                    Err(error) => obstacles.push(format!("a held purchase: {error}")),
+                },
+                _ => Trial::ResumedPurchases.count(),
+            }
         }
         obstacles
     }

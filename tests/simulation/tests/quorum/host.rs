@@ -165,7 +165,13 @@ impl Simulator for Link {
         Box::pin(async move { connecting.await? })
     }
 
-    fn request(self: Arc<Self>, request: reqwest::Request) -> BoxFuture<'static, reqwest::Response> {
+    fn request(self: Arc<Self>, mut request: reqwest::Request) -> BoxFuture<'static, reqwest::Response> {
+        if let Some(answer) = super::holding::treat(&mut request) {
+            return Box::pin(async move {
+                sleep(Duration::from_millis(20)).await;
+                response(Some(answer), 404)
+            });
+        }
         let (url, body) = (request.url(), request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default());
         let (port, sent) =
             (url.port().unwrap_or_default(), url.as_str().len() + length(request.headers()) + body.len());

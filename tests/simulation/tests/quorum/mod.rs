@@ -23,6 +23,7 @@ mod chain;
 mod checkers;
 mod faults;
 mod first_key;
+mod holding;
 mod host;
 mod losses;
 mod refusals;

@@ -155,7 +155,7 @@ impl Rehearsal {
 
     async fn buy(&self, books: u32) {
         for _ in 0..books {
-            self.buyers.buy(0, Duration::ZERO, false).await.unwrap();
+            self.buyers.buy_at_once().await.unwrap();
         }
     }
 

@@ -263,6 +263,7 @@ impl Proxy {
         let (account, voucher) = (funded_account(internet).await, Arc::<Mutex<Option<String>>>::default());
         let mut config = nym_credential_proxy::Config::new(Secret::new(&account.mnemonic));
         (config.bind_address, config.deposits_buffer_size) = (local(7000), 2);
+        config.book_price = Some(100);
         let (folder, network, shared) = (root.join("proxy"), internet.chain.network(rpc_port(7000)), voucher.clone());
         let program: Program = Arc::new(move || {
             let (folder, network, config, shared) = (folder.clone(), network.clone(), config.clone(), shared.clone());

@@ -13,10 +13,11 @@ use tokio::task::spawn_local;
 use tokio::time::sleep;
 
 use super::adversary::Adversary;
-use super::buyers::Buyers;
+use super::buyers::{Buyers, Interruption};
 use super::chain::{Account, Chain, EPOCH, FIRST_RPC_PORT};
 use super::checkers::Findings;
 use super::faults::Ongoing;
+use super::holding::Treatment;
 use super::host::Internet;
 use super::losses::Losses;
 use super::schedule::{Action, DAY, Schedule};
@@ -108,7 +109,7 @@ impl World {
         world.back_up().await;
         world.buyers.save().await;
         world.check_safety().await;
-        world.buyers.buy(0, Duration::ZERO, false).await.unwrap();
+        world.buyers.buy_at_once().await.unwrap();
         world
     }
 
@@ -182,14 +183,11 @@ impl World {
         let (buyers, adversary) = (self.buyers.clone(), self.adversary.clone());
         match action {
             Action::Buy { steps, seconds, is_killed } => {
+                let interruption = Interruption { steps, pause: Duration::from_secs(seconds), is_killed };
+                let treatment = Treatment::ALL[rand::random::<usize>() % Treatment::ALL.len()];
                 spawn_local(async move {
-                    event!(
-                        "bought: {:?}",
-                        buyers
-                            .buy(steps, Duration::from_secs(seconds), is_killed)
-                            .await
-                            .map_err(|error| error.to_string())
-                    )
+                    let outcome = buyers.buy(interruption, treatment).await.map_err(|error| error.to_string());
+                    event!("bought with {treatment:?}: {outcome:?}");
                 });
             }
             Action::OrderAtProxy => {

@@ -126,7 +126,7 @@ fn attack(rng: &mut ChaCha8Rng) -> Action {
 fn work(rng: &mut ChaCha8Rng) -> Action {
     match rng.gen_range(0..10) {
         0 | 1 => Action::Buy {
-            steps: rng.gen_range(1..6),
+            steps: rng.gen_range(1..12),
             seconds: *[0, 0, 20, 600, 600].choose(rng).unwrap(),
             is_killed: rng.gen_bool(0.2),
         },
