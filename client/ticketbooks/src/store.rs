@@ -39,8 +39,9 @@ use crate::public_data::PublicData;
 use crate::spent::Checks;
 use crate::{Result, TicketbookError};
 
-/// Version of the tables. A table that earlier releases can ignore, such as `bookmark`, does not raise it.
-const VERSION: i64 = 4;
+/// Version of the tables. A table that earlier releases can ignore, such as `bookmark`, does not raise it. Without `plan`,
+/// a held purchase is a deposit that may come until its last block, so they never pay for it again.
+const VERSION: i64 = 3;
 /// How long a write waits for another program's.
 const BUSY: Duration = Duration::from_secs(10);
 /// Each of them may write.

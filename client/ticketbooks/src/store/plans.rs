@@ -163,7 +163,7 @@ impl Store {
             }
             let purchase = sqlx::query(
                 "UPDATE purchase SET last_block = max(coalesce(last_block, 0), ?), latest_deposit_before = ?,
-                 asked = max(asked, ?) WHERE id = ? AND deposit_id IS NULL",
+                 missed_at = NULL, asked = max(asked, ?) WHERE id = ? AND deposit_id IS NULL",
             );
             let purchase = purchase.bind(integer(plan.last_block)).bind(plan.latest_before).bind(plan.was_asked);
             purchase.bind(plan.purchase.id).execute(&mut *change).await.map_err(failed())?;

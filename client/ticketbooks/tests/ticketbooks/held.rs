@@ -88,12 +88,8 @@ async fn two_signers_get_one_transaction_after_the_terms_are_said() {
     let client = Client::new().await;
     let buyer = client.run(SHORT).await;
     let store = buyer.store.clone();
-    let buying = tokio::spawn(async move {
-        let mut steps = Vec::new();
-        assert_eq!(buyer.buy(&user(1), TYPE, 3, &mut |step| steps.push(step)).await.unwrap(), Outcome::Ready);
-        steps
-    });
-    let steps = buying.await.unwrap();
+    let mut steps = Vec::new();
+    assert_eq!(buyer.buy(&user(1), TYPE, 3, &mut |step| steps.push(step)).await.unwrap(), Outcome::Ready);
     let last_day = Some(client.quorum.day().await.plus_days(6).unwrap());
     let price = Some("75000000unym".to_owned());
     let terms = Progress::Terms { ticket_type: TYPE, count: 3, price, bytes: 25_000_000_000, last_day };
@@ -191,6 +187,21 @@ async fn after_a_sleep_the_first_use_still_follows_the_collection() {
 
     assert_eq!(other.at_once().buy(&user(1), TYPE, 1, &mut drop).await.unwrap(), Outcome::Ready);
     assert_eq!((client.quorum.deposits().await, client.usable(store).await), (1, 50));
+}
+
+#[tokio::test]
+async fn a_release_that_knows_no_times_pays_no_second_deposit() {
+    let client = Client::new().await;
+    client.hold(Holding::Keeps);
+    client.order(LONG).await;
+    let mut file = SqliteConnection::connect(client.folder.path().join("store.db").to_str().unwrap()).await.unwrap();
+    sqlx::raw_sql("DELETE FROM plan").execute(&mut file).await.unwrap();
+    let buyer = client.run(LONG).await.at_once();
+    let early = buyer.issue_with_new_key(&user(1), TYPE, &mut drop).await;
+    assert!(matches!(early, Err(TicketbookError::DepositUncertain { .. })), "{early:?}");
+    client.quorum.broadcast_held().await;
+    buyer.issue_with_new_key(&user(1), TYPE, &mut drop).await.unwrap();
+    assert_eq!((client.quorum.deposits().await, client.usable(&buyer.store).await), (1, 50));
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use localnet::{Account, Localnet, User, beside, free_port};
 use nym_ecash::TicketType::V1MixnetEntry;
 use nym_net::Route;
 use nym_ticketbooks::store::Purchase;
-use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, ProxyError};
+use nym_ticketbooks::{Buyer, CredentialProxy, HttpApis, ProxyError, Wait};
 use nyxd_client::{AccountKey, SigningClient};
 use rand::rngs::OsRng;
 use serde_json::{Value, json};
@@ -249,6 +249,16 @@ async fn credit_counts_once_and_spending_has_a_limit_also_after_a_restore() {
     proxy.kill().await;
     let stopped = proxy.types("doctor").await["checks"][4].take();
     assert!(stopped["cause"] == "not_running" && stopped["result"] == "doubtful", "{stopped}");
+
+    // Signers broadcast a transfer, and the ticketbook after it waits for its first use.
+    proxy.restart("--deposits-buffer-size 1 --book-price 100").await;
+    proxy.wait_for_offer().await;
+    let mut buyer = network.user(payer, "transfer").await.unwrap().buyer;
+    buyer.wait = Wait::Window(Duration::from_secs(2));
+    assert_eq!(buyer.transfer(&credit, 2, &mut drop).await.unwrap(), 3);
+    buyer.order(&credit, V1MixnetEntry).await.unwrap();
+    assert!(buyer.store.expected().await.unwrap().is_empty());
+    assert_eq!((credit.credit().await.unwrap(), buyer.store.ticketbooks().await.unwrap().len()), (2, 1));
 }
 
 #[tokio::test(flavor = "multi_thread")]
