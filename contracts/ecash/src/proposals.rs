@@ -29,13 +29,15 @@ pub(crate) fn status(deps: Deps, env: &Env, proposal_id: ProposalId) -> StdResul
     proposal_status(deps.querier, &multisig(deps)?, &env.block, proposal_id)
 }
 
+/// Whether an account is a voting member of the group.
+pub(crate) fn is_member(deps: Deps, account: &Addr) -> StdResult<bool> {
+    let group = CONFIG.load(deps.storage)?.group_addr;
+    Ok(group.is_voting_member(&deps.querier, account, None)?.is_some())
+}
+
 /// Refuses all but voting members of the group.
 pub(crate) fn ensure_member(deps: Deps, sender: &Addr) -> Result<(), ContractError> {
-    let group = CONFIG.load(deps.storage)?.group_addr;
-    match group.is_voting_member(&deps.querier, sender, None)? {
-        Some(_) => Ok(()),
-        None => Err(ContractError::NotInGroup { sender: sender.clone() }),
-    }
+    if is_member(deps, sender)? { Ok(()) } else { Err(ContractError::NotInGroup { sender: sender.clone() }) }
 }
 
 /// Sends a proposal to the multisig. The response has no attributes: clients look for those of the multisig in the

@@ -180,6 +180,16 @@ pub(super) fn only_owners_of_nodes_are_paid<E: Engine>(engine: &mut E) {
     quorum.pass(by_owner);
     assert_eq!(quorum.engine.balance(&owner, "unym"), 2 * PRICE);
 
+    // A member asks for any payee, and for many at once. For itself it has the rules of any account.
+    let member = quorum.signers[0].clone();
+    quorum.ecash_refuses(&member, &request(4, 50), &[], "only owners of bonded nodes");
+    let open = [4, 5].map(|number| proposal_in(&quorum.takes(&member, &ecash, &dated(number, Some(&gateway), 0), &[])));
+    assert_eq!(open.map(|id| quorum.status(id)), [Status::Open; 2]);
+    assert_ne!(open[0], open[1]);
+    quorum.update_members(&[], &[&member]);
+    quorum.refuses(&member, &ecash, &dated(6, Some(&owner), 0), &[], "has asked for a payment already");
+    quorum.update_members(&[(&member, 1)], &[]);
+
     quorum.takes(&admin, &ecash, &restrict(None), &[]);
     let proposal = proposal_in(&quorum.ecash_takes(&gateway, &request(3, 50), &[]));
     quorum.pass(proposal);

@@ -176,7 +176,9 @@ impl Game<'_> {
             self.check(Actor::Adversary)?;
         }
         // Payouts may be paused, or the deposits gone.
-        let Ok(id) = self.network.request_payout(&gateway(), tickets) else { return Ok(None) };
+        let signer = self.bounds.servers.first().or(self.honest.servers.first());
+        let signer = signer.filter(|_| self.network.last_proposal().is_multiple_of(2)).cloned();
+        let Ok(id) = self.network.request_payout(signer.as_ref(), &gateway(), tickets) else { return Ok(None) };
         if self.row == Row::Provider {
             self.network.vote(&self.honest.servers, id, "yes");
             self.check(Actor::Honest)?;

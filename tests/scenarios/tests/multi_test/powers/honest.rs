@@ -84,7 +84,9 @@ impl Game<'_> {
             Err(refusal) => return ensure(self.bounds.has_changed_settings, || format!("a deposit fails: {refusal}")),
         }
         self.check(Actor::Honest)?;
-        let id = match self.network.request_payout(&operator(1), TICKETBOOK) {
+        let sender = self.honest.servers.last().cloned();
+        self.lie_about_next_batch()?;
+        let id = match self.network.request_payout(sender.as_ref(), &operator(1), TICKETBOOK) {
             Ok(id) => id,
             Err(_) if self.bounds.governs || self.network.now() < self.bounds.paused_until => return Ok(()),
             Err(refusal) => return Err(format!("a payout cannot be requested: {refusal}")),
@@ -106,6 +108,15 @@ impl Game<'_> {
         let due = self.network.now() + longest_wait(ahead);
         self.honest.requests.push(Request { matter: Matter::Payout(id, trial), due });
         self.pass_time(0)
+    }
+
+    /// A stolen server is asked first, and requests the batch for itself. The gateway approves only the request that follows.
+    fn lie_about_next_batch(&mut self) -> Verdict {
+        let liar = self.bounds.servers.iter().find(|server| !self.honest.servers.contains(server)).cloned();
+        let Some(liar) = liar.filter(|_| matches!(self.row, Row::Servers(1 | 2))) else { return Ok(()) };
+        let batch = self.network.last_proposal() + 2;
+        let _may_be_paused = self.network.request_batch(&liar, batch, &liar, TICKETBOOK);
+        self.check(Actor::Adversary)
     }
 
     /// Does what honest parties do in each block, and checks the requests that have come due.

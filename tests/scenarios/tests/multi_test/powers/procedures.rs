@@ -36,13 +36,18 @@ impl Network {
         Ok(())
     }
 
-    /// Each request comes from a new identity.
-    pub fn request_payout(&mut self, payee: &Addr, tickets: u128) -> Result<u64, String> {
+    /// A signer sends the request. Without one it comes from a new account.
+    pub fn request_payout(&mut self, signer: Option<&Addr>, payee: &Addr, tickets: u128) -> Result<u64, String> {
         let id = self.last_proposal() + 1;
-        let commitment = bs58::encode(id.to_be_bytes().repeat(4)).into_string();
-        let request = json!({"commitment_bs58": commitment, "number_of_tickets": tickets, "payee": payee});
-        self.call(&account(&format!("identity {id}")), "ecash", &json!({"request_payout_to": request}))?;
+        self.request_batch(&signer.cloned().unwrap_or_else(|| account(&format!("identity {id}"))), id, payee, tickets)?;
         Ok(id)
+    }
+
+    /// The commitment is made of the number of the batch.
+    pub fn request_batch(&mut self, sender: &Addr, batch: u64, payee: &Addr, tickets: u128) -> Result<(), String> {
+        let commitment = bs58::encode(batch.to_be_bytes().repeat(4)).into_string();
+        let request = json!({"commitment_bs58": commitment, "number_of_tickets": tickets, "payee": payee});
+        self.call(sender, "ecash", &json!({"request_payout_to": request}))
     }
 
     /// Executes all requests to leave whose deadline has passed.
