@@ -141,11 +141,3 @@ groups:
           summary: "gateway {{ $labels.instance }} has served tickets that will never be paid"
           what_to_do: "nym-node earnings shows how many and why"
           runbook: "docs/troubleshooting.md#tickets-are-not-paid"
-      - alert: FeeBalanceLow
-        expr: nym_node_fee_balance < 1e6 and nym_node_tickets_waiting > 0
-        for: 15m
-        labels: { severity: page }
-        annotations:
-          summary: "gateway {{ $labels.instance }} has less than 1 NYM for the fees of its payouts"
-          what_to_do: "send a few NYM to the fee account that nym-node earnings shows"
-          runbook: "docs/troubleshooting.md#tickets-are-not-paid"

@@ -69,10 +69,6 @@ tests:
         values: "2x10 3x60"
       - series: 'nym_node_tickets_oldest_waiting_days{instance="healthy"}'
         values: "2x70"
-      - series: 'nym_node_fee_balance{instance="unpaid"}'
-        values: "2000000x10 900000x60"
-      - series: 'nym_node_fee_balance{instance="healthy"}'
-        values: "2000000x70"
       - series: 'nym_node_tickets_lost{instance="unpaid", reason="expired"}'
         values: "0x10 4x60"
       - series: 'nym_node_tickets_lost{instance="healthy", reason="double_spent"}'
@@ -80,8 +76,6 @@ tests:
       - series: 'nym_node_tickets_lost{instance="restored", reason="expired"}'
         values: "4x5 2x65"
       - series: 'nym_node_tickets_waiting{instance="mixnode"}'
-        values: "0x70"
-      - series: 'nym_node_fee_balance{instance="mixnode"}'
         values: "0x70"
     alert_rule_test:
       - eval_time: 30m
@@ -116,17 +110,6 @@ tests:
             exp_annotations:
               summary: "gateway unpaid has served tickets that will never be paid"
               what_to_do: "nym-node earnings shows how many and why"
-              runbook: "docs/troubleshooting.md#tickets-are-not-paid"
-      - eval_time: 20m
-        alertname: FeeBalanceLow
-        exp_alerts: []
-      - eval_time: 30m
-        alertname: FeeBalanceLow
-        exp_alerts:
-          - exp_labels: { severity: page, instance: unpaid }
-            exp_annotations:
-              summary: "gateway unpaid has less than 1 NYM for the fees of its payouts"
-              what_to_do: "send a few NYM to the fee account that nym-node earnings shows"
               runbook: "docs/troubleshooting.md#tickets-are-not-paid"
   - interval: 1m
     input_series:

@@ -224,8 +224,9 @@ async fn start_here(
     fs::create_dir_all(&data).map_err(|source| LocalnetError::Write { file: data.clone(), source })?;
     // Clients are remembered where the chain is, in the file that a process would have.
     let clients_file = setup.home.is_some().then(|| data.join("clients.redb"));
+    let own = own_account(operator)?;
     let tickets = (!setup.no_quorum).then(|| Tickets {
-        quorum: network.quorum_of(operator),
+        quorum: network.quorum_of(&own),
         enforce_zk_nyms: setup.enforce_zk_nyms,
         chain_time: true,
         known_keys: Vec::new(),
@@ -256,9 +257,15 @@ async fn start_here(
         Config { clients_file, exits, vpn, tickets, about, nym_apis, chain, look, ..Config::local(Mode::Auto) };
     config.loops_per_minute = if setup.node_count() > MOST_WITH_LOOPS { 0 } else { LOOPS_PER_MINUTE };
     config.network = Some(network.details()?);
+    config.payee = Some(operator.address.clone());
     let node = nym_node::Node::start(config, NodeKeys::of(key)).await?;
     let addresses = Addresses { http: node.http_address(), mixnet: node.mixnet_address() };
     Ok((Running::Here(node), addresses))
+}
+
+/// The account whose key is on the node's server. It is empty, as on a real network.
+fn own_account(operator: &Account) -> Result<Account, LocalnetError> {
+    Account::derive(&operator.mnemonic, "server")
 }
 
 async fn start_process(
@@ -268,7 +275,7 @@ async fn start_process(
     home: &Path,
 ) -> Result<(Running, Addresses), LocalnetError> {
     write_private(&home.join("data/ed25519_identity"), ED25519.private_pem(key.as_bytes()).as_bytes())?;
-    write_private(&home.join("data/cosmos_mnemonic"), operator.mnemonic.to_string().as_bytes())?;
+    write_private(&home.join("data/cosmos_mnemonic"), own_account(operator)?.mnemonic.to_string().as_bytes())?;
     write_config(network, operator, home, [0; 5])?;
     let [program, env_file, folder] =
         [beside("nym-node")?, network.env_file(), home.into()].map(|path: PathBuf| path.display().to_string());
@@ -301,6 +308,7 @@ fn write_config(
     let is_lenient = network.setup.compat_payments_without_coin_index_proof;
     let (name, country) = (&operator.role, country(network, operator));
     let (is_free, ticket_bytes) = (network.setup.no_quorum, network.setup.vpn_ticket_bytes.unwrap_or(0));
+    let payee = &operator.address;
     let is_residential = country == RESIDENTIAL.0;
     let region = if is_residential { RESIDENTIAL.1 } else { "" };
     let policy = home.join("config/exit-policy.txt");
@@ -321,6 +329,7 @@ fn write_config(
          http.access_token = '{ACCESS_TOKEN}'\n\
          gateway_tasks.ws_bind_address = '127.0.0.1:{clients}'\n\
          gateway_tasks.enforce_zk_nyms = {enforces}\n\
+         gateway_tasks.payee = '{payee}'\n\
          wireguard.enabled = true\n\
          wireguard.bind_address = '127.0.0.1:{tunnel}'\n\
          wireguard.free = {is_free}\n\

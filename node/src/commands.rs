@@ -107,7 +107,7 @@ enum Command {
     Sign(Sign),
     /// Check the process, disk, versions, clock, addresses, ports, bond, payouts, and whether the network lists this node
     Doctor(Instance),
-    /// Show a gateway's ticket income and its balance for fees; `nym-cli mixnet query node` shows staking rewards
+    /// Show a gateway's ticket income; `nym-cli mixnet query node` shows staking rewards
     Earnings(Instance),
     /// Start a maintenance window, in which downtime does not lower the score (at most twice in seven days)
     Maintenance {

@@ -33,7 +33,7 @@ pub struct Earnings {
     pub income: u128,
     /// Days since the ticket that has waited longest was spent.
     pub oldest_waiting_days: u32,
-    /// The account that requests payouts and pays their fees. Empty if the node has never been set up for tickets.
+    /// The node's own account, which needs no funds. Empty if the node has never been set up for tickets.
     pub account: String,
     /// The account that receives payouts.
     pub payee: String,

@@ -177,6 +177,11 @@ impl Directory {
         self.mixnet.as_ref().ok_or_else(|| self.no_mixnet())
     }
 
+    /// What the contract said at the last read.
+    pub(crate) fn registry(&self) -> Option<Arc<Registry>> {
+        self.registry.lock().as_ref().map(|(registry, _)| registry.clone())
+    }
+
     /// Chain, endpoints and contracts of the network.
     ///
     /// # Errors

@@ -61,7 +61,9 @@ static DOCUMENT: LazyLock<String> = LazyLock::new(|| api().into_openapi().to_jso
 
 /// Longest body of a route.
 fn longest_body(route: &str) -> usize {
-    let has_list = route.ends_with("/batch-redeem-ecash-tickets") || route.ends_with("-challenge-commitment");
+    let has_list = ["/batch-redeem-ecash-tickets", "/payouts/request", "-challenge-commitment"]
+        .iter()
+        .any(|end| route.ends_with(end));
     if has_list { MAX_LIST_BODY } else { MAX_BODY }
 }
 
@@ -128,6 +130,7 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .routes(route!(memory::deposits))
         .routes(route!(memory::tickets))
         .routes(route!(payouts::payout_verdicts))
+        .routes(route!(payouts::request_payout).layer(DefaultBodyLimit::max(MAX_LIST_BODY)))
         .routes(route!(payouts::unpaid_tickets));
     let epoch = OpenApiRouter::default()
         .routes(route!(directory::epoch))

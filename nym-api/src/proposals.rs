@@ -7,10 +7,11 @@ mod blacklisting;
 mod counting;
 mod evidence;
 mod redemption;
+mod requests;
+mod turns;
 mod verdicts;
 
 use std::collections::{BTreeMap, HashMap};
-use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -20,6 +21,7 @@ use nyxd_client::QuorumContracts;
 
 use crate::chain::{Proposal, QuorumChain};
 use crate::context::Context;
+use crate::directory::{Directory, Registry};
 use crate::memory::Memory;
 use crate::metrics::Metrics;
 use crate::shutdown::Shutdown;
@@ -31,6 +33,8 @@ use crate::workers::Workers;
 const VOTES_AT_ONCE: usize = 20;
 /// What the chain refused, or was proposed, is not sent again for so long: it would cost fees for nothing.
 const REST: Duration = Duration::from_secs(600);
+/// How long a payout is remembered as passed. One that still waits then has a first turn again.
+const PASSED_KEPT: Duration = Duration::from_secs(86_400);
 
 /// This signer's part in the quorum's decisions.
 #[derive(Debug)]
@@ -38,6 +42,7 @@ pub(crate) struct Proposals {
     pub(crate) context: Arc<Context>,
     pub(crate) memory: Arc<Memory>,
     pub(crate) payees: Arc<Payees>,
+    pub(crate) directory: Arc<Directory>,
     pub(crate) chain: QuorumChain,
     pub(crate) storage: Storage,
     pub(crate) workers: Workers,
@@ -57,6 +62,9 @@ impl Proposals {
         while shutdown.sleep(every).await {
             if !self.context.fence.is_active() {
                 continue;
+            }
+            if let Err(error) = self.note_bonds(&mut agenda).await {
+                tracing::warn!(%error, "cannot record which nodes are bonded; retrying");
             }
             if changes.take() || self.has_business().await {
                 match self.chain.is_member().await {
@@ -98,6 +106,7 @@ impl Proposals {
         if !self.memory.kind.blacklists() {
             return true;
         }
+        let is_any_passed = self.close_lapsed_payouts(agenda).await;
         let open = match self.chain.undecided_proposals().await {
             Ok(open) => open,
             Err(error) => {
@@ -116,7 +125,7 @@ impl Proposals {
                 tracing::warn!(%error, "{what} failed; retrying");
             }
         }
-        open.is_empty() && agenda.voted_down.is_empty()
+        open.is_empty() && agenda.voted_down.is_empty() && !is_any_passed
     }
 
     /// Casts votes, and returns those that the chain took. One that it refuses spoils no other, and rests.
@@ -154,6 +163,11 @@ struct Agenda {
     /// The last proposals whose promised votes were looked at: those to be cast, and those that were.
     promised: u64,
     kept: u64,
+    /// The payouts that this signer follows and knows as passed, and since when.
+    passed: HashMap<u64, Instant>,
+    /// The directory's list of nodes when the bonds were last stored, and its identities.
+    registry: Option<Arc<Registry>>,
+    bonded: Vec<[u8; 32]>,
     /// The last proposal that was voted on or left.
     voted: u64,
     /// The last key that was proposed for the blacklist, or found to be.
@@ -176,6 +190,7 @@ impl Agenda {
         self.verified.retain(|id, _| open.binary_search_by_key(id, |proposal| proposal.id).is_ok());
         self.refused.retain(|_, since| since.elapsed() < REST);
         self.proposed.retain(|_, since| since.elapsed() < REST);
+        self.passed.retain(|_, since| nym_io::clock::elapsed(*since) < PASSED_KEPT);
     }
 
     /// Whether a proposal about this was made lately.
@@ -185,18 +200,5 @@ impl Agenda {
 
     fn note_proposed(&mut self, subject: String) {
         self.proposed.insert(subject, Instant::now());
-    }
-}
-
-/// One failure is no reason to leave the others undone; several in one step are, since then it is the chain that fails.
-#[derive(Default)]
-struct Patience(u32);
-
-impl Patience {
-    /// Notes a failure. False when the rest had better wait for the next round.
-    fn endures(&mut self, what: &str, subject: impl Display, error: impl Display) -> bool {
-        tracing::warn!(%subject, %error, "{what} failed; retrying");
-        self.0 += 1;
-        self.0 < 3
     }
 }

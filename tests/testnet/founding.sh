@@ -209,14 +209,6 @@ from_genesis() {
         HASH="$(sed -n 's/^genesis hash //p' "$lab/coordinator/typed.log" | head -n 1)"
 }
 
-# fund_nodes HOST…: for the fees of their payouts.
-fund_nodes() {
-    local host
-    for host; do
-        nym user account send "$(sed -n 's/^its account is \(n1[a-z0-9]*\).*/\1/p' "$lab/$host/typed.log")" 10nym >/dev/null
-    done
-}
-
 prepare_lab() {
     [ ! -e "$lab" ] || fail "$lab exists: 'scripts/testnet down' removes a testnet"
     need ip iproute2 && need jq jq && need openssl openssl && need curl curl && need systemd-nspawn systemd-container && need pgrep procps
@@ -234,7 +226,6 @@ up() {
     stage "WebSockets" serve_websockets
     stage "deploy and bond" deploy_and_bond
     stage "check" check_network
-    stage "fee accounts" fund_nodes "${gateways[@]}"
     publish_genesis
     grep -q "contradict this one.*$(liar).test" "$lab/coordinator/typed.log" || fail "the lying endpoint was not named"
     say "the testnet runs; its env file is $(home coordinator)/network.env"

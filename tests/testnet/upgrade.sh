@@ -170,10 +170,19 @@ upgraded_clients_pay() {
     for host in o3 o4; do stop_capture $host && halt $host; done
 }
 
+# fund_nodes HOST…: the release's gateways pay the fees of their payouts.
+fund_nodes() {
+    local host
+    for host; do
+        nym user account send "$(sed -n 's/^its account is \(n1[a-z0-9]*\).*/\1/p' "$lab/$host/typed.log")" 10nym >/dev/null
+    done
+}
+
+# The upgraded n2 never has money.
 gateways_are_paid() {
     local host
-    for host in n2 n4; do holds '.paid == 0' node_earnings $host >/dev/null || fail "$host was paid before the upgrade"; done
-    fund_nodes n2 n4
+    holds '.paid == 0' node_earnings n4 >/dev/null || fail "n4 was paid before the upgrade"
+    fund_nodes n4
     for host in n2 n4; do eventually 420 "a payout to $host" holds '.paid > 0' node_earnings $host; done
 }
 
@@ -265,7 +274,7 @@ upgrade_from_release() {
     stage "WebSockets" as_released serve_websockets
     stage "deploy and bond" as_released deploy_and_bond
     stage "check" as_released check_network
-    # A gateway waits a day after its first payout, so n2 and n4 cannot request theirs until the upgrade is done.
+    # A gateway waits a day after its first payout, so n2 and n4 must not request theirs until the upgrade is done.
     stage "fee accounts" fund_nodes n1 n3 n5 n6
     publish_genesis
     stage "a paying client" start_released_client

@@ -1,7 +1,9 @@
 //! Limits and messages of payouts, shared by providers and signers (`docs/protocol/nym-api.md` §7.10).
 
 use std::fmt;
+use std::time::Duration;
 
+use cosmwasm_std::Timestamp;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use nym_ecash::{EcashDay, SerialNumber, VALIDITY_DAYS};
 use nyxd_client::ecash::contract::constants::REDEEMABLE_DAYS;
@@ -9,8 +11,8 @@ use reqwest::Method;
 use serde::{Deserialize, Serialize};
 
 use crate::ecash::{BatchRedeemTicketsBody, BatchRedeemTicketsResponse};
-pub use crate::provider::batches::{BatchStatus, VoteAnswer};
-pub use crate::provider::payee::PayeeRecord;
+pub use crate::provider::batches::{BatchStatus, Proposed, VoteAnswer};
+pub use crate::provider::payee::{Bond, PayeeRecord};
 use crate::{ClientError, NymApiClient, PayeeStatement, SignedMessage, encoding, serials};
 
 /// Days after its spend date on which a ticket can still be presented and voted for.
@@ -22,10 +24,12 @@ pub const RETENTION_DAYS: u32 = PAYABLE_DAYS + VALIDITY_DAYS as u32;
 pub const MAX_BATCH: usize = 10_000;
 /// Signers vote for any number of batches with at least this many tickets.
 pub const LARGE_BATCH: usize = 1_000;
-/// Smaller batches that signers vote for, per requesting account in 24 hours. Every vote costs them a fee.
+/// Smaller batches that signers vote for, per provider in 24 hours. Every vote costs them a fee.
 pub const SMALL_BATCHES_PER_DAY: usize = 4;
 /// Most tickets in one query. It fits the 64 KiB that signers and their proxies accept on every route.
 pub const MAX_QUERY: usize = 800;
+/// For a signer to send a payout request and see its block. Signers give up after 25 s.
+const SENDING_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Whether a ticket is recent enough to be presented and voted for.
 pub fn is_payable(spent: EcashDay, today: EcashDay) -> bool {
@@ -63,6 +67,8 @@ pub enum Delay {
     OtherPayee,
     /// The signer is new or restored, and the others have not yet confirmed that the ticket is unpaid.
     Unconfirmed,
+    /// The network pays only bonded nodes, and the provider has had no bond since the ticket was recorded.
+    NotBonded,
     /// A reason of a later release.
     #[serde(other)]
     Other,
@@ -93,6 +99,7 @@ impl fmt::Display for Delay {
             Self::NoPayee => "the signer has no payee statement",
             Self::OtherPayee => "the signer has another payee on record",
             Self::Unconfirmed => "the signer is new or restored, and is waiting for the other signers",
+            Self::NotBonded => "this network pays only bonded nodes: bond this node",
             Self::Other => "a reason unknown to this release",
         })
     }
@@ -117,7 +124,7 @@ impl fmt::Display for Unpayable {
 pub struct VerdictsQuery {
     /// The provider, and who is to be paid.
     pub payee_statement: PayeeStatement,
-    /// The account that will request the payout.
+    /// The provider's own account.
     pub requester: String,
     /// Up to 800 serial numbers, base58.
     #[serde(with = "serials")]
@@ -144,6 +151,23 @@ pub struct Verdicts {
     /// Empty if the signer votes for no dated payout.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub served_by: Vec<Option<u64>>,
+}
+
+/// Body of `payouts/request`, signed by the provider of the statement.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct PayoutRequest {
+    /// The provider, and who is to be paid.
+    pub payee_statement: PayeeStatement,
+    /// The account of the signer that is to send the request. No other signer takes this message.
+    pub requester: String,
+    /// Up to 10,000 serial numbers in the order of the commitment, base58.
+    #[serde(with = "serials::batch")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
+    pub serial_numbers: Vec<SerialNumber>,
+    /// The time of a dated payout, in Unix nanoseconds.
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>))]
+    pub served_by: Option<Timestamp>,
 }
 
 /// Body of `payouts/unpaid`, signed by the provider.
@@ -234,6 +258,14 @@ impl NymApiClient {
             return Err(ClientError::Decode { url: nyxd_client::redacted(self.base()), reason });
         }
         Ok(verdicts)
+    }
+
+    /// Has the signer send a payout request at its own expense. Check the proposal on the chain before approving it.
+    ///
+    /// # Errors
+    /// [`ClientError`]. The request may have been sent nevertheless.
+    pub async fn request_payout(&self, request: &SignedMessage<PayoutRequest>) -> Result<Proposed, ClientError> {
+        self.json(self.request(Method::POST, "v1/ecash/payouts/request")?.timeout(SENDING_TIMEOUT).json(request)).await
     }
 
     /// A page of a provider's unpaid tickets.

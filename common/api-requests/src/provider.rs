@@ -57,7 +57,7 @@ pub struct ProviderClient {
 }
 
 impl ProviderClient {
-    /// `identity` is what payments to the provider name; the account that `quorum` sends from pays the fees, and is paid
+    /// `identity` is what payments to the provider name; the account that `quorum` sends from is paid
     /// unless [`Self::refresh_payee`] finds another payee.
     ///
     /// # Errors
@@ -76,7 +76,7 @@ impl ProviderClient {
         self.identity.verifying_key().to_bytes()
     }
 
-    /// The contracts, in the name of the account that pays the fees.
+    /// The contracts, in the name of the provider's own account.
     pub fn quorum(&self) -> &QuorumContracts<SigningClient> {
         &self.quorum
     }
@@ -123,7 +123,7 @@ impl ProviderClient {
         let tickets = u16::try_from(serials.len()).unwrap_or(u16::MAX);
         let mut request = BatchRedeemTicketsBody::new(serials, 0, self.account());
         let commitment = request.commitment();
-        request.proposal_id = match self.status_of(&commitment).await? {
+        request.proposal_id = match self.status_of(&commitment, None).await? {
             BatchStatus::Paid(paid) => return Ok(Payout::Paid(paid)),
             BatchStatus::Open(id) | BatchStatus::Passed(id) => id,
             BatchStatus::NotRequested | BatchStatus::Rejected(_) => {
@@ -152,7 +152,8 @@ impl ProviderClient {
         Ok(join_all(signers.iter().map(ask)).await)
     }
 
-    fn account(&self) -> String {
+    /// The provider's own account.
+    pub fn account(&self) -> String {
         self.quorum.ecash.ledger().address().to_string()
     }
 

@@ -18,6 +18,21 @@ pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     Ok(serials.into_iter().map(|serial| serial.0).collect())
 }
 
+/// The same for a whole batch.
+pub(crate) mod batch {
+    use nym_ecash::{SerialNumber, at_most};
+    use serde::Deserializer;
+
+    use super::Serial;
+    pub(crate) use super::serialize;
+    use crate::payouts::MAX_BATCH;
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<SerialNumber>, D::Error> {
+        let serials: Vec<Serial> = at_most::<MAX_BATCH, _, _>(deserializer)?;
+        Ok(serials.into_iter().map(|serial| serial.0).collect())
+    }
+}
+
 pub(crate) mod one {
     use nym_ecash::SerialNumber;
     use serde::de::Error;

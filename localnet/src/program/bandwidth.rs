@@ -3,14 +3,11 @@
 
 use std::time::Duration;
 
-use futures::TryStreamExt;
 use nym_ecash::{TICKETBOOK_SIZE, TicketType};
 use nym_sdk::mixnet::{DisconnectedMixnetClient, MixnetClientBuilder, MixnetMessageSender};
-use nyxd_client::AccountId;
 use tokio::time::Instant;
 
 use super::messages::{client, next};
-use super::walk::fee;
 use crate::accounts::Account;
 use crate::chain::DENOM;
 use crate::error::LocalnetError;
@@ -28,7 +25,7 @@ pub const GATEWAY: usize = 2;
 pub async fn pay(network: &Localnet, was_paid: bool) -> Result<((), Outcome), LocalnetError> {
     let Localnet { accounts, chain, quorum, .. } = network;
     let operator = &accounts.operators[GATEWAY].address;
-    let (price, height) = (quorum.ecash.default_deposit().await?.amount.u128(), network.queries().height().await?);
+    let price = quorum.ecash.default_deposit().await?.amount.u128();
     let (deposits, earned) = (deposited(network).await?, chain.balance(operator).await?);
 
     let mut client = paying(network, client(network)?, &accounts.users[2], GATEWAY).await?.connect_to_mixnet().await?;
@@ -43,10 +40,9 @@ pub async fn pay(network: &Localnet, was_paid: bool) -> Result<((), Outcome), Lo
     }
 
     let worth = price / u128::from(TICKETBOOK_SIZE);
-    let is_paid =
-        || async { Ok(chain.balance(operator).await? == earned + worth - fees(network, operator, height).await?) };
+    let is_paid = || async { Ok(chain.balance(operator).await? == earned + worth) };
     if !until(Instant::now() + PATIENCE, is_paid).await? {
-        let (expected, has) = (earned + worth - fees(network, operator, height).await?, chain.balance(operator).await?);
+        let (expected, has) = (earned + worth, chain.balance(operator).await?);
         wrong.push(format!("the gateway's account should have {expected}{DENOM} and has {has}{DENOM}"));
     }
     let total = deposited(network).await?;
@@ -79,11 +75,4 @@ async fn deposited(Localnet { chain, quorum, .. }: &Localnet) -> Result<u128, Lo
             return Ok(held + paid.amount.u128());
         }
     }
-}
-
-/// What an account has paid for its transactions after a block.
-async fn fees(network: &Localnet, account: &AccountId, height: u64) -> Result<u128, LocalnetError> {
-    let query = format!("message.sender='{account}' AND tx.height>{height}");
-    let sent: Vec<_> = network.queries().search_transactions(&query).try_collect().await?;
-    sent.iter().map(fee).sum()
 }

@@ -135,7 +135,7 @@ async fn node_of(mixnet: &Mixnet, operator: &Account) -> Result<NodeId, Localnet
 }
 
 /// What the sender paid for the transaction, by its events.
-pub fn fee(sent: &Transaction) -> Result<u128, LocalnetError> {
+fn fee(sent: &Transaction) -> Result<u128, LocalnetError> {
     let fee = sent.attribute("tx", "fee")?;
     fee.strip_suffix(DENOM)
         .and_then(|amount| amount.parse().ok())

@@ -26,7 +26,7 @@ pub(super) async fn show(settings: &Settings, output: Format) -> anyhow::Result<
     Ok(())
 }
 
-/// With the current fee balance if the chain answers.
+/// With the current balance if the chain answers.
 pub(super) async fn read(settings: &Settings) -> anyhow::Result<Earnings> {
     let mut earnings = Earnings::read(&settings.files.path("clients.redb"))?;
     if earnings.account.is_empty()
@@ -38,7 +38,7 @@ pub(super) async fn read(settings: &Settings) -> anyhow::Result<Earnings> {
     }
     match timeout(BALANCE_TIMEOUT, balance(settings, &earnings)).await {
         Ok(Some(balance)) => earnings.fee_balance = Some(balance),
-        _ if earnings.fee_balance.is_some() => tracing::warn!("the chain does not answer: the fee balance may be old"),
+        _ if earnings.fee_balance.is_some() => tracing::warn!("the chain does not answer: the balance may be old"),
         _ => {}
     }
     Ok(earnings)
@@ -72,8 +72,8 @@ fn table(earnings: &Earnings) -> String {
         ("lost", counted(lost, losses)),
         ("income", in_nym(&Coin::new(earnings.income, denom(earnings)))),
         ("payee", payee.clone()),
-        ("fee account", account.clone()),
-        ("fee balance", earnings.fee_balance.as_ref().map_or_else(|| "unknown".to_owned(), in_nym)),
+        ("own account", account.clone()),
+        ("balance", earnings.fee_balance.as_ref().map_or_else(|| "unknown".to_owned(), in_nym)),
     ];
     let warnings = [delay(earnings), earnings.problem.clone(), earnings.payee_warning.clone()];
     rows.extend(warnings.into_iter().flatten().map(|warning| ("warning", nym_files::escape(&warning).into_owned())));

@@ -33,7 +33,7 @@ pub(super) enum InvalidFile {
 
 /// A node's accounts.
 pub(super) struct Accounts {
-    /// It pays the node's fees, and requests a gateway's payouts. `None` until the node is set up for a network.
+    /// It needs money only on upstream's network, or if no signer sends a payout request. `None` until the node is set up for a network.
     pub(super) own: Option<AccountId>,
     /// The configured recipient of payouts.
     pub(super) payee: Option<AccountId>,
@@ -70,7 +70,7 @@ impl Accounts {
             || "that account, or to the node's owner if the network pays only bonded nodes".to_owned(),
             ToString::to_string,
         );
-        format!("\nits account is {own}: keep a few NYM there for the fees of ticket payouts\npayouts go to {payee}")
+        format!("\nits account is {own}, which needs no funds\npayouts go to {payee}")
     }
 
     /// Adds those that exist to a JSON object.

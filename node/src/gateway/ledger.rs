@@ -4,6 +4,7 @@
 
 mod batches;
 mod changes;
+mod handover;
 mod signers;
 #[cfg(test)]
 mod tests;
@@ -11,7 +12,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use cosmwasm_std::Coin;
-use nym_api_requests::payouts::{PayeeRecord, is_payable};
+use nym_api_requests::payouts::{PayeeRecord, Proposed, is_payable};
 use nym_ecash::{EcashDay, PayInfo, SerialNumber};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -122,6 +123,9 @@ struct Totals {
     lost: [u64; 3],
     recovered: u64,
     income: u128,
+    /// The one proposal that is approved for a batch, by the base58 of its first serial number.
+    approved: BTreeMap<String, Proposed>,
+    tenure: handover::Tenure,
 }
 
 impl Ledger {

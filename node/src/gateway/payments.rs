@@ -5,14 +5,16 @@ mod falls;
 mod payouts;
 mod presenting;
 mod redemption;
+mod requests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ed25519_dalek::SigningKey;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use nym_api_requests::{Clock, ProviderClient, SpentTickets};
+use nym_api_requests::{ClientError, Clock, ProviderClient, SpentTickets};
 use nym_ecash::verifier::{PaymentVerifier, Rejection, Rules, SpentTicketsInMemory};
 use nym_ecash::{CoinIndexProof, CredentialSpendingData, PreparedKey, SerialNumber};
 use nym_io::supervisor::idle;
@@ -95,6 +97,8 @@ pub(crate) struct Payments {
     store: Store,
     peers: Option<Arc<Peers>>,
     provider: ProviderClient,
+    /// With the identity key before the last change, if tickets that name it waited at the start.
+    former: Option<ProviderClient>,
     payee: Option<AccountId>,
     verifier: PaymentVerifier,
     /// For upstream's contracts, where tickets may lack the coin-index proof.
@@ -124,7 +128,7 @@ struct Pace {
     keys: Duration,
     /// Between two checks whether waiting tickets are due.
     schedule: Duration,
-    /// Between two checks of the date and the fee balance while no ticket waits.
+    /// Between two checks of the date and the bond while no ticket waits.
     idle: Duration,
     /// The longest pause before a retry.
     retry: Duration,
@@ -152,13 +156,20 @@ impl Pace {
 
 impl Payments {
     pub(crate) async fn new(
-        provider: ProviderClient,
+        identity: SigningKey,
         settings: config::Tickets,
         payee: Option<AccountId>,
         (store, clients, ledger): (Store, Arc<Clients>, SharedLedger),
         peers: Option<Arc<Peers>>,
         upstream: Arc<UpstreamRules>,
-    ) -> Self {
+    ) -> Result<Self, ClientError> {
+        let former = ledger.lock().note_key(identity.to_bytes());
+        let client = |key: SigningKey| {
+            let payee = ledger.lock().account.payee.clone();
+            ProviderClient::new(key, settings.quorum.clone()).map(|client| client.with_payee(payee))
+        };
+        let former = former.map(|key| client(SigningKey::from_bytes(&key))).transpose()?;
+        let provider = client(identity)?;
         // Tickets are remembered for longer than their date counts. So a payment may come late: its client sends it again
         // if the answer was lost.
         let [verifier, lenient_verifier] =
@@ -179,21 +190,18 @@ impl Payments {
             false => (Clock::system(), Pace::USUAL),
         };
         let watcher = crate::network::watcher(chain.queries(), pace.keys);
-        let provider = {
-            let account = &mut ledger.lock().account;
-            account.address = chain.address().to_string();
-            account.payee_setting = payee.as_ref().map(ToString::to_string);
-            provider.with_payee(account.payee.clone())
-        };
+        ledger.lock().account.address = chain.address().to_string();
+        ledger.lock().account.payee_setting = payee.as_ref().map(ToString::to_string);
         let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
         let dkg = Dkg::new(settings.quorum.dkg.ledger().queries().clone(), settings.quorum.dkg.address().clone());
-        Self {
+        Ok(Self {
             keys: Arc::new(Keys::new(dkg, store.clone(), settings.known_keys).await),
             clients,
             ledger,
             store,
             peers,
             provider,
+            former,
             payee,
             verifier,
             lenient_verifier,
@@ -208,7 +216,12 @@ impl Payments {
             waiting: Semaphore::new(MOST_WAITING),
             workers: Arc::new(Semaphore::new(processors.div_ceil(2))),
             news: watch::Sender::new(()),
-        }
+        })
+    }
+
+    /// The client with the key that the tickets of the next batch name.
+    fn claimant(&self) -> &ProviderClient {
+        self.former.as_ref().filter(|_| self.ledger.lock().has_former_key()).unwrap_or(&self.provider)
     }
 
     /// Presents the tickets to the signers.

@@ -233,7 +233,7 @@ impl Scrape {
             ("tickets_unconfirmed", "Waiting tickets that too few signers have accepted", earnings.unconfirmed),
             ("tickets_oldest_waiting_days", "Age of the oldest waiting ticket", earnings.oldest_waiting_days.into()),
             ("payouts_delayed", "1 if something holds up payouts", earnings.problem.is_some().into()),
-            ("fee_balance", "Last known balance of the account that requests payouts, in base units", balance),
+            ("fee_balance", "Last known balance of the node's own account, in base units", balance),
         ] {
             self.gauge(Opts::new(name, help), value)?;
         }

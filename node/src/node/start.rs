@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use ed25519_dalek::SigningKey;
 use futures::future::OptionFuture;
-use nym_api_requests::{NymApiClient, ProviderClient};
+use nym_api_requests::NymApiClient;
 use nym_io::clock;
 use nym_io::net::TcpListener;
 use nym_net::Route;
@@ -199,12 +199,12 @@ impl Parts {
     /// `None` if the gateway takes no tickets.
     async fn payments(&self) -> Result<Option<Arc<Payments>>, NodeError> {
         let Some(tickets) = self.config.tickets.clone() else { return Ok(None) };
-        let provider = ProviderClient::new(self.identity.clone(), tickets.quorum.clone())?;
         let Records { store, clients, ledger, peers } = &self.records;
         let state = (store.clone(), clients.clone(), ledger.clone());
         let upstream = self.network.next_hops.upstream.clone();
-        let payments = Payments::new(provider, tickets, self.config.payee.clone(), state, peers.clone(), upstream);
-        Ok(Some(Arc::new(payments.await)))
+        let payments =
+            Payments::new(self.identity.clone(), tickets, self.config.payee.clone(), state, peers.clone(), upstream);
+        Ok(Some(Arc::new(payments.await?)))
     }
 
     fn told(&self) -> Arc<http::Told> {

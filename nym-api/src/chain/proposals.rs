@@ -122,7 +122,7 @@ impl QuorumChain {
     pub(crate) async fn conclude(&self, id: u64) -> bool {
         let multisig = &self.contracts.multisig;
         let Err(error) = multisig.execute_proposal(id).await else { return true };
-        // Every signer that has voted tries this, and only the first succeeds.
+        // Anybody may have been faster.
         if multisig.proposal(id).await.is_ok_and(|proposal| proposal.status == Status::Executed) {
             return true;
         }
@@ -164,13 +164,19 @@ impl QuorumChain {
         Ok(self.contracts.multisig.latest_proposals().try_next().await?.map_or(0, |proposal| proposal.id))
     }
 
-    /// How many payouts have passed and are not executed, whoever voted for them. Upstream's contract lists none.
-    pub(crate) async fn waiting_payouts(&self) -> Result<usize, ClientError> {
+    /// The payouts that have passed and are not executed, whoever voted for them. Upstream's contract lists none.
+    pub(crate) async fn passed_payouts(&self) -> Result<Vec<u64>, ClientError> {
         let listed = self.contracts.ecash.open_proposals(&[ProposalKind::Payout]).take(PROPOSALS);
-        match listed.try_fold(0, |count, proposal| std::future::ready(Ok(count + usize::from(proposal.passed)))).await {
-            Err(error) if error.is_unknown_message() => Ok(0),
-            counted => counted,
+        let passed = listed.try_filter_map(|one| std::future::ready(Ok(one.passed.then_some(one.proposal_id))));
+        match passed.try_collect().await {
+            Err(error) if error.is_unknown_message() => Ok(Vec::new()),
+            passed => passed,
         }
+    }
+
+    /// How many they are.
+    pub(crate) async fn waiting_payouts(&self) -> Result<usize, ClientError> {
+        Ok(self.passed_payouts().await?.len())
     }
 
     /// Whether a payout proposal up to the id `last`, other than `except`, is undecided.
@@ -224,6 +230,9 @@ impl QuorumChain {
             match self.contracts.multisig.proposal(id).await {
                 Ok(proposal) if is_undecided(&proposal) => undecided.push(proposal),
                 Ok(_) | Err(ClientError::Chain(_)) => {}
+                Err(error @ (ClientError::Answer { .. } | ClientError::Disagreement { .. })) => {
+                    tracing::warn!(proposal = id, %error, "skipping a proposal");
+                }
                 Err(error) => return Err(error),
             }
         }

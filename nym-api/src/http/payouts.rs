@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use nym_api_requests::SignedMessage;
-use nym_api_requests::payouts::{UnpaidQuery, UnpaidTickets, Verdicts, VerdictsQuery};
+use nym_api_requests::payouts::{PayoutRequest, Proposed, UnpaidQuery, UnpaidTickets, Verdicts, VerdictsQuery};
 
 use super::decoded::Decoded;
 use super::ecash::to_the_end;
@@ -21,6 +21,16 @@ pub(super) async fn payout_verdicts(
     Decoded(query): Decoded<SignedMessage<VerdictsQuery>>,
 ) -> ApiResult<Json<Verdicts>> {
     to_the_end(async move { roles.proposals.verdicts(query).await }).await.map(Json)
+}
+
+/// Sends a provider's payout request from this signer's account.
+#[utoipa::path(post, path = "/payouts/request", tag = "ecash", request_body = SignedMessage<PayoutRequest>,
+    responses((status = 200, body = Proposed), Refusal, BodyRefusal))]
+pub(super) async fn request_payout(
+    State(roles): State<Arc<Roles>>,
+    Decoded(request): Decoded<SignedMessage<PayoutRequest>>,
+) -> ApiResult<Json<Proposed>> {
+    to_the_end(async move { roles.proposals.request(request).await }).await.map(Json)
 }
 
 /// A provider's tickets that this signer has not seen paid.

@@ -6,7 +6,7 @@ use nyxd_client::ecash::contract::constants::SHARED_PUBLIC_KEY;
 use nyxd_client::ecash::contract::types::{DoubleSpendEvidence, ForfeitEvidence};
 
 use super::evidence::{EvidenceError, check_double_spend, check_forfeit};
-use super::{Agenda, Patience, Proposals};
+use super::{Agenda, Proposals};
 use crate::chain::{Matter, Proposal};
 use crate::error::ApiResult;
 use crate::storage::{DoubleSpendRecord, ForfeitRecord, PAGE};
@@ -20,7 +20,8 @@ impl Proposals {
     /// Votes on proposals of others after verifying their evidence, and executes what has passed. Payments are left to
     /// those who promised a vote for them.
     pub(super) async fn vote(&self, open: &[Proposal], agenda: &mut Agenda) {
-        let (mut votes, mut executed, mut patience) = (Vec::new(), 0, Patience::default());
+        let mut votes = Vec::new();
+        let mut executed = 0;
         let behind = open.partition_point(|proposal| proposal.id <= agenda.voted);
         for proposal in open[behind..].iter().chain(&open[..behind]) {
             if votes.len() + executed >= VOTED_A_ROUND {
@@ -46,8 +47,7 @@ impl Proposals {
                     }
                 }
                 Ok(None) => {}
-                Err(error) if patience.endures("verifying the evidence of a proposal", proposal.id, &error) => {}
-                Err(_) => break,
+                Err(error) => tracing::warn!(proposal = proposal.id, %error, "cannot verify the evidence; retrying"),
             }
         }
         for (proposal, yes) in self.cast(&votes, agenda).await {
@@ -77,14 +77,15 @@ impl Proposals {
     pub(super) async fn propose_blacklistings(&self, open: &[Proposal], agenda: &mut Agenda) -> ApiResult<()> {
         let now = self.context.now().await;
         let records = self.storage.unsettled_double_spends(&agenda.blacklisting).await?;
-        let (is_last_page, mut proposed, mut patience) = (records.len() < PAGE, 0, Patience::default());
+        let is_last_page = records.len() < PAGE;
+        let mut proposed = 0;
         for record in records {
             agenda.blacklisting.clone_from(&record.public_key);
             match self.propose_blacklisting(&record, now, open, agenda).await {
                 Ok(is_proposed) => proposed += usize::from(is_proposed),
-                Err(error)
-                    if patience.endures("proposing to blacklist a double spender", &record.public_key, &error) => {}
-                Err(_) => return Ok(()),
+                Err(error) => {
+                    tracing::warn!(public_key = record.public_key, %error, "cannot propose a blacklisting; retrying")
+                }
             }
             if proposed == PROPOSED_A_ROUND {
                 return Ok(());
@@ -140,13 +141,15 @@ impl Proposals {
     /// Proposes to withhold deposits that blacklisted keys presented here.
     pub(super) async fn propose_forfeits(&self, open: &[Proposal], agenda: &mut Agenda) -> ApiResult<()> {
         let records = self.storage.unsettled_forfeits(agenda.forfeit).await?;
-        let (is_last_page, mut proposed, mut patience) = (records.len() < PAGE, 0, Patience::default());
+        let is_last_page = records.len() < PAGE;
+        let mut proposed = 0;
         for record in records {
             agenda.forfeit = Some(record.deposit_id);
             match self.propose_forfeit(&record, open, agenda).await {
                 Ok(is_proposed) => proposed += usize::from(is_proposed),
-                Err(error) if patience.endures("proposing to withhold a deposit", record.deposit_id, &error) => {}
-                Err(_) => return Ok(()),
+                Err(error) => {
+                    tracing::warn!(deposit_id = record.deposit_id, %error, "cannot propose a forfeit; retrying")
+                }
             }
             if proposed == PROPOSED_A_ROUND {
                 return Ok(());

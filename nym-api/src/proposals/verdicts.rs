@@ -24,13 +24,12 @@ impl Proposals {
     pub(crate) async fn verdicts(&self, query: SignedMessage<VerdictsQuery>) -> ApiResult<Verdicts> {
         let provider = query.body.payee_statement.provider;
         require_signature(&query, &provider)?;
-        let VerdictsQuery { payee_statement, requester, serial_numbers: serials, .. } = query.body;
+        let VerdictsQuery { payee_statement, serial_numbers: serials, .. } = query.body;
         if self.storage.stated_payee(&provider).await? == Stated::Unknown {
             let tickets = vec![TicketVerdict::Unknown; serials.len()];
             return Ok(Verdicts { tickets, takes_small_batch: true, served_by: Vec::new() });
         }
-        let (payee, today) = (payee_statement.account.clone(), Some(self.context.today().await?));
-        let mut terms = Terms { payee, provider: Some(provider), today, ..Terms::default() };
+        let mut terms = self.terms_of(provider, payee_statement.account.clone()).await?;
         // A refused statement shows in the verdicts.
         if let Err(error) = self.payees.state(payee_statement).await
             && error.code != ErrorCode::PayeeStatement
@@ -47,13 +46,15 @@ impl Proposals {
         }
         let (proposals, mut outcomes) = (BTreeSet::from_iter(elsewhere.values().copied()), HashMap::new());
         for id in proposals.into_iter().take(LOOKUPS) {
-            if let Some(proposal) = self.chain.proposal(id).await?.filter(|proposal| !proposal.is_rejected()) {
+            if let Some(proposal) =
+                self.chain.proposal(id).await.ok().flatten().filter(|proposal| !proposal.is_rejected())
+            {
                 outcomes
                     .insert(id, if proposal.executed { TicketVerdict::Paid(id) } else { TicketVerdict::Claimed(id) });
             }
         }
         let since = self.context.now().await.saturating_sub(BATCH_WINDOW);
-        let takes_small_batch = self.storage.takes_small_batch(&requester, since).await?;
+        let takes_small_batch = self.storage.takes_small_batch(provider, since).await?;
         let records = self.storage.recorded(&serials).await?;
         let verdicts = serials.iter().map(|serial| match elsewhere.get(serial).and_then(|id| outcomes.get(id)) {
             Some(outcome) => *outcome,
@@ -105,7 +106,7 @@ impl Proposals {
     }
 
     /// Records the outcome of proposals that claim these tickets.
-    async fn update_claims(&self, serials: &[SerialNumber], terms: &Terms) -> ApiResult<()> {
+    pub(super) async fn update_claims(&self, serials: &[SerialNumber], terms: &Terms) -> ApiResult<()> {
         let (records, mut proposals) = (self.storage.recorded(serials).await?, BTreeSet::new());
         for serial in serials {
             if let TicketVerdict::Claimed(id) = terms.verdict(serial, &records) {
@@ -113,13 +114,15 @@ impl Proposals {
             }
         }
         for id in proposals.into_iter().take(LOOKUPS) {
-            self.record_outcome(id).await?;
+            if let Err(error) = self.record_outcome(id).await {
+                tracing::debug!(proposal = id, %error, "its tickets stay claimed");
+            }
         }
         Ok(())
     }
 }
 
-fn require_signature<T: Serialize>(query: &SignedMessage<T>, provider: &[u8; 32]) -> ApiResult<()> {
+pub(super) fn require_signature<T: Serialize>(query: &SignedMessage<T>, provider: &[u8; 32]) -> ApiResult<()> {
     if VerifyingKey::from_bytes(provider).is_ok_and(|key| query.is_signed_by(&key)) {
         return Ok(());
     }

@@ -102,17 +102,18 @@ impl Roles {
             settings: config.ecash_signer.debug.clone(),
         });
         let (spending, batching) = open_spending(parts, &memory, coin_index_proof).await?;
+        let directory = Arc::new(directory);
         let proposals = Arc::new(Proposals {
             context: context.clone(),
             memory: memory.clone(),
             payees: spending.payees.clone(),
+            directory: directory.clone(),
             chain: chain.clone(),
             storage: storage.clone(),
             workers: workers.clone(),
             metrics: metrics.clone(),
             coin_index_proof,
         });
-        let directory = Arc::new(directory);
         let roles = Self {
             context: context.clone(),
             keys: memory.keys.clone(),

@@ -13,7 +13,7 @@ use super::{Result, deposits};
 
 /// Changes of the schema, in the order in which they are made.
 /// Databases hold a checksum of each, so a released file must not change, not even in its comments.
-pub(super) const SCHEMA: [(i64, &str, &str); 11] = [
+pub(super) const SCHEMA: [(i64, &str, &str); 12] = [
     (1, "first", include_str!("schema.sql")),
     (2, "evidence", include_str!("evidence.sql")),
     (3, "tickets", include_str!("tickets.sql")),
@@ -25,6 +25,7 @@ pub(super) const SCHEMA: [(i64, &str, &str); 11] = [
     (9, "erasure", include_str!("erasure.sql")),
     (10, "proofs", include_str!("proofs.sql")),
     (11, "pages", include_str!("pages.sql")),
+    (12, "requests", include_str!("requests.sql")),
 ];
 
 const VERSION: i64 = SCHEMA[SCHEMA.len() - 1].0;

@@ -19,7 +19,7 @@ const NAMED: usize = 100;
 pub enum Obstacle {
     /// Tickets that this signer does not vote for; a hundred at most.
     Tickets(Vec<(SerialNumber, Flaw)>),
-    /// The account has had its small batches for the day; this is the latest.
+    /// The provider has had its small batches for the day; this is the latest.
     TooSoon(u64),
 }
 
@@ -38,6 +38,8 @@ pub enum Flaw {
     NoPayee,
     /// Its provider has signed for another account.
     OtherPayee,
+    /// Its provider lacks the bond that the network requires.
+    NotBonded,
     /// Another proposal claims it.
     Claimed(u64),
 }
@@ -62,7 +64,7 @@ impl fmt::Display for Obstacle {
             Self::TooSoon(proposal_id) => {
                 return write!(
                     f,
-                    "this account has had {SMALL_BATCHES_PER_DAY} small batches in 24 hours, last in proposal {proposal_id}: \
+                    "this provider has had {SMALL_BATCHES_PER_DAY} small batches in 24 hours, last in proposal {proposal_id}: \
                      try again later, or with at least {LARGE_BATCH} tickets"
                 );
             }
@@ -92,12 +94,13 @@ impl fmt::Display for Flaw {
             }
             Self::NoPayee => f.write_str("from a provider with no payee, so send its payee statement"),
             Self::OtherPayee => f.write_str("from a provider whose payee is another account"),
+            Self::NotBonded => f.write_str("from a provider without a bond, so bond its node"),
             Self::Claimed(proposal_id) => write!(f, "claimed by proposal {proposal_id}, which can still pay for them"),
         }
     }
 }
 
-/// Finds what is in the way of a batch. Small batches of the account count from `since` on.
+/// Finds what is in the way of a batch. Small batches count from `since` on.
 pub(super) async fn obstacle(
     connection: &mut SqliteConnection,
     batch: &Batch,
@@ -105,7 +108,8 @@ pub(super) async fn obstacle(
     since: i64,
 ) -> Result<Option<Obstacle>> {
     if batch.serials.len() < LARGE_BATCH
-        && let Some(last) = last_allowed_batch(connection, &batch.account, since, batch.proposal_id).await?
+        && let Some(last) =
+            last_allowed_batch(connection, terms.provider, &batch.account, since, batch.proposal_id).await?
     {
         return Ok(Some(Obstacle::TooSoon(last)));
     }
@@ -123,6 +127,7 @@ fn flaw(verdict: TicketVerdict) -> Option<Flaw> {
         TicketVerdict::Never(Unpayable::RevokedKey) => Flaw::Ended,
         TicketVerdict::NotYet(Delay::NoPayee) => Flaw::NoPayee,
         TicketVerdict::NotYet(Delay::OtherPayee) | TicketVerdict::Never(Unpayable::OtherProvider) => Flaw::OtherPayee,
+        TicketVerdict::NotYet(Delay::NotBonded) => Flaw::NotBonded,
         TicketVerdict::NotYet(_) => Flaw::Forgotten,
         TicketVerdict::Unknown | TicketVerdict::Paid(_) | TicketVerdict::Never(_) => Flaw::Unknown,
     })

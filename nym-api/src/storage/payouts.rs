@@ -47,6 +47,8 @@ pub(crate) struct Terms {
     /// The proposal that is voted on.
     pub(crate) proposal: Option<u64>,
     pub(crate) today: Option<EcashDay>,
+    /// Unix seconds after which tickets were recorded without the bond that the network requires.
+    pub(crate) bonded_until: Option<u64>,
     /// Tickets that other signers have confirmed to be unpaid.
     pub(crate) confirmed: HashSet<SerialNumber>,
 }
@@ -91,6 +93,7 @@ impl Terms {
             _ if self.today.is_some_and(|today| !is_payable(ticket.spent, today)) => Never(Unpayable::Expired),
             (_, None) => NotYet(Delay::NoPayee),
             (_, Some(payee)) if *payee != self.payee => NotYet(Delay::OtherPayee),
+            _ if self.bonded_until.is_some_and(|until| ticket.served_by > until) => NotYet(Delay::NotBonded),
             _ if ticket.predates_votes && !self.confirmed.contains(serial) => NotYet(Delay::Unconfirmed),
             _ => Payable,
         }
@@ -103,11 +106,11 @@ impl Storage {
         self.pool.with_connection(|mut connection| async move { recorded(&mut connection, serials).await }).await
     }
 
-    /// Whether an account has had fewer small batches since a time than it may.
-    pub(crate) async fn takes_small_batch(&self, account: &str, since: i64) -> Result<bool> {
+    /// Whether a provider has had fewer small batches since a time than it may.
+    pub(crate) async fn takes_small_batch(&self, provider: [u8; 32], since: i64) -> Result<bool> {
         self.pool
             .with_connection(|mut connection| async move {
-                Ok(last_allowed_batch(&mut connection, account, since, 0).await?.is_none())
+                Ok(last_allowed_batch(&mut connection, Some(provider), "", since, 0).await?.is_none())
             })
             .await
     }
@@ -194,18 +197,23 @@ pub(super) async fn recorded(
     Ok(records)
 }
 
-/// The proposal of an account's latest small batch, if it has had as many since a time as it may, besides `except`.
+/// The proposal of a provider's latest small batch, if it has had as many since a time as it may, besides `except`. A request
+/// that no provider has signed counts by its account.
 pub(super) async fn last_allowed_batch(
     connection: &mut SqliteConnection,
+    provider: Option<[u8; 32]>,
     account: &str,
     since: i64,
     except: u64,
 ) -> Result<Option<u64>> {
+    let owner =
+        if provider.is_some() { "provider_id = (SELECT id FROM provider WHERE identity = ?1)" } else { "account = ?2" };
     let small: Vec<i64> = sqlx::query_scalar(AssertSqlSafe(format!(
-        "SELECT proposal_id FROM redemption r WHERE account = ? AND claimed_at > ? AND proposal_id <> ?
+        "SELECT proposal_id FROM redemption r WHERE {owner} AND claimed_at > ?3 AND proposal_id <> ?4
             AND (SELECT COUNT(*) FROM verified_tickets t WHERE t.redemption = r.proposal_id) < {LARGE_BATCH}
          ORDER BY proposal_id DESC LIMIT {SMALL_BATCHES_PER_DAY}"
     )))
+    .bind(provider.map(Vec::from))
     .bind(account)
     .bind(since)
     .bind(signed(except))

@@ -38,7 +38,7 @@ pub(super) const SERIALS: &str = "WITH RECURSIVE place (n) AS (
     ), asked (serial) AS (SELECT substr(?1, n * 48 + 1, 48) FROM place)";
 
 impl Storage {
-    /// What keeps a batch from being claimed, if anything does. Small batches of the account count from `since` on.
+    /// What keeps a batch from being claimed, if anything does. Small batches count from `since` on.
     ///
     /// # Errors
     /// Of the database.
@@ -79,7 +79,8 @@ impl Storage {
                     .execute(&mut *connection)
                     .await?;
                     sqlx::query(
-                        "INSERT OR IGNORE INTO redemption (proposal_id, account, claimed_at, state) VALUES (?, ?, ?, ?)",
+                        "INSERT OR IGNORE INTO redemption (proposal_id, account, claimed_at, state, provider_id)
+                         VALUES (?1, ?2, ?3, ?4, (SELECT provider_id FROM verified_tickets WHERE redemption = ?1))",
                     )
                     .bind(proposal_id)
                     .bind(&batch.account)

@@ -128,6 +128,7 @@ impl Storage {
     pub async fn remove_spent_before(&self, day: EcashDay) -> Result<u64> {
         let (date, julian) = (day.to_string(), day.julian_day());
         let long_ago = day.minus_days(PROVIDERS_KEPT).unwrap_or(day);
+        let long_ago_time = long_ago.timestamp();
         // Noted first, because the removal may be interrupted.
         let note =
             format!("UPDATE own_memory SET erased_before = '{date}' WHERE COALESCE(erased_before, '') < '{date}'");
@@ -145,8 +146,10 @@ impl Storage {
              DELETE FROM spent_aggregate WHERE spending_day < {julian};
              DELETE FROM contested_ticket WHERE spending_date < '{date}';
              DELETE FROM provider WHERE last_spent < '{long_ago}';
-             DELETE FROM redemption WHERE claimed_at < {}",
-            long_ago.timestamp()
+             DELETE FROM bond WHERE ended_at < {long_ago_time};
+             DELETE FROM payout_request WHERE first_sent_at < {};
+             DELETE FROM redemption WHERE claimed_at < {long_ago_time}",
+            day.timestamp()
         ))
         .await?;
         Ok(removed)

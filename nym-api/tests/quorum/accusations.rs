@@ -170,7 +170,7 @@ async fn providers_are_paid_before_a_flood_of_accusations_is_judged() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_unreadable_proposals_hold_up_no_promised_vote_and_a_third_ends_the_round() {
+async fn unreadable_proposals_hold_up_no_promised_vote() {
     let network = DealtQuorum::start(1).await;
     let tickets = spent(&network, 1).await;
     present(&network, &tickets).await;
@@ -187,10 +187,7 @@ async fn two_unreadable_proposals_hold_up_no_promised_vote_and_a_third_ends_the_
 
     network.chain.told.lock().silent.extend(questions.clone());
     network.resume_votes();
-    network.round(1).await;
-    let unanswered = network.chain.told.lock().unanswered.clone();
-    assert_eq!(Vec::from_iter(questions.iter().map(|it| unanswered.contains(it))), [true, true, true, false]);
-    assert_eq!(network.chain.paid(GATEWAY).await, 0);
-    network.chain.told.lock().silent = questions[..2].to_vec();
     eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
+    let unanswered = network.chain.told.lock().unanswered.clone();
+    assert!(questions.iter().all(|question| unanswered.contains(question)));
 }

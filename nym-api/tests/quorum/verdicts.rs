@@ -7,8 +7,8 @@ use nym_api::storage::TicketRecord;
 use nym_api_requests::ecash::{BatchRedeemTicketsBody, TicketRejection};
 use nym_api_requests::payouts::TicketVerdict::{Claimed, Never, NotYet, Paid, Payable, Unknown};
 use nym_api_requests::payouts::{
-    Approval, Delay, LARGE_BATCH, MAX_QUERY, PAYABLE_DAYS, SMALL_BATCHES_PER_DAY, TicketVerdict, UnpaidQuery,
-    Unpayable, VerdictsQuery,
+    Approval, Delay, LARGE_BATCH, MAX_QUERY, PAYABLE_DAYS, PayoutRequest, SMALL_BATCHES_PER_DAY, TicketVerdict,
+    UnpaidQuery, Unpayable, VerdictsQuery,
 };
 use nym_api_requests::{ErrorCode, PayeeStatement, SignedMessage};
 use nym_contract_scenarios::MultiTest;
@@ -206,6 +206,53 @@ async fn a_payee_is_paid_on_a_proposal_that_the_provider_approved() {
     assert_eq!(vote(&propose(GATEWAY, &cold).await, &provider()).await, Ok(()));
     eventually("the payment", async || network.chain.paid(&cold).await == 2).await;
     assert_eq!(network.chain.paid(GATEWAY).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_signer_sends_few_requests_for_a_provider_and_others_execute_if_it_dies() {
+    let mut network = DealtQuorum::start(4).await;
+    let spent = spent(&network, SMALL_BATCHES_PER_DAY + 1).await;
+    present(&network, &spent).await;
+    let sender = network.dealers[0].account.to_string();
+    let apis = [1, 2].map(|index| network.api(index));
+    let request = async |place: usize, ticket: SerialNumber, key: &SigningKey| {
+        let payee_statement = payee(GATEWAY, NOON);
+        let request =
+            PayoutRequest { payee_statement, requester: sender.clone(), serial_numbers: vec![ticket], served_by: None };
+        let answer = apis[place].request_payout(&SignedMessage::sign(request, key)).await;
+        answer.map(|proposed| proposed.proposal_id).map_err(|error| error.server().unwrap().code.unwrap())
+    };
+    let first = serial(&spent[0]);
+    assert_eq!(request(0, first, &SigningKey::from_bytes(&[9; 32])).await, Err(ErrorCode::NodeSignature));
+    assert_eq!(request(1, first, &provider()).await, Err(ErrorCode::Redemption), "it names another signer");
+    assert_eq!(request(0, [7; 48], &provider()).await, Err(ErrorCode::Redemption), "the ticket is unknown");
+    let mut open = Vec::new();
+    for spent in &spent[..SMALL_BATCHES_PER_DAY] {
+        open.push(request(0, serial(spent), &provider()).await.unwrap());
+    }
+    assert_eq!(request(0, serial(&spent[SMALL_BATCHES_PER_DAY]), &provider()).await, Err(ErrorCode::TooSoon));
+    assert!(verdicts(&network, 1, &spent).await.iter().all(|verdict| *verdict == Payable), "a request claims nothing");
+
+    network.stop_signer(1).await;
+    let mut batch = BatchRedeemTicketsBody::new(serials(&spent[..1]), open[0], &sender);
+    batch.payee_statement = Some(payee(GATEWAY, NOON));
+    assert!(asked(&network, 2, &batch).await.is_err(), "the provider has not approved it");
+    for index in 2..=4 {
+        network.api(index).redeem_approved(&batch, Approval::sign(&batch, &provider())).await.unwrap();
+    }
+    eventually("the payment", async || network.chain.paid(GATEWAY).await == 1).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lapsed_payout_is_closed_although_none_of_its_voters_follows_it() {
+    let network = DealtQuorum::start(1).await;
+    let spent = spent(&network, 1).await;
+    let id = payout(&network, &serials(&spent), GATEWAY).await.proposal_id;
+    network.chain.of(&network.dealers[0].account).multisig.vote(id, cw3::Vote::Yes).await.unwrap();
+    network.round(1).await;
+    assert_eq!(network.chain.status(id).await, Status::Passed);
+    pass_days(&network, 9).await;
+    eventually("its end", async || network.chain.status(id).await == Status::Rejected).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -49,7 +49,7 @@ struct Started {
 }
 
 impl GatewayProcess {
-    /// Configures a node in `folder` that pays fees from the account of `mnemonic`. `settings` are further TOML lines.
+    /// Configures a node in `folder` whose own account has this `mnemonic`. `settings` are further TOML lines.
     pub fn new(program: PathBuf, env_file: &Path, folder: PathBuf, mnemonic: String, settings: &str) -> Self {
         let config = format!(
             "modes.mixnode = false\n\

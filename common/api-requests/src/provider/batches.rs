@@ -1,22 +1,34 @@
 //! The steps of a payout: verdicts, the proposal, votes, and the outcome on the chain. A batch is its ordered serial numbers.
 
-use cosmwasm_std::Timestamp;
+use cosmwasm_std::{CosmosMsg, Timestamp, WasmMsg};
 use nym_ecash::SerialNumber;
-use nyxd_client::ecash::contract::types::Payment;
+use nyxd_client::ecash::contract::msg::ExecuteMsg;
+use nyxd_client::ecash::contract::types::{Payment, Payout};
 use nyxd_client::{Ledger, parse_address};
+use serde::{Deserialize, Serialize};
 
 use super::{ProviderClient, ProviderError};
 use crate::ecash::BatchRedeemTicketsBody;
 use crate::payouts::{
-    Approval, LARGE_BATCH, MAX_QUERY, TicketVerdict, UnpaidQuery, UnpaidTickets, Verdicts, VerdictsQuery,
+    Approval, LARGE_BATCH, MAX_QUERY, PayoutRequest, TicketVerdict, UnpaidQuery, UnpaidTickets, Verdicts, VerdictsQuery,
 };
 use crate::quorum::Signer;
 use crate::{ClientError, ErrorCode, SignedMessage};
 
+/// A proposal to pay for a batch. It is also the response of `payouts/request`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Proposed {
+    /// The account that has requested it: a signer's, or the provider's own.
+    pub requester: String,
+    /// Its number in the multisig.
+    pub proposal_id: u64,
+}
+
 /// What the chain says of a batch.
 #[derive(Clone, Debug, PartialEq)]
 pub enum BatchStatus {
-    /// This account has not proposed it.
+    /// It is not proposed.
     NotRequested,
     /// This proposal takes votes.
     Open(u64),
@@ -35,7 +47,7 @@ pub enum VoteAnswer {
     Promised,
     /// These tickets are in the way.
     Refused(Vec<(SerialNumber, TicketVerdict)>),
-    /// The account has had too many batches in the last 24 hours.
+    /// The provider has had too many batches in the last 24 hours.
     TooSoon,
 }
 
@@ -70,27 +82,81 @@ impl ProviderClient {
         self.api(signer).unpaid_tickets(&query).await
     }
 
-    /// Reads the state of a batch from the chain.
+    /// Reads the state of a batch from the chain: that of the `approved` proposal, or else of the own account's latest.
     ///
     /// # Errors
     /// When the chain does not answer.
-    pub async fn batch_status(&self, serials: &[SerialNumber]) -> Result<BatchStatus, nyxd_client::ClientError> {
-        self.status_of(&self.batch(serials, 0).commitment()).await
+    pub async fn batch_status(
+        &self,
+        serials: &[SerialNumber],
+        approved: Option<&Proposed>,
+    ) -> Result<BatchStatus, nyxd_client::ClientError> {
+        self.status_of(&self.commitment(serials), approved).await
     }
 
-    /// Proposes to pay the payee for a batch and returns the proposal's id. While a proposal for the batch can still pay,
+    /// Has a signer send the request for a batch. See [`Self::find_proposal`] for what it has really sent.
+    ///
+    /// # Errors
+    /// When the signer refuses or does not answer, or there is no payee yet.
+    pub async fn propose_through(
+        &self,
+        serials: &[SerialNumber],
+        served_by: Option<Timestamp>,
+        signer: &Signer,
+    ) -> Result<(), ProviderError> {
+        let payee_statement = self.required_statement().await?;
+        let request = PayoutRequest {
+            payee_statement,
+            requester: signer.owner.clone(),
+            serial_numbers: serials.to_vec(),
+            served_by,
+        };
+        self.api(signer).request_payout(&SignedMessage::sign(request, &self.identity)).await?;
+        Ok(())
+    }
+
+    /// A signer's proposal for a batch, if it has paid, or can still pay the payee on exactly these terms.
+    ///
+    /// # Errors
+    /// When the chain does not answer, or there is no payee yet.
+    pub async fn find_proposal(
+        &self,
+        serials: &[SerialNumber],
+        served_by: Option<Timestamp>,
+        signer: &Signer,
+    ) -> Result<Option<Proposed>, nyxd_client::ClientError> {
+        let commitment_bs58 = self.commitment(serials);
+        let Some(payout) = self.payout(&signer.owner, &commitment_bs58).await? else { return Ok(None) };
+        let found = Proposed { requester: signer.owner.clone(), proposal_id: payout.proposal_id };
+        if payout.paid.is_some() {
+            return Ok(Some(found));
+        }
+        let n = u16::try_from(serials.len()).unwrap_or(u16::MAX);
+        let gw = signer.owner.clone();
+        let payee = self.required_statement().await?.account;
+        let wanted = match served_by {
+            None => ExecuteMsg::PayForTicketsTo { n, gw, commitment_bs58, payee },
+            Some(served_by) => ExecuteMsg::PayForDatedTickets { n, gw, commitment_bs58, payee: Some(payee), served_by },
+        };
+        let proposal = self.quorum.multisig.proposal(payout.proposal_id).await?;
+        let [CosmosMsg::Wasm(WasmMsg::Execute { msg, .. })] = proposal.msgs.as_slice() else { return Ok(None) };
+        let is_wanted = cosmwasm_std::from_json::<ExecuteMsg>(msg).is_ok_and(|message| message == wanted);
+        Ok((is_wanted && proposal.status != cw3::Status::Rejected).then_some(found))
+    }
+
+    /// Proposes from the own account to pay the payee for a batch. While a proposal for the batch can still pay,
     /// the contract returns that one. With a time, the tickets are paid what they were worth then; signers vote only if their
     /// [`Verdicts::served_by`] is no later.
     ///
     /// # Errors
-    /// When the transaction fails, for instance for lack of fee money or because of a [`Self::pending_proposal`].
+    /// When the transaction fails, for instance for lack of fee money or because the account has another open proposal.
     pub async fn propose_batch(
         &self,
         serials: &[SerialNumber],
         served_by: Option<Timestamp>,
-    ) -> Result<u64, nyxd_client::ClientError> {
+    ) -> Result<Proposed, nyxd_client::ClientError> {
         let (ecash, payee) = (&self.quorum.ecash, self.required_statement().await?.account);
-        let commitment = self.batch(serials, 0).commitment();
+        let commitment = self.commitment(serials);
         let tickets = u16::try_from(serials.len()).unwrap_or(u16::MAX);
         let payee = (payee != self.account()).then(|| parse_address(&payee, Ledger::prefix(ecash.ledger())));
         let (proposal_id, _) = match (payee.transpose()?, served_by) {
@@ -98,33 +164,22 @@ impl ProviderClient {
             (Some(payee), None) => ecash.request_payout_to(&commitment, tickets, &payee).await?,
             (payee, Some(time)) => ecash.request_dated_payout(&commitment, tickets, payee.as_ref(), time).await?,
         };
-        Ok(proposal_id)
+        Ok(Proposed { requester: self.account(), proposal_id })
     }
 
-    /// This account's undecided proposal. The contract accepts no other meanwhile.
-    ///
-    /// # Errors
-    /// When the chain does not answer.
-    pub async fn pending_proposal(&self) -> Result<Option<u64>, nyxd_client::ClientError> {
-        let ecash = &self.quorum.ecash;
-        let Some(commitment) = ecash.last_payout_commitment(ecash.ledger().address()).await? else { return Ok(None) };
-        Ok(match self.status_of(&bs58::encode(commitment).into_string()).await? {
-            BatchStatus::Open(proposal_id) => Some(proposal_id),
-            _ => None,
-        })
-    }
-
-    /// Asks a signer to vote for a batch's proposal. It can be asked any number of times.
+    /// Approves a batch's proposal, and asks a signer to vote for it. It can be asked any number of times. Approve another
+    /// proposal only after this one has ended, or the votes may split.
     ///
     /// # Errors
     /// When it does not answer, or refuses for a reason other than the tickets or the daily limit.
     pub async fn ask_for_vote(
         &self,
         serials: &[SerialNumber],
-        proposal_id: u64,
+        proposed: &Proposed,
         signer: &Signer,
     ) -> Result<VoteAnswer, ProviderError> {
-        let mut batch = self.batch(serials, proposal_id);
+        let proposal_id = proposed.proposal_id;
+        let mut batch = batch(serials, proposal_id, &proposed.requester);
         batch.payee_statement = self.statement().await?;
         let Err(error) = self.api(signer).redeem_approved(&batch, Approval::sign(&batch, &self.identity)).await else {
             return Ok(VoteAnswer::Promised);
@@ -144,15 +199,18 @@ impl ProviderClient {
         }
     }
 
-    pub(super) async fn status_of(&self, commitment: &str) -> Result<BatchStatus, nyxd_client::ClientError> {
-        let ecash = &self.quorum.ecash;
-        let Some(payout) = ecash.payout(ecash.ledger().address(), commitment).await? else {
-            return Ok(BatchStatus::NotRequested);
-        };
+    pub(super) async fn status_of(
+        &self,
+        commitment: &str,
+        approved: Option<&Proposed>,
+    ) -> Result<BatchStatus, nyxd_client::ClientError> {
+        let requester = approved.map_or_else(|| self.account(), |approved| approved.requester.clone());
+        let Some(payout) = self.payout(&requester, commitment).await? else { return Ok(BatchStatus::NotRequested) };
         if let Some(payment) = payout.paid {
             return Ok(BatchStatus::Paid(payment));
         }
-        let id = payout.proposal_id;
+        // A signer may have proposed the same tickets again, on terms of its own.
+        let id = approved.map_or(payout.proposal_id, |approved| approved.proposal_id);
         Ok(match self.quorum.multisig.proposal(id).await?.status {
             cw3::Status::Pending | cw3::Status::Open => BatchStatus::Open(id),
             // If it was executed between the two queries, the next call finds the payment.
@@ -161,7 +219,16 @@ impl ProviderClient {
         })
     }
 
-    fn batch(&self, serials: &[SerialNumber], proposal_id: u64) -> BatchRedeemTicketsBody {
-        BatchRedeemTicketsBody::new(serials.iter().map(|serial| serial.to_vec()).collect(), proposal_id, self.account())
+    async fn payout(&self, requester: &str, commitment: &str) -> Result<Option<Payout>, nyxd_client::ClientError> {
+        let ecash = &self.quorum.ecash;
+        ecash.payout(&parse_address(requester, Ledger::prefix(ecash.ledger()))?, commitment).await
     }
+
+    fn commitment(&self, serials: &[SerialNumber]) -> String {
+        batch(serials, 0, &self.account()).commitment()
+    }
+}
+
+fn batch(serials: &[SerialNumber], proposal_id: u64, requester: &str) -> BatchRedeemTicketsBody {
+    BatchRedeemTicketsBody::new(serials.iter().map(|serial| serial.to_vec()).collect(), proposal_id, requester)
 }

@@ -5,9 +5,7 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{
-    AccountId, ClientError as ChainError, Ledger, SigningClient, chain_time, machine_time, parse_address,
-};
+use nyxd_client::{AccountId, ClientError as ChainError, Ledger, chain_time, machine_time};
 use reqwest::Method;
 use serde::{Deserialize, Serialize};
 
@@ -39,6 +37,15 @@ pub struct PayeeRecord {
     pub replaced: Option<String>,
 }
 
+/// The bond of a provider's identity. It carries the signature of that key, so its owner is the operator's choice.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bond {
+    /// The account that owns the node.
+    pub owner: String,
+    /// Whether it ends with the epoch.
+    pub is_unbonding: bool,
+}
+
 #[derive(Clone, Debug)]
 pub(super) enum Payee {
     /// The client signs for its own account when needed.
@@ -56,14 +63,15 @@ impl ProviderClient {
     }
 
     /// Determines the payee and renews its statement. The operator's latest act counts: a change of `setting`, or a newer
-    /// statement at the signers. Without either, the provider's own account is paid, or its node's owner if the network
-    /// pays only owners of bonded nodes. Call it before each payout, and store the result.
+    /// statement at the signers. Without either, the node's `owner` is paid, or else the provider's own account.
+    /// Call it before each payout, and store the result.
     ///
     /// # Errors
     /// When the chain does not answer, or the payee is new and too few signers say which one they hold.
     pub async fn refresh_payee(
         &self,
         setting: Option<&AccountId>,
+        owner: Option<&str>,
         in_service: &KeyGeneration,
     ) -> Result<PayeeRecord, ChainError> {
         let (chain, own) = (self.quorum.ecash.ledger(), self.account());
@@ -84,7 +92,7 @@ impl ProviderClient {
         let setting = setting.map(ToString::to_string);
         let refused = stored.as_ref().map(|record| &record.statement).filter(|statement| is_early(statement));
         let stated = refused.or(latest.as_ref()).map(|statement| statement.account.as_str());
-        let default = self.default_payee().await?;
+        let default = owner.map_or(own, str::to_owned);
         let (wanted, replaced) = choose(setting.as_deref(), &default, stored.as_ref(), stated);
         let statement = match latest {
             Some(latest) if latest.account == wanted && latest.issued_at > now - RENEW_AFTER => latest,
@@ -106,28 +114,15 @@ impl ProviderClient {
         Ok(record)
     }
 
-    /// The payee, if the network pays only owners of bonded nodes and it owns none.
+    /// The provider's bond in a mixnet contract, if it has one.
     ///
     /// # Errors
-    /// When the chain does not answer, or there is no payee yet.
-    pub async fn unbonded_payee(&self) -> Result<Option<String>, ChainError> {
-        let Some(mixnet) = self.required_bonds().await? else { return Ok(None) };
-        let payee = self.required_statement().await?.account;
-        let node = mixnet.owned_node(&parse_address(&payee, Ledger::prefix(mixnet.ledger()))?).await?;
-        Ok(node.is_none().then_some(payee))
-    }
-
-    /// A bond carries the signature of the node's identity key, so its owner is the operator's choice.
-    async fn default_payee(&self) -> Result<String, ChainError> {
-        let Some(mixnet) = self.required_bonds().await? else { return Ok(self.account()) };
+    /// When the chain does not answer.
+    pub async fn bond(&self, mixnet: &AccountId) -> Result<Option<Bond>, ChainError> {
+        let mixnet = Mixnet::new(self.quorum.ecash.ledger().clone(), mixnet.clone());
         let node = mixnet.node_by_identity(&bs58::encode(self.identity()).into_string()).await?;
-        Ok(node.map_or_else(|| self.account(), |node| node.bond_information.owner.into_string()))
-    }
-
-    /// The contract in which a payee must own a node, if there is one.
-    async fn required_bonds(&self) -> Result<Option<Mixnet<SigningClient>>, ChainError> {
-        let ecash = &self.quorum.ecash;
-        Ok(ecash.payout_restriction().await?.map(|address| Mixnet::new(ecash.ledger().clone(), address)))
+        let bond = node.map(|node| node.bond_information);
+        Ok(bond.map(|bond| Bond { owner: bond.owner.into_string(), is_unbonding: bond.is_unbonding }))
     }
 
     /// The statement to send to signers; `None` before the first [`Self::refresh_payee`].
@@ -211,7 +206,7 @@ fn choose(
     }
     match stated {
         Some(stated) if stated != stored.statement.account => (stated.into(), None),
-        // A stated payee also outlasts a change of the account that pays the fees.
+        // A stated payee also outlasts a change of the default one.
         _ if stored.wanted != stored.setting => (stored.wanted.clone(), None),
         _ => (configured.into(), stored.replaced.clone().filter(|_| setting.is_none())),
     }
@@ -242,7 +237,7 @@ mod tests {
             ("stated over a setting", Some("set"), ["set"; 3], "cold", "cold"),
             ("set over a statement", Some("set"), ["cold", "cold", "own"], "cold", "set"),
             ("setting removed", None, ["set"; 3], "set", "own"),
-            ("new fee account", None, ["cold", "cold", "old"], "cold", "cold"),
+            ("new default", None, ["cold", "cold", "old"], "cold", "cold"),
             ("not paid yet", Some("set"), ["own", "set", "set"], "own", "set"),
         ] {
             assert_eq!(choose(setting, "own", Some(&record(stored)), Some(stated)), (expected.into(), None), "{case}");

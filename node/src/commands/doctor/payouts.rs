@@ -12,10 +12,8 @@ use nym_server::doctor;
 use nyxd_client::{QueryClient, QuorumContracts};
 
 use super::{Checks, Node};
-use crate::commands::earnings::{self, delay, in_nym};
+use crate::commands::earnings::{self, delay};
 
-/// In base units. The alert in `deploy/prometheus` has the same limit.
-const LOW_BALANCE: u128 = 1_000_000;
 const SIGNER_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn check(node: &Node, checks: &mut Checks) -> anyhow::Result<()> {
@@ -49,16 +47,6 @@ fn report(earnings: &Earnings, checks: &mut Checks) {
         (None, None) if lost * 100 > *taken => checks.doubtful("tickets", format!("{counts}: see `nym-node earnings`")),
         (None, None) => checks.good("tickets", counts),
     }
-    match earnings.fee_balance.as_ref().map(|balance| (balance.amount.u128(), in_nym(balance))) {
-        None => checks.unknown("fees", format!("the balance of {account} is not known")),
-        Some((0, _)) if *waiting > 0 => {
-            checks.bad("fees", format!("{account} is empty, so no ticket is paid: send it a few NYM"));
-        }
-        Some((..LOW_BALANCE, balance)) => {
-            checks.doubtful("fees", format!("{account} has {balance}: send it a few NYM for the fees of payouts"));
-        }
-        Some((_, balance)) => checks.good("fees", format!("{account} has {balance}")),
-    }
     match &earnings.payee_warning {
         Some(warning) => checks.doubtful("payee", warning),
         None if payee == account => checks.good("payee", format!("{payee}, whose key is on this machine; see --payee")),
@@ -69,20 +57,18 @@ fn report(earnings: &Earnings, checks: &mut Checks) {
 #[cfg(test)]
 mod tests {
     use cosmwasm_std::coin;
-    use nym_program::Verdict::{Bad, Doubtful, Good};
+    use nym_program::Verdict::{Bad, Good};
 
     use super::*;
 
     #[test]
-    fn an_empty_account_fails_once_tickets_wait_and_so_do_old_tickets() {
-        for (waiting, days, balance, expected) in
-            [(0, 0, 0, [Good, Doubtful]), (5, 1, 0, [Good, Bad]), (5, 3, LOW_BALANCE, [Bad, Good])]
-        {
+    fn old_tickets_fail_and_an_empty_account_does_not() {
+        for (days, expected) in [(1, Good), (3, Bad)] {
             let (mut earnings, mut checks) = (Earnings::default(), Checks::default());
-            (earnings.account, earnings.fee_balance) = ("n1own".to_owned(), Some(coin(balance, "unym")));
-            (earnings.waiting, earnings.oldest_waiting_days) = (waiting, days);
+            (earnings.account, earnings.fee_balance) = ("n1own".to_owned(), Some(coin(0, "unym")));
+            (earnings.waiting, earnings.oldest_waiting_days) = (5, days);
             report(&earnings, &mut checks);
-            assert_eq!([0, 1].map(|line| checks.found[line].result), expected);
+            assert_eq!(checks.found.iter().map(|check| check.result).collect::<Vec<_>>(), [expected, Good]);
         }
     }
 }

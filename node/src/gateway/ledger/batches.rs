@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, MAX_BATCH};
+use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, MAX_BATCH, Proposed};
 use nym_ecash::SerialNumber;
 
 use super::{Ledger, Stage, Ticket};
@@ -18,7 +18,7 @@ const UPSTREAM_INTERVAL: i64 = 24 * HOUR + 600;
 /// and keep tickets for so many days.
 const UPSTREAM_DAYS: u32 = 8;
 
-/// The tickets of one payout. The contract allows an account one undecided proposal, so one batch at a time is proposed.
+/// The tickets of one payout. One batch at a time is proposed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Batch {
     /// In the order of the commitment, which is their hash.
@@ -57,7 +57,7 @@ impl Ledger {
         if self.has_passed(PAYOUT_INTERVAL, now) {
             self.totals.due_below = self.totals.next_number;
         }
-        self.waiting.len() >= self.requested() + MAX_BATCH
+        self.waiting.len() >= self.requested() + MAX_BATCH && self.held_from() == u64::MAX
             || self.unbatched(0).next().is_some_and(|(number, _)| *number < self.totals.due_below)
     }
 
@@ -113,6 +113,15 @@ impl Ledger {
         }
     }
 
+    /// The proposal that the gateway has approved for the batch with these tickets.
+    pub(crate) fn approved(&self, serials: &[SerialNumber]) -> Option<Proposed> {
+        self.totals.approved.get(&name(serials)).cloned()
+    }
+
+    pub(crate) fn approve(&mut self, serials: &[SerialNumber], proposed: Proposed) {
+        self.totals.approved.insert(name(serials), proposed);
+    }
+
     /// Applies what the chain says about the batch at its time `now`. Nothing else ends a batch. Returns whether it has ended.
     pub(crate) fn note_status(&mut self, status: &BatchStatus, now: i64) -> bool {
         let Some(batch) = &mut self.batch else { return true };
@@ -151,6 +160,7 @@ impl Ledger {
     }
 
     fn end(&mut self, batch: &Batch, status: &BatchStatus) {
+        self.totals.approved.remove(&name(&batch.serials));
         if let BatchStatus::Paid(payment) = status {
             batch.serials.iter().for_each(|serial| self.finish(*serial, Stage::Paid));
             self.totals.income = self.totals.income.saturating_add(payment.amount.amount.u128());
@@ -162,9 +172,9 @@ impl Ledger {
         }
     }
 
-    /// The waiting tickets that are in no batch, from a number on.
-    fn unbatched(&self, from: u64) -> impl Iterator<Item = (&u64, &SerialNumber)> {
-        self.waiting.range(from..).filter(|(_, serial)| self.is_unbatched(serial))
+    /// The waiting tickets that are in no batch, from a number on. Those that wait for a handover are left out.
+    pub(super) fn unbatched(&self, from: u64) -> impl Iterator<Item = (&u64, &SerialNumber)> {
+        self.waiting.range(from..self.held_from().max(from)).filter(|(_, serial)| self.is_unbatched(serial))
     }
 
     fn is_unbatched(&self, serial: &SerialNumber) -> bool {
@@ -191,6 +201,11 @@ impl Ledger {
             self.touch(serial);
         }
     }
+}
+
+/// No ticket is in two batches.
+fn name(serials: &[SerialNumber]) -> String {
+    serials.first().map(|serial| bs58::encode(serial).into_string()).unwrap_or_default()
 }
 
 impl Batch {

@@ -113,7 +113,7 @@ impl Ledger {
         let opinion = match verdict {
             TicketVerdict::Unknown => return self.show_again(serial, signer),
             TicketVerdict::Payable | TicketVerdict::Claimed(_) => Opinion::Accepted,
-            TicketVerdict::NotYet(Delay::NoPayee | Delay::OtherPayee) => Opinion::Accepted,
+            TicketVerdict::NotYet(Delay::NoPayee | Delay::OtherPayee | Delay::NotBonded) => Opinion::Accepted,
             // Only the chain's time expires a ticket.
             TicketVerdict::NotYet(_) | TicketVerdict::Never(Unpayable::Expired) => Opinion::Withheld,
             TicketVerdict::Paid(_) => Opinion::Paid,

@@ -44,7 +44,7 @@ impl Payments {
         if falls.is_empty() {
             return Ok(None);
         }
-        let answers = join_all(generation.signers.iter().map(|signer| self.provider.verdicts(serials, signer))).await;
+        let answers = join_all(generation.signers.iter().map(|signer| self.claimant().verdicts(serials, signer))).await;
         let silent = answers.iter().filter(|answer| answer.is_err()).count();
         if answers.len() - silent < generation.threshold {
             return Err(Obstacle::NoVoters(Vec::new()));

@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cosmwasm_std::Timestamp;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, TicketVerdict, VoteAnswer};
+use nym_api_requests::payouts::{BatchStatus, LARGE_BATCH, Proposed, TicketVerdict, VoteAnswer};
 use nym_api_requests::{KeyGeneration, KeyGenerationError};
 use nym_ecash::{EcashDay, SerialNumber};
 use nyxd_client::ecash::contract::types::PastPrice;
-use nyxd_client::{Changes, ClientError, Ledger as Chain, QuorumContracts, TimeBounds};
+use nyxd_client::{AccountId, Changes, ClientError, Ledger as Chain, QuorumContracts, TimeBounds};
 use tokio::time::{Instant, sleep};
 
 use super::Payments;
@@ -24,7 +23,7 @@ const USUAL_STEPS: u32 = 8;
 const HELD_STEPS: u32 = 3;
 /// Proposals in a row that signers may refuse before tickets are offered at the current price, so that they do not expire.
 const DATED_ATTEMPTS: u32 = 2;
-const TOO_SOON: &str = "this account has had its payouts for the day";
+const TOO_SOON: &str = "this gateway has had its payouts for the day";
 
 /// Why a step has made no progress.
 #[derive(Debug, thiserror::Error)]
@@ -35,31 +34,22 @@ pub(super) enum Obstacle {
     Keys(#[from] KeyGenerationError),
     #[error("cannot check the payee: {0}")]
     Payee(ClientError),
-    #[error(
-        "this network pays only owners of bonded nodes, and the payee {0} owns none: bond this node, and if you have set \
-         or stated a payee, make it the node's owner"
-    )]
-    NotBonded(String),
     #[error("the network has no signers in service")]
     NoQuorum,
-    #[error("the account {0} is empty: send it a few NYM for transaction fees")]
-    NoFunds(String),
-    #[error("the payout request failed: {0}")]
-    Request(ClientError),
+    #[error("no signer has sent the payout request{}", listed(.0))]
+    NotSent(Vec<String>),
     #[error("the client database cannot be written: is the disk full?")]
     Storage,
     #[error("too few signers have confirmed the tickets that are due")]
     Unconfirmed,
     #[error("too few signers can vote for the tickets that are due{}", listed(.0))]
     NoVoters(Vec<String>),
-    #[error("proposal {0} of this account has to pass or expire first")]
-    EarlierProposal(u64),
     #[error("proposal {proposal} is waiting for votes{}", listed(.reasons))]
     Voting { proposal: u64, reasons: Vec<String> },
     #[error("proposal {0} has passed and is not executed yet")]
     NotExecuted(u64),
-    #[error("proposal {0} has passed, and is paid as soon as the chain allows it: {1}")]
-    Deferred(u64, String),
+    #[error("proposal {0} has passed, and the signers execute it as soon as the daily limit and any pause allow")]
+    Deferred(u64),
     #[error("the last payout request was not approved in time and will be made again")]
     Rejected,
 }
@@ -76,6 +66,8 @@ enum Step {
 struct Task {
     payments: Arc<Payments>,
     changes: Changes,
+    /// The contract that holds the bonds, if the network pays only bonded nodes.
+    mixnet: Option<AccountId>,
     /// Steps since the last progress.
     stalled: u32,
     /// Of [`HELD_STEPS`].
@@ -84,7 +76,8 @@ struct Task {
     was_rejected: bool,
     /// Of [`DATED_ATTEMPTS`].
     refusals: u32,
-    last_proposal: Option<u64>,
+    /// The signers that gave verdicts for the last batch.
+    responsive: BTreeSet<SignerId>,
     /// The votes that signers have promised, by proposal.
     promised: BTreeSet<(u64, SignerId)>,
     reported_losses: u64,
@@ -97,17 +90,17 @@ pub(super) async fn run(payments: Arc<Payments>) {
     let (pace, mut news) = (payments.pace, payments.news.subscribe());
     let reported_losses = payments.ledger.lock().earnings().lost;
     let promised = BTreeSet::new();
-    let QuorumContracts { ecash, dkg, .. } = payments.provider.quorum();
-    let changes = payments.watcher.changes([ecash.address(), dkg.address(), ecash.ledger().address()]);
+    let changes = watch(&payments, None);
     let mut task = Task {
         payments,
         changes,
+        mixnet: None,
         stalled: 0,
         held: 0,
         is_payee_checked: false,
         was_rejected: false,
         refusals: 0,
-        last_proposal: None,
+        responsive: BTreeSet::new(),
         promised,
         reported_losses,
         follow_deferred_at: Instant::now(),
@@ -147,10 +140,7 @@ impl Task {
             self.changes.wake_at(u64::from(today.timestamp()) + 86_400);
         }
         let balance = Chain::balance(chain, chain.address(), Chain::mix_denom(chain)).await?;
-        let previous = ledger.lock().account.balance.replace(balance.clone());
-        if !balance.amount.is_zero() && previous.is_some_and(|previous| previous.amount.is_zero()) {
-            self.report(None);
-        }
+        ledger.lock().account.balance = Some(balance.clone());
         if payments.is_on_upstream().await? {
             payments.redeem(now, !balance.amount.is_zero()).await;
             // Tickets become due there when signers confirm them, which the chain does not show.
@@ -159,6 +149,7 @@ impl Task {
             }
             return Ok(Step::NothingDue);
         }
+        self.follow_bond(now).await?;
         if !self.is_payee_checked {
             keys.refresh().await?;
             if let Some(generation) = keys.in_service() {
@@ -169,7 +160,7 @@ impl Task {
             // The watcher does not report what the multisig closes, nor when the limit has refilled.
             self.changes.retry();
             if Instant::now() >= self.follow_deferred_at {
-                self.delay = follow_deferred(&payments, now).await?;
+                self.delay = follow_deferred(&payments, now).await;
                 self.follow_deferred_at = Instant::now() + payments.pace.schedule;
             }
         }
@@ -184,12 +175,27 @@ impl Task {
         self.form_batch(now).await
     }
 
+    async fn follow_bond(&mut self, now: i64) -> Result<(), ClientError> {
+        let Payments { provider, ledger, .. } = &*self.payments;
+        let mixnet = provider.quorum().ecash.payout_restriction().await?;
+        if mixnet != self.mixnet {
+            self.changes = watch(&self.payments, mixnet.as_ref());
+            self.mixnet = mixnet;
+        }
+        let bond = match &self.mixnet {
+            Some(mixnet) => provider.bond(mixnet).await?,
+            None => None,
+        };
+        ledger.lock().note_bond(bond, now);
+        Ok(())
+    }
+
     async fn form_batch(&mut self, now: i64) -> Result<Step, Obstacle> {
         let payments = self.payments.clone();
-        let Payments { provider, ledger, keys, .. } = &*payments;
+        let Payments { ledger, keys, .. } = &*payments;
         keys.refresh().await?;
         let generation = keys.in_service().ok_or(Obstacle::NoQuorum)?;
-        self.require_payee(&generation).await?;
+        self.refresh_payee(&generation).await?;
         let (mut from, mut obstacle) = (0, Obstacle::Unconfirmed);
         // Tickets that cannot be paid now are passed over, however many they are.
         loop {
@@ -206,9 +212,6 @@ impl Task {
                         self.held += 1;
                         return Err(Obstacle::Unconfirmed);
                     }
-                    if let Some(proposal) = provider.pending_proposal().await? {
-                        return Err(Obstacle::EarlierProposal(proposal));
-                    }
                     ledger.lock().begin_batch(serials, now);
                     self.held = 0;
                     return Ok(Step::Progress);
@@ -219,8 +222,15 @@ impl Task {
     }
 
     /// Asks the signers for verdicts, until the answers cover all candidates or everyone has answered.
-    async fn select(&self, candidates: &Candidates, generation: &KeyGeneration) -> Result<Vec<SerialNumber>, Obstacle> {
-        let (Payments { provider, ledger, .. }, serials) = (&*self.payments, &candidates.serials);
+    async fn select(
+        &mut self,
+        candidates: &Candidates,
+        generation: &KeyGeneration,
+    ) -> Result<Vec<SerialNumber>, Obstacle> {
+        let payments = self.payments.clone();
+        let provider = payments.claimant();
+        let serials = &candidates.serials;
+        self.responsive.clear();
         let falls: Vec<_> = self.falls(serials).await?.iter().map(|fall| fall.until.seconds()).collect();
         let mut answers = FuturesUnordered::new();
         for signer in &generation.signers {
@@ -228,9 +238,10 @@ impl Task {
         }
         let (mut offers, mut reasons, mut chosen) = (Vec::new(), Vec::new(), Vec::new());
         while let Some((owner, answer)) = answers.next().await {
-            let (id, mut ledger) = (SignerId::of(owner), ledger.lock());
+            let (id, mut ledger) = (SignerId::of(owner), payments.ledger.lock());
             match answer {
                 Ok(verdicts) => {
+                    self.responsive.insert(id);
                     for (serial, verdict) in serials.iter().zip(&verdicts.tickets) {
                         ledger.note_verdict(*serial, id, *verdict);
                     }
@@ -259,7 +270,8 @@ impl Task {
     async fn follow_batch(&mut self, serials: &[SerialNumber], now: i64) -> Result<Step, Obstacle> {
         let payments = self.payments.clone();
         let Payments { provider, ledger, .. } = &*payments;
-        let status = provider.batch_status(serials).await?;
+        let approved = ledger.lock().approved(serials);
+        let status = provider.batch_status(serials, approved.as_ref()).await?;
         let has_ended = ledger.lock().note_status(&status, now);
         let promises = self.promised.len();
         if has_ended || self.stalled >= USUAL_STEPS {
@@ -281,28 +293,22 @@ impl Task {
                 Err(Obstacle::Rejected)
             }
             BatchStatus::NotRequested | BatchStatus::Rejected(_) => {
-                // A proposal that names a replaced payee gets no votes, and bars the next one for an hour.
-                let generation = payments.keys.in_service().ok_or(Obstacle::NoQuorum)?;
-                self.require_payee(&generation).await?;
-                let served_by = payments.date(serials, &self.falls(serials).await?, &generation, now).await?;
-                let proposal = self.propose(serials, served_by).await?;
-                ledger.lock().note_status(&BatchStatus::Open(proposal), now);
-                Err(self.collect_votes(serials, proposal).await)
+                // A second approval would split the votes, and an endpoint may only lag.
+                let proposed = match approved.filter(|_| status == BatchStatus::NotRequested) {
+                    Some(approved) => approved,
+                    None => self.propose(serials, now).await?,
+                };
+                Err(self.collect_votes(serials, &proposed).await)
             }
-            BatchStatus::Open(proposal) => Err(self.collect_votes(serials, proposal).await),
-            BatchStatus::Passed(proposal) => {
-                // The signers execute it, unless they are down or out of funds.
-                if self.stalled >= USUAL_STEPS
-                    && let Err(error) = provider.quorum().multisig.execute_proposal(proposal).await
-                {
-                    if !error.is_refusal() {
-                        return Err(Obstacle::Request(error));
-                    }
-                    ledger.lock().defer_batch();
-                    (self.was_rejected, self.refusals) = (false, 0);
-                    return Ok(Step::Progress);
-                }
-                Err(Obstacle::NotExecuted(proposal))
+            BatchStatus::Open(proposal_id) => {
+                let proposed = approved.unwrap_or_else(|| Proposed { requester: provider.account(), proposal_id });
+                Err(self.collect_votes(serials, &proposed).await)
+            }
+            BatchStatus::Passed(proposal) if self.stalled < USUAL_STEPS => Err(Obstacle::NotExecuted(proposal)),
+            BatchStatus::Passed(_) => {
+                ledger.lock().defer_batch();
+                (self.was_rejected, self.refusals) = (false, 0);
+                Ok(Step::Progress)
             }
         }
     }
@@ -312,41 +318,49 @@ impl Task {
         if self.refusals < DATED_ATTEMPTS { self.payments.falls_since(serials).await } else { Ok(Vec::new()) }
     }
 
-    /// Safe to repeat after an unknown outcome: the contract makes one proposal for a commitment.
-    async fn propose(&mut self, serials: &[SerialNumber], served_by: Option<Timestamp>) -> Result<u64, Obstacle> {
-        let Payments { provider, ledger, store, .. } = &*self.payments;
-        if !store.write(Vec::new()).await {
+    /// Gets a proposal for the batch, and stores it as the approved one.
+    async fn propose(&mut self, serials: &[SerialNumber], now: i64) -> Result<Proposed, Obstacle> {
+        let payments = self.payments.clone();
+        // A proposal that names a replaced payee gets no votes, and bars the next one for an hour.
+        let generation = payments.keys.in_service().ok_or(Obstacle::NoQuorum)?;
+        self.refresh_payee(&generation).await?;
+        let served_by = payments.date(serials, &self.falls(serials).await?, &generation, now).await?;
+        if !payments.store.write(Vec::new()).await {
             return Err(Obstacle::Storage);
         }
-        let proposal = provider.propose_batch(serials, served_by).await.map_err(|error| {
-            let account = &ledger.lock().account;
-            match &account.balance {
-                Some(balance) if balance.amount.is_zero() => Obstacle::NoFunds(account.address.clone()),
-                _ => Obstacle::Request(error),
-            }
-        })?;
-        // Not again for the same proposal, or an endpoint that lags would cost a fee every few seconds.
-        if self.last_proposal.replace(proposal) != Some(proposal) {
-            self.stalled = 0;
-        }
-        Ok(proposal)
+        let own = if self.was_rejected { payments.propose_itself(serials, served_by).await } else { None };
+        let proposed = match own {
+            Some(own) => own,
+            None => match payments.propose_through_signer(serials, served_by, &generation, &self.responsive).await {
+                Ok(proposed) => proposed,
+                Err(obstacle) => payments.propose_itself(serials, served_by).await.ok_or(obstacle)?,
+            },
+        };
+        payments.ledger.lock().approve(serials, proposed.clone());
+        payments.ledger.lock().note_status(&BatchStatus::Open(proposed.proposal_id), now);
+        self.stalled = 0;
+        if payments.store.write(Vec::new()).await { Ok(proposed) } else { Err(Obstacle::Storage) }
     }
 
     /// Asks the signers that have not promised their vote. Waits for a slow one only while the proposal is open.
-    async fn collect_votes(&mut self, serials: &[SerialNumber], proposal: u64) -> Obstacle {
-        let Payments { provider, ledger, keys, pace, .. } = &*self.payments;
+    async fn collect_votes(&mut self, serials: &[SerialNumber], proposed: &Proposed) -> Obstacle {
+        let Payments { ledger, keys, pace, .. } = &*self.payments;
+        let provider = self.payments.claimant();
+        let proposal = proposed.proposal_id;
         let Some(generation) = keys.in_service() else { return Obstacle::NoQuorum };
         let (mut answers, mut reasons) = (FuturesUnordered::new(), Vec::new());
         for signer in &generation.signers {
             if !self.promised.contains(&(proposal, SignerId::of(&signer.owner))) {
                 answers
-                    .push(provider.ask_for_vote(serials, proposal, signer).map(move |answer| (&signer.owner, answer)));
+                    .push(provider.ask_for_vote(serials, proposed, signer).map(move |answer| (&signer.owner, answer)));
             }
         }
         let decided = async {
             loop {
                 sleep(pace.backoff(2)).await;
-                if let Ok(BatchStatus::Passed(_) | BatchStatus::Paid(_)) = provider.batch_status(serials).await {
+                if let Ok(BatchStatus::Passed(_) | BatchStatus::Paid(_)) =
+                    provider.batch_status(serials, Some(proposed)).await
+                {
                     break;
                 }
             }
@@ -373,32 +387,19 @@ impl Task {
     }
 
     async fn refresh_payee(&mut self, generation: &KeyGeneration) -> Result<(), Obstacle> {
-        let Payments { provider, ledger, payee, .. } = &*self.payments;
-        let record = provider.refresh_payee(payee.as_ref(), generation).await.map_err(Obstacle::Payee)?;
-        ledger.lock().account.payee = Some(record);
+        let Payments { ledger, payee, .. } = &*self.payments;
+        let owner = ledger.lock().owner();
+        let record = self.payments.claimant().refresh_payee(payee.as_ref(), owner.as_deref(), generation).await;
+        ledger.lock().account.payee = Some(record.map_err(Obstacle::Payee)?);
         self.is_payee_checked = true;
         Ok(())
-    }
-
-    /// Refreshes the payee, and fails if the contract would refuse it.
-    async fn require_payee(&mut self, generation: &KeyGeneration) -> Result<(), Obstacle> {
-        self.refresh_payee(generation).await?;
-        let unbonded = self.payments.provider.unbonded_payee().await.map_err(Obstacle::Payee)?;
-        unbonded.map_or(Ok(()), |payee| Err(Obstacle::NotBonded(payee)))
     }
 
     /// Tells the operator about new losses, and about an obstacle that is more than the usual wait.
     fn report(&mut self, obstacle: Option<&Obstacle>) {
         let is_problem = |obstacle: &&Obstacle| {
             self.stalled >= USUAL_STEPS
-                || matches!(
-                    obstacle,
-                    Obstacle::NoFunds(_)
-                        | Obstacle::NotBonded(_)
-                        | Obstacle::Request(_)
-                        | Obstacle::Storage
-                        | Obstacle::Rejected
-                )
+                || matches!(obstacle, Obstacle::NotSent(_) | Obstacle::Storage | Obstacle::Rejected)
         };
         let problem = obstacle.filter(is_problem).or(self.delay.as_ref()).map(ToString::to_string);
         let mut ledger = self.payments.ledger.lock();
@@ -414,31 +415,34 @@ impl Task {
     }
 }
 
+fn watch(payments: &Payments, mixnet: Option<&AccountId>) -> Changes {
+    let QuorumContracts { ecash, dkg, .. } = payments.provider.quorum();
+    payments.watcher.changes([ecash.address(), dkg.address(), ecash.ledger().address()].into_iter().chain(mixnet))
+}
+
 /// Follows each deferred batch until the chain has ended it. Returns why the oldest one is not paid.
-async fn follow_deferred(payments: &Payments, now: i64) -> Result<Option<Obstacle>, ClientError> {
+async fn follow_deferred(payments: &Payments, now: i64) -> Option<Obstacle> {
     let Payments { provider, ledger, .. } = payments;
-    let multisig = &provider.quorum().multisig;
     let batches = ledger.lock().deferred().to_vec();
     let mut delay = None;
     for Batch { serials, .. } in batches {
-        let mut status = provider.batch_status(&serials).await?;
-        if let BatchStatus::Passed(proposal) = status {
-            // Signers do the same, but those who voted may be gone. The chain closes only a proposal that has lapsed.
-            if let Err(error) = multisig.execute_proposal(proposal).await
-                && !(error.is_refusal() && multisig.close_proposal(proposal).await.is_ok())
-            {
-                let words = error.chain_failure().and_then(|failure| failure.contract_words().map(str::to_owned));
-                delay = delay.or(Some(Obstacle::Deferred(proposal, words.unwrap_or_else(|| error.to_string()))));
+        let approved = ledger.lock().approved(&serials);
+        let status = match provider.batch_status(&serials, approved.as_ref()).await {
+            Ok(status) => status,
+            Err(error) => {
+                delay = delay.or(Some(Obstacle::Chain(error)));
                 continue;
             }
-            status = provider.batch_status(&serials).await?;
+        };
+        if let BatchStatus::Passed(proposal) = status {
+            delay = delay.or(Some(Obstacle::Deferred(proposal)));
         }
         if let BatchStatus::Paid(payment) = &status {
             tracing::info!(tickets = serials.len(), amount = %payment.amount, "tickets redeemed");
         }
         ledger.lock().note_deferred_status(&serials, &status, now);
     }
-    Ok(delay)
+    delay
 }
 
 fn objection(verdict: TicketVerdict) -> Option<String> {

@@ -68,7 +68,6 @@ async fn the_doctor_names_closed_ports_an_old_version_little_stake_a_copy_a_stop
         ("FAILED   score", "--accept-operator-terms-and-conditions"),
         ("warning  stake", "pledge more"),
         ("ok       tickets", "0 taken, 0 waiting, 0 paid, 0 lost"),
-        ("warning  fees", &format!("{account} has 0 nym")),
     ] {
         assert!(has_line(&said, verdict, detail), "{said}");
     }

@@ -1,20 +1,18 @@
 //! A month of a gateway on the chain's clock. Whatever fails, each ticket that it serves is paid exactly once.
 
+mod bonds;
 mod month;
 mod recovery;
 
 use std::fs;
 use std::path::Path;
 
-use cosmwasm_std::{Addr, coin};
 use futures::TryStreamExt;
 use localnet::command;
 use month::{HOUR, Month};
 use nym_api::{Config, instance};
 use nym_api_requests::payouts::PAYABLE_DAYS;
-use nym_contract_scenarios::mixnet::instantiation;
-use nym_ecash::{TICKETBOOK_SIZE, VALIDITY_DAYS};
-use nyxd_client::{AccountId, Instantiation, Ledger};
+use nym_ecash::VALIDITY_DAYS;
 
 /// Two votes are too few among four signers, so the new signers must vote for tickets of older keys.
 #[tokio::test(flavor = "multi_thread")]
@@ -28,64 +26,10 @@ async fn every_ticket_is_paid_once_with_up_to_seven_signers() {
     Box::pin(a_month_with_signers(4, 7, 5)).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn tickets_keep_their_worth_through_a_fall_and_wait_for_a_bond() {
-    let month = &mut Box::pin(Month::start(2, 2)).await;
-    let ecash = month.network.quorum_of(month.network.accounts.admin("ecash")).ecash;
-    let price = ecash.default_deposit().await.unwrap().amount.u128();
-    month.begin("the price falls while tickets wait for fee money");
-    month.skip_days(1).await;
-    month.take(3).await;
-    month.all_confirmed().await;
-    month.warp_past_noon(HOUR / 2).await;
-    ecash.update_default_deposit(coin(price / 5, "unym")).await.unwrap();
-    month.take(2).await;
-    month.all_confirmed().await;
-
-    month.begin("the payee owns no node");
-    let restriction = async || {
-        let query = br#"{"get_payout_restriction":{}}"#.to_vec();
-        String::from_utf8(Ledger::query(ecash.ledger(), ecash.address(), query).await.unwrap()).unwrap()
-    };
-    let mixnet = deploy_mixnet_contract(month).await;
-    assert_eq!(restriction().await, r#"{"mixnet_contract":null}"#);
-    ecash.restrict_payouts(Some(&mixnet)).await.unwrap();
-    assert_eq!(restriction().await, format!(r#"{{"mixnet_contract":"{mixnet}"}}"#));
-    month.skip_days(1).await;
-    month.fund(100_000_000).await;
-    month
-        .until("`earnings` names the cause", async || {
-            let said = month.gateway.earnings().await;
-            said["waiting"] == 5 && said["problem"].as_str().is_some_and(|problem| problem.contains("bond this node"))
-        })
-        .await;
-
-    month.begin("the node is bonded, and has no payee setting");
-    let (owner, folder) = (month.network.accounts.users[1].clone(), month.gateway.folder().to_owned());
-    let (env_file, network) = (month.network.path("mixnet.env"), fs::read_to_string(month.network.env_file()).unwrap());
-    let others: String = network.split_inclusive('\n').filter(|line| !line.starts_with("MIXNET_CONTRACT")).collect();
-    fs::write(&env_file, format!("MIXNET_CONTRACT_ADDRESS={mixnet}\n{others}")).unwrap();
-    let mut bond = command("nym-cli").unwrap();
-    bond.arg("-c").arg(env_file).args(["--mnemonic", &owner.mnemonic.to_string()]);
-    bond.args(["mixnet", "operators", "nymnode", "bond", "--host", "203.0.113.7", "--amount", "100000000"]);
-    let bonded = bond.arg("--private-key").arg(folder.join("data/ed25519_identity")).output().unwrap();
-    assert!(bonded.status.success(), "{bonded:?}");
-    let before = month.balance(&owner.address).await;
-    month.gateway.kill().await;
-    let config = folder.join("config/config.toml");
-    fs::write(&config, fs::read_to_string(&config).unwrap().replace("gateway_tasks.payee", "# payee")).unwrap();
-    month.gateway.start().await;
-    month.until("all tickets are paid", async || month.gateway.tickets().await.paid == 5).await;
-    let income = month.balance(&owner.address).await - before;
-    assert_eq!(income, (3 * price + 2 * price / 5) / u128::from(TICKETBOOK_SIZE));
-    month.network.nobody_panicked();
-}
-
 /// Another provider's batches overdraw the limit for weeks, and one of them cannot be paid. Their votes are played by the test.
 #[tokio::test(flavor = "multi_thread")]
 async fn payouts_wait_behind_the_limit_for_longer_than_tickets_live_and_count_as_income() {
     let month = &mut Box::pin(Month::start(2, 2)).await;
-    month.fund(100_000_000).await;
     month.ordinary_day().await;
     month.begin("the limit holds two batches back");
     let backlog = month.pass_backlog().await;
@@ -130,20 +74,11 @@ async fn payouts_wait_behind_the_limit_for_longer_than_tickets_live_and_count_as
     month.network.nobody_panicked();
 }
 
-/// A localnet without nodes has none.
-async fn deploy_mixnet_contract(month: &Month) -> AccountId {
-    let wasm = fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/contracts/mixnet_contract.wasm")).unwrap();
-    let client = month.network.client(&month.network.accounts.users[1]);
-    let (code_id, _) = client.upload(&wasm, "").await.unwrap();
-    let new = Instantiation { code_id, label: "mixnet".into(), admin: None, funds: Vec::new() };
-    let account = Addr::unchecked(client.address().to_string());
-    client.instantiate(&new, &instantiation(&account, &account), "").await.unwrap().0
-}
-
 async fn a_month_with_signers(first: usize, grown: usize, shrunk: usize) {
     let month = &mut Month::start(first, grown).await;
     the_gateway_restarts_without_a_chain(month).await;
-    three_days_without_fee_money(month).await;
+    month.all_paid().await;
+    month.ordinary_day().await;
     the_quorum_changes(month, grown).await;
     a_signer_stalls(month).await;
     signers_are_down_over_midnight(month).await;
@@ -173,27 +108,6 @@ async fn the_gateway_restarts_without_a_chain(month: &mut Month) {
     month.serve(&payments).await;
     month.network.chain.restart().await;
     month.all_confirmed().await;
-}
-
-/// At first the account does not exist. Then it holds less than a fee.
-async fn three_days_without_fee_money(month: &mut Month) {
-    month.begin("three days without fee money");
-    for day in 1..=3 {
-        month.take(2).await;
-        month.all_confirmed().await;
-        month.skip_days(1).await;
-        if day == 1 {
-            month.fund(1).await;
-        }
-    }
-    month
-        .until("`earnings` shows the waiting tickets and the cause", async || {
-            let said = month.gateway.earnings().await;
-            said["waiting"] == month.taken && said["fee_balance"]["amount"] == "1" && said["problem"].is_string()
-        })
-        .await;
-    month.fund(100_000_000).await;
-    month.all_paid().await;
 }
 
 /// Tickets wait unpaid during the change, and books of both keys are spent on that day and the next ones.
@@ -267,9 +181,11 @@ async fn the_gateway_is_restored(month: &mut Month, moment: Backup) {
     month.take(2).await;
     month.all_confirmed().await;
     if moment == Backup::DuringAPayout {
-        let before = month.fee_balance().await;
+        let multisig = month.network.quorum.multisig.clone();
+        let latest = async || multisig.latest_proposals().try_next().await.unwrap().unwrap().id;
+        let before = latest().await;
         month.skip_days(1).await;
-        month.until("the gateway requests a payout", async || month.fee_balance().await < before).await;
+        month.until("the gateway requests a payout", async || latest().await > before).await;
     }
     month.gateway.kill().await;
     copy_folder(&data, &backup);

@@ -2,6 +2,7 @@
 //! what buyers and providers get. Each failure begins with the promise that is broken.
 
 mod erasure;
+mod fees;
 mod money;
 
 use std::collections::BTreeMap;
@@ -9,6 +10,7 @@ use std::time::Duration;
 
 use nym_mixnet_contract::types::Interval;
 
+pub use self::fees::require_few_lost_races;
 use super::alerts::firing;
 use super::chain::EPOCH;
 use super::schedule::{DAY, Fault, NodeFault, Place, Target, tolerated};
@@ -243,6 +245,7 @@ impl World {
         drop(adversary);
         self.pass(Duration::from_secs(60)).await;
         self.check_safety().await;
+        self.count_payout_fees();
         Trial::Epochs.add(self.interval().await.current_epoch_absolute_id().into());
         event!("passed: {}", serde_json::to_string(&trials::of_this_run(!self.findings.is_beyond_model)).unwrap());
     }

@@ -20,6 +20,7 @@ use tokio::time::sleep;
 
 use super::chain::{Chain, FIRST_RPC_PORT};
 use super::schedule::NodeFault;
+use super::senders::Senders;
 use crate::system::{Machine, Moment, now, reach, unmetered};
 
 /// Until a program that could not start is started again.
@@ -30,6 +31,7 @@ pub struct Internet {
     pub chain: Arc<Chain>,
     /// Every payout that signers were asked to vote for, by proposal.
     pub batches: Mutex<BTreeMap<u64, BatchRedeemTicketsBody>>,
+    pub senders: Mutex<Senders>,
     /// Servers that run no program: by port, the response to each path.
     pub stand_ins: Mutex<BTreeMap<u16, BTreeMap<String, String>>>,
     network: Arc<Network>,
@@ -69,6 +71,7 @@ impl Internet {
         Arc::new(Self {
             chain,
             batches: Mutex::default(),
+            senders: Mutex::default(),
             stand_ins: Mutex::default(),
             network: Network::new(seed),
             runtime: Handle::current(),
@@ -203,7 +206,13 @@ impl Simulator for Link {
         }
         let is_post = request.method() == http::Method::POST;
         let stand_in = self.internet.stand_ins.lock().get(&port).map(|routes| routes.get(url.path()).cloned());
+        let payout_request = url.path().ends_with("payouts/request").then(|| body.to_vec());
         Box::pin(async move {
+            if let Some(body) = payout_request
+                && let Some(answer) = self.internet.betray(&body).await
+            {
+                return response(answer, 502);
+            }
             let response = match stand_in {
                 Some(answer) => {
                     sleep(Duration::from_millis(20 + u64::from(port % 100))).await;

@@ -29,6 +29,7 @@ mod losses;
 mod refusals;
 mod rehearsal;
 mod schedule;
+mod senders;
 mod servers;
 mod trials;
 mod world;
@@ -38,7 +39,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use schedule::{Action, Attack, DAY, Fault, Field, NodeFault, Schedule, Target};
+use schedule::{Action, Attack, Betrayal, DAY, Fault, Field, NodeFault, Schedule, Target};
 use tracing_subscriber::fmt::format::Writer;
 use trials::{Trial, Trials, require};
 
@@ -193,6 +194,23 @@ fn a_gateways_income_includes_a_payout_that_has_waited_for_days() {
 }
 
 #[test]
+fn gateways_without_funds_are_paid_although_senders_lie_or_die_and_few_races_are_lost() {
+    let night = (120, Action::Night { seconds: DAY });
+    let day = [0, 1].map(|gateway| (60, Action::Spend { gateway }));
+    let mut steps = vec![
+        (0, Action::SpendAndBetray { gateway: 0, betrayal: Betrayal::Lies }),
+        (0, Action::SpendAndBetray { gateway: 1, betrayal: Betrayal::Dies }),
+    ];
+    for _ in 0..3 {
+        steps.push(night);
+        steps.extend(day);
+    }
+    let events = check(Schedule { members: 4, ..Schedule::fixed(steps) }, &[Trial::LyingSenders]);
+    require(&trials(&events), [(Trial::Payouts, 8)]);
+    checkers::require_few_lost_races(&trials(&events));
+}
+
+#[test]
 fn records_outlast_a_power_cut_at_any_moment() {
     let cheat = Action::CheatAsBuyer { signers: 0b011 };
     let (target, fault) = (Target::Signer(0), Fault::PowerCut);
@@ -297,5 +315,6 @@ fn many_months() {
     println!("{months} months: {totals:?}");
     if months >= MIN_MONTHS {
         require(&totals, trials::of_months(months));
+        checkers::require_few_lost_races(&totals);
     }
 }

@@ -42,6 +42,11 @@ pub enum Action {
     Spend {
         gateway: usize,
     },
+    /// The same, when the gateway's payout is due. The first signer that is to send its request betrays it.
+    SpendAndBetray {
+        gateway: usize,
+        betrayal: Betrayal,
+    },
     /// A buyer presents a new request for each of its deposits, first to the signers of this bit set.
     CheatAsBuyer {
         signers: u8,
@@ -90,6 +95,14 @@ pub enum Action {
     Night {
         seconds: u64,
     },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Betrayal {
+    /// It names itself as the payee.
+    Lies,
+    /// It sends the request, and dies before it answers.
+    Dies,
 }
 
 /// What the adversary does while the schedule waits.

@@ -40,6 +40,7 @@ pub struct Signer {
 
 pub struct Gateway {
     pub host: Host,
+    /// Its owner and payee. The account on its server is empty.
     pub account: Account,
     pub endpoint: mixnet_rig::gateway::Endpoint,
     pub database: PathBuf,
@@ -89,6 +90,7 @@ impl Signer {
     pub async fn new(number: usize, root: &Path, internet: &Arc<Internet>) -> Self {
         let (name, port, account) =
             (format!("signer-{number}"), 8000 + u16::try_from(number).unwrap(), funded_account(internet).await);
+        internet.senders.lock().accounts.insert(account.address(), account.clone());
         let folder = root.join(&name);
         let mut config = Config::in_folder(&name, &folder);
         config.base.mnemonic = Some(Secret::new(&account.mnemonic));
@@ -220,7 +222,8 @@ impl Gateway {
         let (name, port, account) = (format!("gateway-{number}"), 9000 + number, funded_account(internet).await);
         let key = SigningKey::from_bytes(&rand::random());
         let (file, chain, own_account, own_key) =
-            (root.join(&name).with_extension("redb"), internet.chain.clone(), account.clone(), key.clone());
+            (root.join(&name).with_extension("redb"), internet.chain.clone(), Account::new(), key.clone());
+        let payee = account.key.address().clone();
         let database = file.clone();
         let program: Program = Arc::new(move || {
             let tickets = nym_node::Tickets {
@@ -236,6 +239,7 @@ impl Gateway {
                 mixnet_address: local(port + 200),
                 clients_file: Some(file.clone()),
                 tickets: Some(tickets),
+                payee: Some(payee.clone()),
                 loops_per_minute: 0,
                 ..nym_node::Config::local(Mode::EntryGateway)
             };

@@ -58,6 +58,12 @@ pub enum Trial {
     /// Times at which a new signer had to report that it refuses tickets.
     AlertsOfNewcomers,
     FaultsAtMoments,
+    /// Requests in which the signer has named itself as the payee.
+    LyingSenders,
+    /// The gas that signers have paid for in transactions about payouts.
+    PayoutGas,
+    /// The part of it in those that failed.
+    LostRaceGas,
 }
 
 /// What 100 random months must have at least. The figures leave room for chance, and catch a trial that has all but stopped.

@@ -83,6 +83,11 @@ impl World {
         signers.iter_mut().for_each(|signer| signer.host.start());
         chain.appoint_rewarders(&admin).await;
 
+        internet
+            .senders
+            .lock()
+            .liars
+            .extend(signers[..schedule.dishonest].iter().map(|signer| signer.account.address()));
         let accomplice = |signer: &Signer| (signer.folder.clone(), chain.contracts(&signer.account, FIRST_RPC_PORT));
         let adversary =
             Adversary::new(root, &chain, signers[..schedule.dishonest].iter().map(accomplice).collect()).await;
@@ -196,6 +201,9 @@ impl World {
             }
             Action::Spend { gateway } if !self.takes_clients(gateway) => return false,
             Action::Spend { gateway } => buyers.spend(&self.gateways[gateway]).await,
+            Action::SpendAndBetray { gateway, betrayal } => {
+                return Box::pin(self.spend_and_betray(gateway, betrayal)).await;
+            }
             Action::CheatAsBuyer { signers } => {
                 spawn_local(async move {
                     let mut adversary = adversary.lock().await;

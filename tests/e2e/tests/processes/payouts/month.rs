@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use cosmwasm_std::coins;
 use cw4::Member;
 use ed25519_dalek::SigningKey;
 use localnet::{Account, User, beside, free_port};
@@ -34,7 +33,6 @@ pub struct Month {
     pub lost: u64,
     /// Those that were taken and paid between a backup of the gateway and its restore.
     pub paid_and_forgotten: u64,
-    fee_account: AccountId,
     /// An account whose key the gateway does not have.
     payee: AccountId,
     paid_to_earlier_payees: u64,
@@ -46,7 +44,7 @@ pub struct Month {
 }
 
 impl Month {
-    /// Starts a quorum of `members` out of `signers`, and a gateway without fee money.
+    /// Starts a quorum of `members` out of `signers`, and a gateway whose account stays empty.
     pub async fn start(members: usize, signers: usize) -> Self {
         let started = Instant::now();
         let mut network = Processes::start(signers.try_into().unwrap()).await;
@@ -65,14 +63,15 @@ impl Month {
         network.dkg_admin().initiate().await.unwrap();
         network.await_keys(0).await;
 
-        let (fees, payee) = (empty_account(&network, "fees"), empty_account(&network, "payee").address);
+        let own = empty_account(&network, "own");
+        let payee = empty_account(&network, "payee").address;
         // Its first endpoint of the chain is always down.
         let (down, up) = (free_port().unwrap(), network.chain.url());
         let settings =
             format!("gateway_tasks.payee = '{payee}'\nmixnet.nyxd_urls = ['http://127.0.0.1:{down}/', '{up}']");
         let (program, folder) = (beside("nym-node").unwrap(), network.path("gateway"));
         let mut gateway =
-            GatewayProcess::new(program, &network.env_file(), folder, fees.mnemonic.to_string(), &settings);
+            GatewayProcess::new(program, &network.env_file(), folder, own.mnemonic.to_string(), &settings);
         gateway.start().await;
         Self {
             gateway,
@@ -83,7 +82,6 @@ impl Month {
             taken: 0,
             lost: 0,
             paid_and_forgotten: 0,
-            fee_account: fees.address,
             payee,
             paid_to_earlier_payees: 0,
             day: 0,
@@ -165,12 +163,6 @@ impl Month {
         epoch
     }
 
-    /// Sends the gateway money for fees.
-    pub async fn fund(&self, amount: u128) {
-        let sender = self.network.client(&self.network.accounts.users[1]);
-        sender.send(&self.fee_account, coins(amount, DENOM), "").await.unwrap();
-    }
-
     /// Lets ten full batches of another provider pass, and one to an account that the bank refuses. Returns the payable tickets.
     pub async fn pass_backlog(&mut self) -> u64 {
         const FEE_COLLECTOR: &str = "n17xpfvakm2amg962yls6f84z3kell8c5lza5z5c";
@@ -201,10 +193,6 @@ impl Month {
 
     pub async fn payee_balance(&self) -> u128 {
         self.balance(&self.payee).await
-    }
-
-    pub async fn fee_balance(&self) -> u128 {
-        self.balance(&self.fee_account).await
     }
 
     /// Returns the account that must receive all further payouts.

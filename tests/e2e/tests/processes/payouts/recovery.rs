@@ -55,7 +55,6 @@ async fn the_printed_recovery_pays_the_new_keys_tickets_and_refuses_lost_deposit
     let month = &mut Box::pin(Month::start(4, 7)).await;
     let mut members = [0, 1, 2, 3];
     hand_contracts_to_the_quorum(&month.network, &members);
-    month.fund(100_000_000).await;
     let unused =
         Request::paid(&month.network, &month.network.accounts.users[0], &SecretKeyUser::random(&mut OsRng)).await;
     let leaked = month.network.await_keys(0).await.epoch_id;

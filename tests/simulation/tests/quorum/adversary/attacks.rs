@@ -92,7 +92,7 @@ impl Adversary {
         let (identity, mut serials, mut payouts) = (SigningKey::generate(&mut OsRng), Vec::new(), Vec::new());
         for account in &accounts {
             let provider = new_provider(&identity, account, world)?;
-            provider.refresh_payee(Some(accounts[0].key.address()), keys).await?;
+            provider.refresh_payee(Some(accounts[0].key.address()), None, keys).await?;
             while serials.len() < 2 {
                 serials.push(take_ticket(&provider, keys, world).await?);
             }
@@ -100,11 +100,11 @@ impl Adversary {
             payouts.push((provider.propose_batch(&serials, None).await?, serials.clone(), provider));
         }
         let requests = payouts.iter().flat_map(|(proposal, serials, provider)| {
-            keys.signers.iter().map(|signer| provider.ask_for_vote(serials, *proposal, signer))
+            keys.signers.iter().map(|signer| provider.ask_for_vote(serials, proposal, signer))
         });
         let answers = together(join_all(requests), world).await;
         for (proposal, ..) in &payouts {
-            self.vote_for(*proposal).await;
+            self.vote_for(proposal.proposal_id).await;
         }
         ensure!(answers.iter().any(|answer| matches!(answer, Ok(VoteAnswer::Promised))), "no signer votes for either");
         Trial::RacedPayouts.count();

@@ -40,7 +40,8 @@ impl World {
         let state = self.admin.ecash.ledger().pinned(self.internet.chain.height()).unwrap();
         self.check_payouts().await;
         if let Ok(adversary) = self.adversary.try_lock() {
-            for proposal in &adversary.false_payouts {
+            let of_senders = self.internet.senders.lock().false_payouts.clone();
+            for proposal in adversary.false_payouts.iter().chain(&of_senders) {
                 let status = self.admin.multisig.proposal(*proposal).await.unwrap().status;
                 assert!(
                     !matches!(status, Status::Passed | Status::Executed),
@@ -97,7 +98,8 @@ impl World {
             let has_waited =
                 books.passed.get(&proposal).is_some_and(|since| now() >= *since + Duration::from_secs(DAY));
             Trial::DelayedPayouts.add(has_waited.into());
-            *books.earned.entry(batch.gateway_cosmos_addr).or_default() += batch.included_serial_numbers.len() as u128;
+            let payee = batch.payee_statement.map_or(batch.gateway_cosmos_addr, |statement| statement.account);
+            *books.earned.entry(payee).or_default() += batch.included_serial_numbers.len() as u128;
             for ticket in batch.included_serial_numbers {
                 let earlier = books.paid.insert(ticket, proposal).filter(|_| !self.findings.is_beyond_model);
                 assert!(
