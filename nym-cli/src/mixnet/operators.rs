@@ -110,8 +110,7 @@ pub async fn unbond(transactions: &Mixnet<SigningClient>) -> Result<Done, CliErr
     warn_of_delegations(transactions, transactions.ledger().address()).await;
     let sent = send(|| transactions.unbond_node()).await?;
     crate::output::progress(
-        "note: some networks pay only bonded nodes for tickets; if `nym-node earnings` shows waiting ones, keep them with \
-         `nymnode cancel unbond`",
+        "note: keep a gateway running until its bond has ended and `nym-node earnings` shows no waiting tickets",
     );
     let node_id = own.bond_information.node_id;
     let operator = own.rewarding_details.operator.to_uint_floor().u128();

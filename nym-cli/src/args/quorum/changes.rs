@@ -195,7 +195,7 @@ pub(in crate::args) enum Ceremony {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(in crate::args) enum Payees {
-    /// Only owners of bonded nodes
+    /// Only bonded nodes
     Bonded,
     /// Any account
     Anyone,
