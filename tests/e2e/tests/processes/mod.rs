@@ -23,6 +23,7 @@ mod programs;
 mod proxy;
 mod readme;
 mod released;
+mod secrets;
 mod services;
 mod starts;
 mod tickets;
