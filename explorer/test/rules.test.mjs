@@ -12,7 +12,7 @@ import { csv, inNym } from "../web/read/csv.js";
 import { inWords, meaning, reachesStakes } from "../web/read/proposals.js";
 import { Message, encode } from "../web/read/protobuf.js";
 import { SENTENCES, sentence } from "../web/read/sentences.js";
-import { taxCsv, totals } from "../web/read/statement.js";
+import { missing, taxCsv, totals } from "../web/read/statement.js";
 import { playKey } from "../web/wallet/play-key.js";
 
 const { pubkeyToAddress, serializeSignDoc } = createRequire(new URL("../../schema/typescript/", import.meta.url))("@cosmjs/amino");
@@ -87,14 +87,14 @@ for (const { name, coverage, rows, ...files } of JSON.parse(readFileSync(join(im
   });
 }
 
-test("a tax file marks only what is missing within its days", () => {
+test("a statement lacks only what is missing within its days", () => {
   const coverage = { denom: "unym", first_height: 9, first_time: 5, time: 400_000, gaps: [{ from_time: 172_800, to_time: 172_900 }] };
-  const marks = (since, until, zone) => taxCsv({ since, until, zone, rows: [], coverage }, "paid").match(/missing-\d+/g);
-  assert.deepEqual(marks("1970-01-01", "1970-01-02"), ["missing-5"]);
-  assert.deepEqual(marks("1970-01-02", "1970-01-03"), ["missing-172900"]);
-  assert.equal(marks("1970-01-04", "1970-01-05"), null);
-  assert.deepEqual(marks("1970-01-02", "1970-01-02", "America/New_York"), ["missing-172900"]);
-  assert.deepEqual(marks("1970-01-02", "1970-01-02", "Asia/Tokyo"), null);
+  const marks = (since, until, zone) => missing({ since, until, zone, rows: [], coverage }).map(({ to }) => to);
+  assert.deepEqual(marks("1970-01-01", "1970-01-02"), [5]);
+  assert.deepEqual(marks("1970-01-02", "1970-01-03"), [172_900]);
+  assert.deepEqual(marks("1970-01-04", "1970-01-05"), []);
+  assert.deepEqual(marks("1970-01-02", "1970-01-02", "America/New_York"), [172_900]);
+  assert.deepEqual(marks("1970-01-02", "1970-01-02", "Asia/Tokyo"), []);
 });
 
 test("a statement counts each reward once, and reconciles holding by holding", () => {

@@ -112,6 +112,9 @@ pub enum CliError {
         /// What to do.
         hint: &'static str,
     },
+    /// A statement lacks a time or a price.
+    #[error("the statement would be incomplete: {0}")]
+    Incomplete(String),
     /// A node has left.
     #[error(
         "node {node_id} of {owner} unbonded in block {height}: its pledge was returned, and its delegators get their stake \
@@ -169,7 +172,7 @@ impl CliError {
             Self::Mistake(_) => Exit::Input,
             Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => Exit::Input,
             Self::Usage(_) | Self::NotConfirmed => Exit::Usage,
-            Self::NotFound { .. } | Self::Unbonded { .. } | Self::NoProposal(_) => Exit::NotFound,
+            Self::NotFound { .. } | Self::Incomplete(_) | Self::Unbonded { .. } | Self::NoProposal(_) => Exit::NotFound,
         }
     }
 

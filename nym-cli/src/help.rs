@@ -143,7 +143,7 @@ const GROUPS: [(&str, &str); 18] = [
     ("Store", "client-config credential-storage"),
     ("Roles", "validator signer node rpc"),
     ("Keys", "home consensus-key node-id governance-key"),
-    ("Period", "since until time-zone require-complete"),
+    ("Period", "since until time-zone"),
     ("Tax file", "csv rewards prices"),
     ("Format of the prices", "currency price-column date-order decimal-mark"),
 ];

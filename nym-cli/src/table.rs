@@ -17,9 +17,9 @@ use nym_network::ChainDetails;
 
 use self::columns::Columns;
 pub(crate) use self::columns::words;
+use self::decimal::Marks;
 use self::lines::{Line, Lines};
 use crate::CliError;
-use crate::output::say;
 
 pub(crate) const MAX_ROWS: usize = 200_000;
 
@@ -97,13 +97,13 @@ fn parse<Key>(
     if let Some((line, _)) = lines.comments().find(|(_, text)| columns.key > 0 && holds_key(text)) {
         return Err((line, "it starts with #, so it may be a comment or a row: delete the line or the #".into()));
     }
+    let number = |line: Line| Some(split_amount(line.cell(columns.amount)).ok()?.0.to_owned());
+    let first = rows().next().and_then(Result::ok);
     let amounts = Amounts {
         layout,
         columns: &columns,
-        mark: mark.or_else(|| rows().flatten().find_map(|line| three_decimals(line.cell(columns.amount)))),
+        marks: Marks::of(mark, rows().flatten().filter_map(number)),
         is_mark_given: mark.is_some(),
-        uses_points: lines.separator == ','
-            && !rows().flatten().any(|line| excludes_decimal_point(line.cell(columns.amount))),
         base_unit_comment: lines.comments().find(|(_, text)| layout.mentions_base_unit(text)).map(|(line, _)| line),
     };
     let read_row = |line: &Line| {
@@ -118,7 +118,11 @@ fn parse<Key>(
             }
             cell => key(cell)?,
         };
+        columns.check_instructions(line, first.as_ref().unwrap_or(line))?;
         columns.check_surplus(line, is_key)?;
+        if lines.separator == ',' {
+            columns.check_split(line, mark, is_key)?;
+        }
         Ok(Row { line: line.number, key, amount: amounts.read(line)? })
     };
     let mut read = Vec::new();
@@ -132,12 +136,6 @@ fn parse<Key>(
     if read.is_empty() {
         return Err((1, "the table has no rows below its header".into()));
     }
-    amounts.note_assumption(rows().flatten());
-    if lines.separator == ','
-        && let Some(warning) = rows().flatten().find_map(|line| columns.split_warning(&line, is_key))
-    {
-        say(&warning);
-    }
     Ok(read)
 }
 
@@ -145,10 +143,8 @@ fn parse<Key>(
 struct Amounts<'a> {
     layout: &'a Layout<'a>,
     columns: &'a Columns<'a>,
-    mark: Option<DecimalMark>,
+    marks: Marks,
     is_mark_given: bool,
-    /// Whether commas separate the cells, and no amount has a decimal comma or groups its digits with points.
-    uses_points: bool,
     /// Line of a comment that names the base unit, such as a header behind a `#`.
     base_unit_comment: Option<u64>,
 }
@@ -165,42 +161,17 @@ impl Amounts<'_> {
         };
         let (number, own_unit) = split_amount(cell).map_err(wrong)?;
         let (denom, exponent) = self.layout.chain.unit(self.unit(line, own_unit)?);
-        let notation = self.mark.unwrap_or(DecimalMark::Point).notation();
-        let units = match base_units(number, exponent, Notation::Spreadsheet) {
-            Err(AmountError::Ambiguous { .. }) if self.is_mark_given || (exponent > 0 && self.is_decimal(number)) => {
-                base_units(number, exponent, notation)
-            }
-            Err(AmountError::TooPrecise { .. }) if !self.layout.is_unit(denom) => {
+        // An indivisible unit has no decimals, whatever the other rows have.
+        let mark = self.marks.for_number(number).filter(|_| self.is_mark_given || exponent > 0);
+        let units = match (base_units(number, exponent, Notation::Spreadsheet), mark) {
+            (Err(AmountError::Ambiguous { .. }), Some(mark)) => base_units(number, exponent, mark.notation()),
+            (Err(AmountError::TooPrecise { .. }), _) if !self.layout.is_unit(denom) => {
                 let known = self.layout.units();
                 return Err(format!("the unit {} is not {known}, so it takes only whole numbers", quote(denom)));
             }
-            units => units,
+            (units, _) => units,
         };
         Ok(coin(units.map_err(wrong)?, denom))
-    }
-
-    /// Whether the one mark in an ambiguous number is a decimal mark.
-    fn is_decimal(&self, number: &str) -> bool {
-        match self.mark {
-            Some(DecimalMark::Point) => number.contains('.'),
-            Some(DecimalMark::Comma) => number.contains(','),
-            None => self.uses_points && number.contains('.'),
-        }
-    }
-
-    fn note_assumption(&self, mut rows: impl Iterator<Item = Line>) {
-        let is_ambiguous = |line: &Line| {
-            let read = split_amount(line.cell(self.columns.amount))
-                .and_then(|(number, _)| base_units(number, 3, Notation::Spreadsheet));
-            matches!(read, Err(AmountError::Ambiguous { .. }))
-        };
-        if !self.is_mark_given
-            && let Some(line) = rows.find(is_ambiguous)
-        {
-            let (amount, line) = (line.cell(self.columns.amount), line.number);
-            let others = if rows.any(|line| is_ambiguous(&line)) { ", as are later amounts of this form" } else { "" };
-            say(&format!("note: {amount} in line {line} is read as a decimal fraction{others} (see --decimal-mark)"));
-        }
     }
 
     /// The unit may be in the amount's cell, in its own column and in the header. All of them must agree.
@@ -225,19 +196,6 @@ impl Amounts<'_> {
             _ => Err(format!("the denom is missing: write {}", self.layout.units())),
         }
     }
-}
-
-/// An amount like `0.250` or `1234,500` shows that the table is written with three decimals, and with which mark.
-fn three_decimals(cell: &str) -> Option<DecimalMark> {
-    let (number, _) = split_amount(cell).ok()?;
-    let (whole, decimals) = number.split_once(['.', ','])?;
-    let mark = if number.contains('.') { DecimalMark::Point } else { DecimalMark::Comma };
-    (decimals.len() == 3 && (whole == "0" || whole.len() > 3)).then_some(mark)
-}
-
-/// True for `1,5`, `1.234,50` and `1.250.000`, but not for `1,234.5`.
-fn excludes_decimal_point(cell: &str) -> bool {
-    cell.rsplit_once(',').is_some_and(|(_, rest)| !rest.contains('.')) || cell.matches('.').count() > 1
 }
 
 /// The Cosmos SDK's form of a denom.

@@ -159,7 +159,8 @@ test("history: a statement has all earnings, closes with the chain's state, and 
   await choose(yesterday, since, "The first day is after the last day.");
   await choose("2001-01-01", "2001-12-31", /status 404: \w+/);
   await edit(page, "accounts/*/statement", ({ coverage }) => ({ coverage: { ...coverage, first_height: 2 } }));
-  await choose("2001-01-01", "", "This history begins at");
+  await choose("2001-01-01", "", "This history begins at", "is not exported");
+  assert.equal(await statement.getByText("Export CSV").count(), 0);
   await choose(yesterday, "", "and the rows add up");
   assert.doesNotMatch(await statement.textContent(), /This history begins at/);
   await edit(page, "accounts/*/statement", ({ rows }) => ({ rows: rows.slice(1) }));

@@ -58,10 +58,6 @@ export function missing(statement) {
  */
 export function taxCsv(statement, basis) {
   const { rows, coverage } = statement;
-  const markers = missing(statement).map(({ from, to }) => {
-    const when = from == null ? "before" : `from ${utc(from * 1000)} to`;
-    return { time: to, amount: 0n, label: "", description: `INCOMPLETE: transactions and income ${when} ${utc(to * 1000)} UTC are missing`, id: `missing-${to}` };
-  });
   const identify = identities();
   const records = withOneOpening(rows).flatMap((row) => {
     if (isEarning(row) && dayOf(row.time) >= dayOf(coverage.time)) return [];
@@ -74,7 +70,7 @@ export function taxCsv(statement, basis) {
     });
   });
   const currency = text(coverage.denom.replace(/^u/, "").toUpperCase());
-  const lines = [...markers, ...records.sort((a, b) => a.time - b.time)].map(({ time, amount, label, description, id }) => {
+  const lines = records.sort((a, b) => a.time - b.time).map(({ time, amount, label, description, id }) => {
     const cells = amount < 0n ? `${inNym(-amount).decimal},${currency},,` : `,,${inNym(amount).decimal},${currency}`;
     return [utc(time * 1000), cells, "", "", label, text(description), text(id)].join(",");
   });
@@ -115,11 +111,8 @@ function amounts(row, whenPaid) {
   const [fee, unpaid, isInternal] = [BigInt(row.fee), BigInt(row.change.rewards), INTERNAL.has(row.kind)];
   const amount = isInternal ? BigInt(whenPaid ? row.reward : 0) : total(row.change) + fee - (whenPaid ? unpaid : 0n);
   const isReward = isInternal || isEarning(row) || row.kind === "validator_income";
-  // During a gap, at least the fall of the unpaid rewards was paid, and at least their rise was earned.
-  const least = whenPaid ? -unpaid : unpaid;
-  const certain = row.kind === "gap" && least > 0n ? least : 0n;
   const label = isReward ? "reward" : row.kind === "ticket_income" ? "income" : "";
-  return [{ amount: certain, label: "reward" }, { amount: amount - certain, label }, { amount: -fee, label: "cost" }];
+  return [{ amount, label }, { amount: -fee, label: "cost" }];
 }
 
 /** Keeps a spreadsheet from running a cell as a formula, also one that splits lines at semicolons. @param {string} cell */

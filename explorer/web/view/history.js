@@ -66,7 +66,7 @@ export function nodeHistory(id, estimate) {
 /** @param {{ from: number | null, to: number }[]} times in seconds; `from` is null for all before the history's first block */
 export function gapWarnings(times) {
   const gaps = times.map(({ from, to }) => (from == null
-    ? `This history begins at ${date(to * 1000)}. Earlier earnings and transfers are missing here and in the exports.`
+    ? `This history begins at ${date(to * 1000)}. Earlier earnings and transfers are missing.`
     : `The history has a gap from ${date(from * 1000)} to ${date(to * 1000)}. What happened in it is unknown.`));
   return [gaps.slice(0, MAX_GAPS).map((gap) => h("p.warn", gap)), gaps.length > MAX_GAPS && h("p.warn", `This range has ${count(gaps.length)} gaps in all.`)];
 }

@@ -64,8 +64,9 @@ function shown(address, whole) {
   const holdings = HOLDINGS.filter((name) => name !== "vesting" || sums.some(({ of }) => of.vesting !== "0"))
     .map((name) => ({ head: name === "rewards" ? "Unclaimed rewards" : words(name), cell: ({ of, write }) => write(of[name]), figure: true }));
   const save = (/** @type {"paid" | "accrued"} */ basis) => () => download(`${address}-${since}-${until}-${basis}.csv`, "text/csv", taxCsv(whole, basis));
+  const gaps = missing(whole);
   return [
-    gapWarnings(missing(whole)),
+    gapWarnings(gaps),
     h("div.parts", figures(
       ["Earned", nym(earned), "by staking in this range"],
       ["Rewards paid out", nym(paid), "or added to the stake"],
@@ -79,7 +80,8 @@ function shown(address, whole) {
       zone !== "UTC" && sums.some(({ of }) => of.rewards !== "0") && h("p.quiet", TWO_MIDNIGHTS),
     ]),
     !reconciles && h("p.bad", "The rows do not add up to the closing totals. Press Show to read them again, or choose another history server under Sources."),
-    reconciles && h("div.row", button("Export CSV, rewards when paid", save("paid")), button("Export CSV, rewards when earned", save("accrued")),
+    gaps.length > 0 && h("p.warn", "An incomplete statement is not exported. Choose days before or after the missing time, or another history server under Sources."),
+    reconciles && !gaps.length && h("div.row", button("Export CSV, rewards when paid", save("paid")), button("Export CSV, rewards when earned", save("accrued")),
       h("span.quiet", "Earnings are exported once their UTC day has ended.")),
     movements(rows, zone),
     h("p.quiet", `The history runs from ${date(covered.first_time * 1000)} to ${date(covered.time * 1000)} (block `, blockLink(covered.height), "). Clear both dates to see all of it."),

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use nym_files::format_date;
-use nym_history::{Holdings, MovementKind, Statement, parse_date};
+use nym_history::{Holdings, Statement, parse_date};
 use nyxd_client::bank_send;
 use nyxlet::chain::Moment;
 use nyxlet::clock::Nanos;
@@ -85,11 +84,11 @@ impl Exports {
         let (second, last) = (dates[1], dates[dates.len() - 1]);
         self.export(deployed, "second", &format!(" --since {second} --until {last}")).await;
         let users = users(deployed);
-        for basis in BASES {
-            let arguments = format!("{users} --until {last} --rewards {basis} --csv ../gap-{basis}.csv");
-            let refusal = self.gappy.cli(&format!("{arguments} --require-complete")).await.unwrap_err();
-            assert!(refusal.contains("income is understated") && refusal.contains("a complete history"), "{refusal}");
-            assert!(self.gappy.cli(&arguments).await.unwrap().contains("INCOMPLETE: this history has a gap"));
+        let refusal = self.gappy.cli(&format!("{users} --until {last} --csv ../gap.csv")).await.unwrap_err();
+        assert!(refusal.contains("this history has a gap"), "{refusal}");
+        assert!(!self.folder.join(format!("gap-{}.csv", deployed.users[0].address())).exists());
+        for part in refusal.trim_end().split_once("a complete part with ").unwrap().1.split(", or with ") {
+            self.gappy.cli(&format!("{users} {part}")).await.unwrap();
         }
         for account in users.split(' ') {
             let held = truth[&(last.to_owned(), account.to_owned())];
@@ -97,28 +96,19 @@ impl Exports {
                 complete.get(&format!("/v1/history/accounts/{account}/statement?until={last}")).await;
             let paid: i128 = rows.iter().map(|row| row.reward).sum();
             let earned: i128 = rows.iter().filter(|row| row.kind.is_earning()).map(|row| row.amount).sum();
-            // A node takes its unpaid rewards along, which a gap hides.
-            let has_handover = rows.iter().any(|row| row.kind == MovementKind::HandedOver);
             for (basis, balance, income) in
                 [("paid", held.total() - held.rewards, paid), ("accrued", held.total(), earned)]
             {
                 let file = |name: &str| self.folder.join(format!("{name}-{basis}-{account}.csv"));
                 assert_eq!(import(&[file("first"), file("second")]), (balance, income), "{account}, {basis}");
-                let (with_gap, known) = import(&[file("gap")]);
-                assert!(
-                    with_gap == balance && (has_handover || known <= income),
-                    "{account}, {basis}: {with_gap}, {known}"
-                );
-                assert!(fs::read_to_string(file("gap")).unwrap().contains(",INCOMPLETE: "));
             }
         }
 
         let account = deployed.users[0].address();
         let both: Value = self.cli(&format!("{account} -o json")).await.parse().unwrap();
         assert_eq!((&both["complete"], both["servers"].as_array().unwrap().len()), (&json!(true), 2));
-        let alone: Value = self.late.cli(&format!("{account} -o json")).await.unwrap().parse().unwrap();
-        assert_eq!((&alone["complete"], &alone["missing"][0]["from"]), (&json!(false), &Value::Null));
-        assert_eq!(format_date(alone["missing"][0]["to"].as_i64().unwrap()), second);
+        let alone = self.late.cli(account.as_ref()).await.unwrap_err();
+        assert!(alone.contains(&format!("this history begins at {second}")) && alone.contains("--since"), "{alone}");
     }
 
     async fn export(&self, deployed: &Deployed, name: &str, range: &str) {
@@ -191,11 +181,14 @@ async fn own_transfers_match_and_each_payment_has_one_quarter_and_its_days_price
     let prices = "snapped_at,price,market_cap,total_volume\n2101-01-02 00:00:00 UTC,0,0,0\n\
                   2101-04-01 00:00:00 UTC,0.5,9,9\n2101-12-31 00:00:00 UTC,9,9,9\n2102-01-01 00:00:00 UTC,0.25,9,9\n";
     fs::write(folder.path().join("nym-eur-max.csv"), prices).unwrap();
-    for (since, until, amount, value, unpriced) in [
-        ("2101-01-01", "2101-03-31", "10.000000", "0.000000", json!(["2101-01-02"])),
-        ("2101-04-01", "2101-06-30", "111.000000", "55.500000", json!([])),
-        ("2101-10-01", "2101-12-31", "222.000000", "55.500000", json!([])),
-        ("2102-01-01", "2102-03-31", "0.000000", "0.000000", json!([])),
+    let refusal = server.cli(&format!("{} --prices nym-eur-max.csv --csv unpriced.csv", own[1])).await.unwrap_err();
+    assert!(refusal.contains("2101-01-02: add them") && refusal.contains("--since 2101-01-03"), "{refusal}");
+    assert!(!folder.path().join("unpriced.csv").exists());
+    for (since, until, amount, value) in [
+        ("2101-01-03", "2101-03-31", "0.000000", "0.000000"),
+        ("2101-04-01", "2101-06-30", "111.000000", "55.500000"),
+        ("2101-10-01", "2101-12-31", "222.000000", "55.500000"),
+        ("2102-01-01", "2102-03-31", "0.000000", "0.000000"),
     ] {
         let period = format!("--since {since} --until {until} --time-zone America/New_York");
         let arguments = format!("{} {period} --prices nym-eur-max.csv", own[1]);
@@ -208,6 +201,6 @@ async fn own_transfers_match_and_each_payment_has_one_quarter_and_its_days_price
         assert!(expected.iter().all(|line| text.contains(line)), "{text}");
         let report: Value = server.cli(&format!("{arguments} -o json")).await.unwrap().parse().unwrap();
         let values = &report["values"];
-        assert_eq!((&values["other_transfers"], &values["days_without_price"]), (&json!(value), &unpriced));
+        assert_eq!((&values["other_transfers"], &values["days_without_price"]), (&json!(value), &json!([])));
     }
 }

@@ -18,15 +18,18 @@ use nym_files::{failed, format_date, format_time, write_private};
 use nym_history::{Holdings, Movement, Statement, parse_date};
 use serde::Serialize;
 
-use self::days::{Days, Span, parse_zone};
+use self::days::{DAY, Days, Span, day_of, parse_zone};
 pub(super) use self::plan::unknown_in_last_days;
 use self::prices::Prices;
 use self::servers::Servers;
-use self::values::{SUMS, Values, unpriced};
+use self::values::{SUMS, Values};
 use crate::CliError;
 use crate::output::{Output, say, table};
 use crate::session::Session;
 use crate::unused::GlobalOption;
+
+/// Gaps, and complete parts, that an error lists.
+const MAX_LISTED: usize = 4;
 
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
@@ -42,9 +45,9 @@ pub(crate) struct Arguments {
     /// daylight saving time [default: UTC]
     #[arg(long, value_name = "ZONE", value_parser = parse_zone, allow_hyphen_values = true)]
     time_zone: Option<TimeZone>,
-    /// Fail, and write no file, if the history lacks a part of these days
-    #[arg(long)]
-    require_complete: bool,
+    /// Has no effect: a statement always fails if the history lacks a part of these days
+    #[arg(long = "require-complete", hide = true)]
+    _require_complete: bool,
     /// Write the rows to this new file for a tax tool (Koinly's universal format), and print only the totals. Several
     /// accounts get a file each, with the address in its name
     #[arg(long, value_name = "FILE")]
@@ -56,7 +59,7 @@ pub(crate) struct Arguments {
     price_options: prices::Options,
 }
 
-/// An account's statement, and what it lacks.
+/// An account's statement, and what it lacks. Only a complete one is printed.
 #[derive(Serialize)]
 struct Report {
     #[serde(flatten)]
@@ -94,16 +97,16 @@ impl Arguments {
         let (mut servers, mut reports) = (Servers::find(apis).await, Vec::new());
         for account in &accounts {
             let mut report = servers.report(account, &days).await?;
+            report.check(&days, prices.as_ref())?;
             report.values = prices.as_ref().map(|prices| Values::of(report.statement.rows.iter(), prices, &unit));
             reports.push(report);
         }
-        let warnings = BTreeSet::from_iter(reports.iter().flat_map(Report::warnings));
-        warnings.iter().for_each(|warning| say(&format!("warning: {warning}")));
-        if self.require_complete && reports.iter().any(|report| !report.complete) {
-            return Err(CliError::NotFound {
-                what: "a complete history of these days".into(),
-                hint: "choose other days with --since and --until, or another nym-api with --nym-api-url",
-            });
+        for Statement { account, corrected_at, .. } in reports.iter().map(|report| &report.statement) {
+            if let Some(time) = corrected_at.map(format_time) {
+                say(&format!(
+                    "warning: {account} differed from the chain and was corrected at {time}: earlier rows may be wrong"
+                ));
+            }
         }
 
         let mut sections = Vec::new();
@@ -163,17 +166,9 @@ impl Arguments {
 
     fn export(&self, report: &Report, file: &Path, unit: &Unit, prices: Option<&Prices>) -> Result<String, CliError> {
         let statement = &report.statement;
-        let records = tax::records(statement, &report.missing, self.rewards);
+        let records = tax::records(statement, self.rewards);
         let csv = tax::to_csv(&records, unit, prices).map_err(|error| failed("write", file)(error.into()))?;
         write_private(file, &csv)?;
-        let lacks_price = |record: &&tax::Record| {
-            record.amount != 0 && prices.is_some_and(|prices| prices.value(record.amount, record.time).is_none())
-        };
-        if let Some(days) =
-            unpriced(&records.iter().filter(lacks_price).map(|record| format_date(record.time)).collect())
-        {
-            say(&format!("warning: {} has rows without a value; {days}", file.display()));
-        }
         let mut text = format!("wrote {}", file.display());
         if self.rewards == tax::Basis::Accrued && statement.rows.iter().any(|row| tax::is_provisional(row, statement)) {
             let today = format_date(statement.coverage.time);
@@ -190,22 +185,33 @@ impl Report {
         format!("{account}, {since} to {until}, in {}\nThe history reaches block {height}, at {time}.", unit.name)
     }
 
-    /// It repeats the warnings, which a long table has pushed out of sight.
     fn foot(&self, unit: &Unit) -> String {
-        let lacks = self.missing.iter().map(|missing| format!("INCOMPLETE: {}", lack(*missing)));
-        let note = self.note.map(|note| format!("Note: {note}."));
         let totals = totals(std::slice::from_ref(self), self.values.as_ref(), unit);
-        Vec::from_iter([totals].into_iter().chain(note).chain(lacks)).join("\n")
+        totals + &self.note.map(|note| format!("\nNote: {note}.")).unwrap_or_default()
     }
 
-    fn warnings(&self) -> Vec<String> {
-        let corrected = self.statement.corrected_at.map(format_time).map(|time| {
-            let account = &self.statement.account;
-            format!("{account} differed from the chain and was corrected at {time}: earlier rows may be wrong")
-        });
-        let unpriced = self.values.as_ref().and_then(|values| unpriced(&values.days_without_price));
-        let unpriced = unpriced.map(|days| format!("the values of {} leave out {days}", self.statement.account));
-        self.missing.iter().copied().map(lack).chain(corrected).chain(unpriced).collect()
+    /// Refuses a statement that lacks a time or a price, and names the days that can be had.
+    fn check(&self, days: &Days, prices: Option<&Prices>) -> Result<(), CliError> {
+        let Statement { rows, coverage, .. } = &self.statement;
+        let is_unpriced = |row: &&Movement| {
+            let has_amount = row.change.total() != 0 || SUMS.iter().any(|(_, part)| part(row) != 0);
+            has_amount && prices.is_some_and(|prices| prices.value(row.amount, row.time).is_none())
+        };
+        let unpriced = BTreeSet::from_iter(rows.iter().filter(is_unpriced).map(|row| day_of(row.time)));
+        let (holes, problem) = if !self.missing.is_empty() {
+            let lacks = Vec::from_iter(self.missing.iter().take(MAX_LISTED).copied().map(lack)).join("; ");
+            (self.missing.clone(), format!("{lacks}: ask another nym-api with --nym-api-url"))
+        } else if !unpriced.is_empty() {
+            let dates = Vec::from_iter(unpriced.iter().take(MAX_LISTED).copied().map(format_date)).join(", ");
+            let holes = unpriced.iter().map(|day| Span { from: *day, to: day + DAY - 1 }).collect();
+            (holes, format!("days without a price: {}, first {dates}: add them to the table", unpriced.len()))
+        } else {
+            return Ok(());
+        };
+        let mut parts = days.complete_parts(&holes, Span { from: coverage.first_time, to: coverage.time });
+        parts.truncate(MAX_LISTED);
+        let advice = if parts.is_empty() { "" } else { ", or get a complete part with " };
+        Err(CliError::Incomplete(format!("{problem}{advice}{}", parts.join(", or with "))))
     }
 }
 
@@ -224,9 +230,7 @@ fn lack(missing: Span) -> String {
     match missing.ends() {
         (None, _) => format!("this history begins at {to}, and knows nothing earlier"),
         (_, None) => format!("this history ends at {from}, and lacks any later blocks"),
-        _ => format!(
-            "this history has a gap from {from} to {to}: the rows of that time are missing, totals within it are outdated, and income is understated"
-        ),
+        _ => format!("this history has a gap from {from} to {to}"),
     }
 }
 

@@ -3,7 +3,7 @@
 use nym_files::quote;
 
 use super::lines::{Line, Lines};
-use super::{Fault, Layout};
+use super::{DecimalMark, Fault, Layout, decimal};
 
 const AMOUNT: [&str; 10] =
     ["amount", "amounts", "value", "sum", "stake", "delegation", "payout", "payment", "quantity", "tokens"];
@@ -31,6 +31,13 @@ const SCALES: [&str; 20] = [
     "btc",
     "eth",
 ];
+/// Words in the header of a column that says what to do with its row.
+const INSTRUCTIONS: [&str; 5] = ["action", "operation", "skip", "exclude", "decimals"];
+/// The same in a table of payments. Exchanges credit a deposit by its memo or tag.
+const PAYMENT_TERMS: [&str; 10] =
+    ["memo", "memos", "tag", "message", "paid", "vesting", "unlock", "lockup", "cliff", "multiplier"];
+/// In a table of payments, such a column tells rows apart, unless it is the same in all of them.
+const PAYMENT_SELECTORS: [&str; 7] = ["status", "state", "approved", "enabled", "active", "sender", "from"];
 /// Rows that are searched for a header below a title.
 const TITLE_ROWS: usize = 10;
 
@@ -44,6 +51,14 @@ pub(super) struct Columns<'a> {
     pub(super) header_unit: Option<String>,
     /// Index after the last column whose purpose is known.
     width: usize,
+    instructions: Vec<Instruction>,
+}
+
+/// A column that would change the outcome, and that no command follows.
+struct Instruction {
+    index: usize,
+    header: String,
+    is_selector: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -75,7 +90,30 @@ impl<'l> Columns<'l> {
             return Self::named(&first, layout).map_err(|reason| (first.number, reason));
         }
         let unit = layout.default_unit.is_none().then_some(2);
-        Ok(Self { layout, has_header: false, key: 0, amount: 1, unit, header_unit: None, width: layout.width() })
+        Ok(Self {
+            layout,
+            has_header: false,
+            key: 0,
+            amount: 1,
+            unit,
+            header_unit: None,
+            width: layout.width(),
+            instructions: Vec::new(),
+        })
+    }
+
+    /// Refuses a row of which a cell would be ignored, although it changes the outcome.
+    pub(super) fn check_instructions(&self, line: &Line, first: &Line) -> Result<(), String> {
+        let is_ignored = |column: &&Instruction| {
+            let neutral = if column.is_selector { first.cell(column.index) } else { "" };
+            !line.cell(column.index).eq_ignore_ascii_case(neutral)
+        };
+        let Some(Instruction { header, .. }) = self.instructions.iter().find(is_ignored) else { return Ok(()) };
+        Err(format!(
+            "the column {} would be ignored, since all rows are sent alike and a transaction has one memo: delete the rows \
+             that need it and send them singly, as with `account send --memo`. If it holds only remarks, call it note",
+            quote(header)
+        ))
     }
 
     /// Notes may follow a row, but a number without a header may be the rest of an amount that a comma has split.
@@ -95,16 +133,19 @@ impl<'l> Columns<'l> {
     }
 
     /// In a comma-separated row, `1,500` before an empty last cell is also a valid row with an amount of 1.
-    pub(super) fn split_warning(&self, line: &Line, is_key: impl Fn(&str) -> bool) -> Option<String> {
-        let (amount, next) = (line.cell(self.amount), self.number_after_amount(line, is_key)?);
-        (!starts_with_date_or_time(next) && !amount.contains(char::is_alphabetic)).then(|| {
-            format!(
-                "warning: the amount in line {} is read as {amount}, and {} as the next column: if they are one number, \
-                 put it in quotes, in later rows too",
-                line.number,
-                quote(next)
-            )
-        })
+    pub(super) fn check_split(
+        &self,
+        line: &Line,
+        mark: Option<DecimalMark>,
+        is_key: impl Fn(&str) -> bool,
+    ) -> Result<(), String> {
+        // A split would have moved a later key or unit out of its column.
+        let is_key_in_place = self.key > self.amount + 1 && !is_key(line.cell(self.key + 1));
+        let is_unit_in_place = self.unit.is_some_and(|unit| unit > self.amount && self.layout.is_unit(line.cell(unit)));
+        match self.number_after_amount(line, is_key).filter(|_| !is_key_in_place && !is_unit_in_place) {
+            Some(next) => decimal::check_split(line.cell(self.amount), next, mark),
+            None => Ok(()),
+        }
     }
 
     /// The cell that may be the rest of the amount. If that is the node ID's column, the real ID or the amount's last
@@ -141,9 +182,12 @@ impl<'l> Columns<'l> {
             }
         };
         let named = [column(Role::Key, layout.key)?, column(Role::Amount, "amount")?, column(Role::Unit, "denom")?];
+        let unnamed = || header.filled().filter(|index| !named.contains(&Some(*index)));
+        let instructions = Vec::from_iter(unnamed().filter_map(|index| layout.instruction(index, header.cell(index))));
         // Without extra columns, headers in another language are taken in the usual order.
         let is_narrow = header.filled().count() <= layout.width();
-        let mut others = header.filled().filter(|index| is_narrow && !named.contains(&Some(*index)));
+        let is_free = |index: &usize| is_narrow && layout.instruction(*index, header.cell(*index)).is_none();
+        let mut others = unnamed().filter(is_free);
         let mut required = |index: Option<usize>, name: &str| {
             index.or_else(|| others.next()).ok_or_else(|| format!("the header has no column called {name}"))
         };
@@ -151,7 +195,7 @@ impl<'l> Columns<'l> {
         let header_unit = layout.unit_of(header.cell(amount))?;
         let unit = named[2].or_else(|| others.next().filter(|_| header_unit.is_none()));
         let width = header.filled().last().map_or(0, |last| last + 1);
-        Ok(Self { layout, has_header: true, key, amount, unit, header_unit, width })
+        Ok(Self { layout, has_header: true, key, amount, unit, header_unit, width, instructions })
     }
 }
 
@@ -201,6 +245,14 @@ impl Layout<'_> {
         }
     }
 
+    fn instruction(&self, index: usize, header: &str) -> Option<Instruction> {
+        let has = |names: &[&str]| words(header).iter().any(|word| names.contains(&word.as_str()));
+        let pays = self.key == "address";
+        let is_binding = has(&INSTRUCTIONS) || (pays && has(&PAYMENT_TERMS));
+        let is_instruction = is_binding || (pays && has(&PAYMENT_SELECTORS));
+        is_instruction.then(|| Instruction { index, header: header.to_owned(), is_selector: !is_binding })
+    }
+
     fn unit_of(&self, header: &str) -> Result<Option<String>, String> {
         let mut units: Vec<_> = words(header).into_iter().filter(|word| self.resembles_unit(word)).collect();
         let base = &self.chain.mix_denom.base;
@@ -225,13 +277,6 @@ fn is_header(line: &Line) -> bool {
 
 fn is_number(cell: &str) -> bool {
     cell.trim_start_matches(['.', '\'']).starts_with(char::is_numeric)
-}
-
-fn starts_with_date_or_time(cell: &str) -> bool {
-    let marks = ['-', '/', ':', '.'];
-    let start = cell.split(|letter: char| !letter.is_numeric() && !marks.contains(&letter)).next().unwrap_or(cell);
-    let start = start.trim_end_matches(marks);
-    start.contains(['-', '/', ':']) || start.matches('.').count() > 1
 }
 
 /// In lower case. `amountUnym` is two words, `uNYM` is one.

@@ -3,9 +3,7 @@
 use nym_network::ChainDetails;
 use tempfile::NamedTempFile;
 
-use super::columns::Columns;
-use super::lines::Lines;
-use super::{DecimalMark, Layout};
+use super::DecimalMark;
 use crate::bulk::{delegations, payouts};
 
 /// `@` stands for an address.
@@ -62,9 +60,11 @@ fn three_digits_after_a_mark_need_a_reason_to_be_read() {
     assert_eq!(staked("4,25.000", Some(DecimalMark::Point)), Ok(vec![(4, 25_000_000)]));
     assert_eq!(staked("4,25.000", Some(DecimalMark::Comma)), Ok(vec![(4, 25_000_000_000)]));
     assert_eq!(staked("4,25.000\n5,0.125", None), Ok(vec![(4, 25_000_000), (5, 125_000)]));
-    assert_eq!(staked("4,12.345", None), Ok(vec![(4, 12_345_000)]));
-    assert_eq!(staked("4,12.500\n5,25.000", None), Ok(vec![(4, 12_500_000), (5, 25_000_000)]));
-    assert_eq!(paid("@,12.500,nym"), Ok(vec!["12500000unym".to_owned()]));
+    assert_eq!(staked("4,12.345\n5,1.5", None), Ok(vec![(4, 12_345_000), (5, 1_500_000)]));
+    assert_eq!(staked("4;12.500\n5;1.250,5", None), Ok(vec![(4, 12_500_000_000), (5, 1_250_500_000)]));
+    for text in ["@,25.000,nym", "address,amount,denom\n@,12.500,nym\n@,3,nym", "@,25.000,unym\n@,1.5,nym"] {
+        assert!(paid(text).expect_err(text).contains("--decimal-mark"), "{text}");
+    }
 }
 
 #[test]
@@ -91,6 +91,11 @@ fn refusals_name_the_line_and_the_cause() {
         ("note,address,amount,denom\n#12,@,1,nym", 2, "comment or a row"),
         ("March\n\naddress,amount,denom\n@,1,nym", 1, "header is in line 3"),
         ("@,1,nym\nTotal,1,nym", 2, "totals"),
+        ("address,amount,denom,memo\n@,250,nym,104729", 2, "\"memo\" would be ignored"),
+        ("address,amount,Memo\n@,1 nym,\n@,1 nym,mine", 3, "\"Memo\" would be ignored"),
+        ("Destination tag;To;NYM\n7;@;1", 2, "would be ignored"),
+        ("address,amount_nym,status\n@,1,open\n@,1,sent", 3, "would be ignored"),
+        ("address,amount_nym,note\n@,1,500", 2, "\"1,500\" may be one number"),
         ("@ 1 nym", 1, "one column"),
         ("", 1, "no rows"),
         (&long, 1, "not an address"),
@@ -99,9 +104,11 @@ fn refusals_name_the_line_and_the_cause() {
     let delegations = [
         ("4;25.000", 1, "--decimal-mark"),
         ("3,\"1,5\"\n4,25.000", 2, "--decimal-mark"),
-        ("3,12.500\n4,1.250.000", 1, "--decimal-mark"),
+        ("3,12.500\n4,1.250.000\n5,1.5", 1, "--decimal-mark"),
         ("4,\"25,000\"", 1, "--decimal-mark"),
         ("3;1,5\n4;12.345", 2, "--decimal-mark"),
+        ("node,amount,action\n4,25,undelegate", 2, "would be ignored"),
+        ("amount,node_id,note\n25,1,7", 2, "may be one number"),
         ("4,25,000", 1, "extra number"),
         ("node,amount,note\n4,25,000,mine", 2, "extra number"),
         ("amount,node_id,note\n1,500,7,mine", 2, "extra number"),
@@ -125,19 +132,27 @@ fn refusals_name_the_line_and_the_cause() {
 }
 
 #[test]
-fn a_number_after_the_amount_gets_a_warning_unless_it_is_a_date_or_time() {
-    let chain = ChainDetails::nyx();
-    let layout = Layout { key: "node_id", synonyms: &["id"], default_unit: Some("nym"), chain: &chain };
-    let warns = |note: &str| {
-        let text = format!("node_id,amount,note\n7,1,{note}");
-        let lines = Lines::new(&text).unwrap();
-        let row = lines.rows().nth(1).unwrap().unwrap();
-        Columns::find(&lines, &layout).unwrap().split_warning(&row, |_| true).is_some()
-    };
-    for note in ["500", "500.25", "500 - rent", "500/month", "500: rent", "500.25 for Jan. and Feb."] {
-        assert!(warns(note), "{note}");
+fn a_number_after_the_amount_is_refused_if_both_may_be_one() {
+    let read = |cells: &str, mark| staked(&format!("node_id,amount,note\n7,{cells}"), mark);
+    for note in ["5", "500", "500.25", "500 - rent", "500/month", "500: rent", "500.25 for Jan. and Feb."] {
+        assert!(read(&format!("1,{note}"), None).unwrap_err().contains("may be one number"), "{note}");
+        assert_eq!(read(&format!("1 nym,{note}"), None), Ok(vec![(7, 1_000_000)]), "{note}");
     }
-    for note in ["rent", "2026-01-31", "1/31/2026", "31.01.2026", "12:30 UTC"] {
-        assert!(!warns(note), "{note}");
+    for note in ["rent", "2026-01-31", "1/31/2026", "31.01.2026", "12:30 UTC", "0.21"] {
+        assert_eq!(read(&format!("1,{note}"), None), Ok(vec![(7, 1_000_000)]), "{note}");
     }
+    assert_eq!(read("1,5", Some(DecimalMark::Point)), Ok(vec![(7, 1_000_000)]));
+}
+
+#[test]
+fn columns_that_change_nothing_are_notes() {
+    for text in [
+        "address,amount,denom,memo\n@,1,nym,",
+        "address,amount,denom,status\n@,1,nym,open",
+        "address,amount,invoice,denom\n@,1,500,nym",
+        "amount_nym,invoice,address\n1,500,@",
+    ] {
+        assert_eq!(paid(text), Ok(vec!["1000000unym".to_owned()]), "{text}");
+    }
+    assert_eq!(staked("node,amount,memo\n7,1,mine", None), Ok(vec![(7, 1_000_000)]));
 }

@@ -1,5 +1,6 @@
 //! A table of daily prices, as a price service or an exchange exports it or a spreadsheet saves it.
 
+mod coin;
 mod columns;
 mod currency;
 #[cfg(test)]
@@ -12,12 +13,13 @@ use clap::Args;
 use cosmwasm_std::Uint128;
 use nym_files::{AmountError, Kind, failed, format_date, quote};
 
+use self::coin::{Label, check_file_name, check_heading};
 use self::columns::{Columns, Moment};
 use self::currency::{Evidence, code, parse_currency};
 use super::days::{DAY, day_of};
 use crate::CliError;
 use crate::table::dates::{DateOrder, Stamp, date_order};
-use crate::table::decimal::{evident_mark, scaled};
+use crate::table::decimal::{Marks, check_split, scaled};
 use crate::table::lines::{Line, Lines};
 use crate::table::{DecimalMark, Fault, MAX_ROWS, is_total};
 
@@ -88,11 +90,16 @@ impl Prices {
         let order = date_order(&column, options.date_order)?;
         check_period(&dated, &columns, order)?;
 
-        let mark = options.decimal_mark.or_else(|| common_mark(dated.iter().map(|(line, _)| line.cell(columns.price))));
+        let numbers = dated.iter().filter_map(|(line, _)| number_in(line.cell(columns.price)));
+        let marks = Marks::of(options.decimal_mark, numbers.map(|(number, _)| number));
         let mut by_time = BTreeMap::<i64, Quotation>::new();
         for (line, stamp) in &dated {
             let cell = line.cell(columns.price);
             let wrong = |reason| (line.number, format!("the price {} cannot be used: {reason}", quote(cell)));
+            if lines.separator == ',' && columns.has_note_after_price {
+                check_split(cell, line.cell(columns.price + 1), options.decimal_mark).map_err(wrong)?;
+            }
+            let mark = marks.for_number(cell);
             let (Some(price), Some(time)) = (price_of(cell, mark).map_err(wrong)?, stamp.time(order)) else { continue };
             // A period that ends at midnight belongs to the day before.
             let time = time - i64::from(columns.moment == Moment::Closing && stamp.clock.is_some());
@@ -171,7 +178,12 @@ fn check_period(rows: &[(&Line, Stamp)], columns: &Columns<'_>, order: DateOrder
 fn by_day(by_time: &BTreeMap<i64, Quotation>, columns: &Columns<'_>) -> BTreeMap<i64, u128> {
     let is_daily = by_time.keys().zip(by_time.keys().skip(1)).all(|(time, next)| next - time > DAY / 2);
     // Some exchanges begin their days at 16:00 UTC. Such a candle belongs to the day that has most of it.
-    let shift = if is_daily && columns.is_close && columns.moment == Moment::Opening { DAY / 2 } else { 0 };
+    let is_late_hour = |time: &i64| time % 3600 == 0 && time % DAY > DAY / 2;
+    let is_opening = match columns.moment {
+        Moment::Plain => columns.is_candle && by_time.keys().all(is_late_hour),
+        moment => moment == Moment::Opening,
+    };
+    let shift = if is_daily && columns.is_close && is_opening { DAY / 2 } else { 0 };
     let mut days = BTreeMap::new();
     for (time, Quotation { price, .. }) in by_time {
         match days.entry(day_of(time + shift)) {
@@ -190,24 +202,23 @@ fn currency(
 ) -> Result<&'static str, Fault> {
     let mut evidence = Evidence::new(token);
     for line in columns.head.iter().filter(|line| columns.header.is_some_and(|header| header.number <= line.number)) {
+        check_heading(line.cell(columns.price), token).map_err(|reason| (line.number, reason))?;
         evidence.add(line.number, line.cell(columns.price))?;
     }
     for (line, _) in rows {
         evidence.add(line.number, number_in(line.cell(columns.price)).map_or("", |(_, sign)| sign))?;
-        columns.markets.iter().try_for_each(|index| evidence.add_market(line.number, line.cell(*index)))?;
+        for (index, label) in &columns.labels {
+            let cell = line.cell(*index);
+            label.check(cell, token).map_err(|reason| (line.number, reason))?;
+            if matches!(label, Label::Coin | Label::Market | Label::Currency) {
+                evidence.add_market(line.number, cell)?;
+            }
+        }
     }
     let line = columns.header.or(rows.first().map(|(line, _)| *line)).map_or(1, |line| line.number);
-    evidence.decide(options.currency, options.prices.as_deref().unwrap_or(Path::new("")), (line, &columns.name()))
-}
-
-/// The mark that the prices show, if they agree. Where none shows one, a point is a decimal point.
-fn common_mark<'a>(cells: impl Iterator<Item = &'a str> + Clone) -> Option<DecimalMark> {
-    let numbers = cells.filter_map(number_in).map(|(number, _)| number);
-    let mut marks = numbers.clone().filter_map(evident_mark);
-    match marks.next() {
-        Some(mark) => marks.all(|other| other == mark).then_some(mark),
-        None => numbers.clone().all(|number| !number.contains(',')).then_some(DecimalMark::Point),
-    }
+    let path = options.prices.as_deref().unwrap_or(Path::new(""));
+    check_file_name(path, &columns.name(), token).map_err(|reason| (line, reason))?;
+    evidence.decide(options.currency, path, (line, &columns.name()))
 }
 
 /// `None` for a missing price and for zero, which services write before a coin is traded.

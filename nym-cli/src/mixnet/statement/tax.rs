@@ -11,7 +11,7 @@ use nym_files::{escape, format_date, format_time};
 use nym_history::{Movement, MovementKind, Statement};
 
 use super::Unit;
-use super::days::{Span, day_of};
+use super::days::day_of;
 use super::prices::Prices;
 
 const AMOUNTS: [&str; 7] =
@@ -35,10 +35,10 @@ pub(crate) enum Basis {
 
 /// A line of the file. A negative amount is sent.
 pub(super) struct Record {
-    pub(super) time: i64,
+    time: i64,
     /// The time in the file.
     dated: i64,
-    pub(super) amount: i128,
+    amount: i128,
     label: &'static str,
     description: String,
     id: String,
@@ -73,9 +73,9 @@ impl<'a> Identities<'a> {
     }
 }
 
-/// A marker for each missing time comes first. It has the amount 0, for which the importer skips it.
-pub(super) fn records(statement: &Statement, missing: &[Span], basis: Basis) -> Vec<Record> {
-    let (mut records, mut identities) = (Vec::from_iter(missing.iter().copied().map(marker)), Identities::default());
+pub(super) fn records(statement: &Statement, basis: Basis) -> Vec<Record> {
+    let mut records = Vec::new();
+    let mut identities = Identities::default();
     let are_opening = |one: &Movement, next: &Movement| [one.kind, next.kind] == [MovementKind::Opening; 2];
     for rows in statement.rows.chunk_by(are_opening).filter(|rows| !is_provisional(&rows[0], statement)) {
         let change = rows[1..].iter().fold(rows[0].change, |sum, row| sum + row.change);
@@ -93,7 +93,7 @@ pub(super) fn records(statement: &Statement, missing: &[Span], basis: Basis) -> 
             records.push(Record { time, dated, amount, label, description: description.clone(), id });
         }
     }
-    records[missing.len()..].sort_by_key(|record| record.dated);
+    records.sort_by_key(|record| record.dated);
     records
 }
 
@@ -130,7 +130,7 @@ fn other_side(row: &Movement) -> Option<&str> {
 }
 
 /// With their labels. Stake stays its owner's, so a row about it appears only with its reward and its fee.
-fn amounts(row: &Movement, basis: Basis) -> [(i128, &'static str); 3] {
+fn amounts(row: &Movement, basis: Basis) -> [(i128, &'static str); 2] {
     let unpaid = if basis == Basis::Paid { row.change.rewards } else { 0 };
     let transferred = row.change.total() + row.fee - unpaid;
     let (amount, label) = match row.kind {
@@ -140,23 +140,7 @@ fn amounts(row: &Movement, basis: Basis) -> [(i128, &'static str); 3] {
         kind if kind.is_earning() => (transferred, "reward"),
         _ => (if basis == Basis::Paid { row.reward } else { 0 }, "reward"),
     };
-    // During a gap, at least the fall of the unpaid rewards was paid, and at least their rise was earned.
-    let certain = match (row.kind, basis) {
-        (MovementKind::Gap, Basis::Paid) => (-row.change.rewards).max(0),
-        (MovementKind::Gap, Basis::Accrued) => row.change.rewards.max(0),
-        _ => 0,
-    };
-    [(certain, "reward"), (amount - certain, label), (-row.fee, "cost")]
-}
-
-fn marker(missing: Span) -> Record {
-    let (time, when) = match missing.ends() {
-        (Some(from), Some(to)) => (to, format!("from {} to {}", utc(from), utc(to))),
-        (Some(from), None) => (from, format!("after {}", utc(from))),
-        (None, _) => (missing.to, format!("before {}", utc(missing.to))),
-    };
-    let description = format!("INCOMPLETE: transactions and income {when} UTC are missing");
-    Record { time, dated: time, amount: 0, label: "", description, id: format!("missing-{time}") }
+    [(amount, label), (-row.fee, "cost")]
 }
 
 fn utc(time: i64) -> String {

@@ -1,8 +1,6 @@
 //! A statement's sums, in tokens and in the currency of a price table.
 
-use std::collections::BTreeSet;
-
-use nym_files::{format_date, quote};
+use nym_files::quote;
 use nym_history::{Movement, MovementKind};
 use serde::Serialize;
 
@@ -33,22 +31,15 @@ pub(super) struct Values {
     ticket_income: String,
     other_transfers: String,
     fees: String,
-    /// The sums leave out the rows of these days.
-    pub(super) days_without_price: BTreeSet<String>,
+    /// Scripts read it. A statement with such days is refused.
+    days_without_price: [String; 0],
 }
 
 impl Values {
     pub(super) fn of<'a>(rows: impl Iterator<Item = &'a Movement> + Clone, prices: &Prices, unit: &Unit) -> Self {
-        let mut days_without_price = BTreeSet::new();
         let [rewards_earned, rewards_paid, ticket_income, other_transfers, fees] = SUMS.map(|(_, part)| {
-            let mut sum = 0_i128;
-            for (amount, time) in rows.clone().map(|row| (part(row), row.time)).filter(|(amount, _)| *amount != 0) {
-                match prices.value(amount, time) {
-                    Some(value) => sum = sum.saturating_add(value * amount.signum()),
-                    None => drop(days_without_price.insert(format_date(time))),
-                }
-            }
-            unit.number(sum)
+            let value = |row: &Movement| Some(prices.value(part(row), row.time)? * part(row).signum());
+            unit.number(rows.clone().filter_map(value).fold(0, i128::saturating_add))
         });
         Self {
             currency: prices.currency,
@@ -58,7 +49,7 @@ impl Values {
             ticket_income,
             other_transfers,
             fees,
-            days_without_price,
+            days_without_price: [],
         }
     }
 
@@ -69,14 +60,6 @@ impl Values {
         for ((name, _), sum) in SUMS.iter().zip(sums) {
             text += &format!("\nValue of {}: {sum} {currency}", name.to_lowercase());
         }
-        if let Some(days) = unpriced(&self.days_without_price) {
-            text += &format!("\nThese values leave out {days}.");
-        }
         text
     }
-}
-
-/// Describes the days, if there are any.
-pub(super) fn unpriced(days: &BTreeSet<String>) -> Option<String> {
-    days.first().map(|first| format!("days without a price: {}, first {first}", days.len()))
 }

@@ -187,14 +187,7 @@ async fn stake_follows_the_latest_table() {
     // Lowering needs no spare coins, and queues neither a whole undelegation nor a delegation.
     assert_eq!(stake("1,800000000", 0, "becomes 800000000 nym"), json!([]));
     assert_eq!(stake("1,25", 0, "800000000 nym becomes 25 nym"), json!([]));
-    for (table, warning) in [
-        ("node_id,amount,note\n1,25,000", "the amount in line 2 is read as 25, and \"000\" as the next column"),
-        ("amount,node_id,note\n25,1,7", "the amount in line 2 is read as 25, and \"1\" as the next column"),
-        ("node_id,amount,note\n1,25.125,50", "the amount in line 2 is read as 25.125, and \"50\" as the next column"),
-    ] {
-        world.save("stake.csv", table);
-        world.types(2, &format!("{STAKE} --dry-run"), 0, warning);
-    }
+    assert_eq!(stake("node_id,amount,note\n1,1,500", 9, "\"1,500\" may be one number"), json!([]));
     world.save("stake.csv", "1,0");
     world.types(2, &format!("{STAKE} --dry-run"), 0, "25 nym becomes 0 nym");
     assert_eq!(stake("1,900000000", 0, "25 nym becomes"), json!([]));

@@ -2,7 +2,8 @@
 
 use nym_files::quote;
 
-use super::currency::{code, named_in, serves_as};
+use super::coin::Label;
+use super::currency::{code, is_coin, named_in, serves_as};
 use super::{Options, number_in, price_of};
 use crate::table::dates::Stamp;
 use crate::table::lines::Line;
@@ -20,7 +21,6 @@ const CLOSES: [&str; 6] = ["clos", "last", "schluss", "cierre", "clôture", "fec
 const PRICES: [&str; 7] = ["price", "kurs", "preis", "prix", "precio", "preço", "prezzo"];
 const VALUES: [&str; 5] = ["rate", "value", "average", "avg", "vwap"];
 const SCALES: [&str; 7] = ["cent", "cents", "sats", "satoshi", "satoshis", "micro", "milli"];
-const MARKETS: [&str; 8] = ["symbol", "pair", "ticker", "market", "instrument", "currency", "quote", "unit"];
 /// The columns of the open, high, low and close in exchanges' files without a header: Binance, Kraken and Bybit; KuCoin
 /// and Bitfinex; Coinbase; Gate.
 const CANDLES: [[usize; 4]; 4] = [[1, 2, 3, 4], [1, 3, 4, 2], [3, 2, 1, 4], [5, 3, 4, 2]];
@@ -38,8 +38,10 @@ pub(super) struct Columns<'a> {
     /// Whether a row has an opening price, and so covers a period.
     pub(super) is_candle: bool,
     pub(super) closing_time: Option<usize>,
-    /// Columns that may name the currency in each row.
-    pub(super) markets: Vec<usize>,
+    /// The other columns, whose rows may name a coin or a currency.
+    pub(super) labels: Vec<(usize, Label)>,
+    /// Whether the price is followed by a column that is known neither as a figure nor as a time.
+    pub(super) has_note_after_price: bool,
 }
 
 /// What a column of times means, in the order of preference. A spreadsheet rounds a closing time into the next day.
@@ -102,7 +104,8 @@ impl<'a> Columns<'a> {
         check_unit(name(price), token).map_err(|reason| (line, reason))?;
 
         let is_unix_candle = candle.is_some() && stamp(date).is_some_and(|stamp| stamp.is_number);
-        let is_market = |index: &usize| words(name(*index)).last().is_some_and(|word| MARKETS.contains(&word.as_str()));
+        let next = name(price + 1);
+        let is_figure = is_other_figure(next) || rank(next, token).is_some() || named_in(next, token).is_some();
         let closing_time = times.clone().find(|index| moment(name(*index)) == Moment::Closing);
         Ok(Self {
             header,
@@ -113,7 +116,12 @@ impl<'a> Columns<'a> {
             is_close: candle == Some(price) || rank(name(price), token).is_some_and(|rank| rank < Rank::Price),
             is_candle: candle.is_some() || others.iter().any(|index| letters(name(*index)).contains("open")),
             closing_time: closing_time.or((is_unix_candle && width == BINANCE_COLUMNS).then_some(6)),
-            markets: others.iter().copied().filter(is_market).collect(),
+            labels: others
+                .iter()
+                .filter(|index| **index != price)
+                .map(|index| (*index, Label::of(name(*index))))
+                .collect(),
+            has_note_after_price: !next.is_empty() && !is_figure && !is_time(next),
         })
     }
 
@@ -155,7 +163,19 @@ fn named(header: &Line, columns: &[usize], body: &[Line], wanted: Option<&str>, 
     // Beside `NYM`, a column `BTC` may be that coin's own price.
     let is_token = |other: &&usize| header.cell(**other).eq_ignore_ascii_case(token) && !is_empty(**other);
     let rival = rest.iter().find(is_rival).map(|(_, other)| other).or_else(|| columns.iter().find(is_token));
-    let Some(other) = rival else { return Ok(*index) };
+    let Some(other) = rival else {
+        // Beside `Rate USD` and `Rate EUR`, a column `Rate` is in one of those currencies.
+        let currencies = ranked.iter().filter_map(|(_, other)| named_in(header.cell(*other), token));
+        let currencies = Vec::from_iter(currencies.filter(|code| !is_coin(code)));
+        return match wanted.filter(|_| fits(*index).is_none() && !currencies.is_empty()) {
+            Some(wanted) => Err(format!(
+                "the table has prices in {}, and nothing is converted: if {} is in {wanted}, choose it with --price-column",
+                currencies.join(", "),
+                quote(header.cell(*index))
+            )),
+            None => Ok(*index),
+        };
+    };
     let [one, other] = [index, other].map(|index| quote(header.cell(*index)));
     Err(format!("both {one} and {other} could be the price: choose one with --price-column"))
 }

@@ -1,5 +1,6 @@
 //! The currency of a price table.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use nym_files::quote;
@@ -28,6 +29,8 @@ pub(super) struct Evidence<'a> {
     token: &'a str,
     first: Option<(u64, &'static str)>,
     dollar_line: Option<u64>,
+    /// The coins that stand alone in a column of currencies. Each may also be what has the price.
+    coins: BTreeMap<&'static str, u64>,
 }
 
 /// Reads the value of `--currency`.
@@ -41,15 +44,29 @@ pub(super) fn code(text: &str) -> Option<&'static str> {
     sign.or_else(|| FIAT.split(' ').chain(COINS.split(' ')).find(|code| code.eq_ignore_ascii_case(text)))
 }
 
+pub(super) fn is_coin(text: &str) -> bool {
+    COINS.split(' ').any(|coin| coin.eq_ignore_ascii_case(text))
+}
+
+/// The currency of a known coin's pair in one word, like `BTCUSDT`.
+pub(super) fn pair_of(word: &str) -> Option<&'static str> {
+    COINS.split(' ').filter_map(|coin| after(word, coin)).find_map(code)
+}
+
+/// The currencies that a text names by their codes, in its order.
+pub(super) fn codes_in(text: &str, token: &str) -> Vec<&'static str> {
+    let in_word = |word: &String| {
+        let suffix = || [token, "price", "close"].into_iter().filter_map(|prefix| after(word, prefix)).find_map(code);
+        code(word).or_else(suffix).or_else(|| pair_of(word))
+    };
+    let is_meant = |code: &&str| !ALSO_WORDS.contains(code) || text.contains(code) || text.len() == code.len();
+    words(text).iter().filter_map(in_word).filter(is_meant).collect()
+}
+
 /// The currency in `Close (USD)`, `price_eur` or `Kurs €`, or the second one in `NYM/USDT` or `NYMUSDT`.
 pub(super) fn named_in(text: &str, token: &str) -> Option<&'static str> {
-    let in_word = |word: &String| {
-        let prefixes = [token, "price", "close"].into_iter().chain(COINS.split(' '));
-        code(word).or_else(|| prefixes.filter_map(|prefix| after(word, prefix)).find_map(code))
-    };
     let sign = || SIGNS.into_iter().find(|(sign, _)| text.contains(sign)).map(|(_, code)| code);
-    let is_meant = |code: &&str| !ALSO_WORDS.contains(code) || text.contains(code) || text.len() == code.len();
-    words(text).iter().rev().filter_map(in_word).find(is_meant).or_else(sign)
+    codes_in(text, token).pop().or_else(sign)
 }
 
 /// Whether prices in the first currency can be given in the second, as those in USDT can in USD.
@@ -59,7 +76,7 @@ pub(super) fn serves_as(stated: &str, wanted: &str) -> bool {
 
 impl<'a> Evidence<'a> {
     pub(super) fn new(token: &'a str) -> Self {
-        Self { token, first: None, dollar_line: None }
+        Self { token, first: None, dollar_line: None, coins: BTreeMap::new() }
     }
 
     /// Takes a heading of the price column, or what stands beside a price's number.
@@ -76,9 +93,11 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    /// Takes a cell of a column like `symbol` or `currency`, where a single coin is the one that has the price.
+    /// Takes a cell of a column like `symbol` or `currency`.
     pub(super) fn add_market(&mut self, line: u64, cell: &str) -> Result<(), Fault> {
-        if COINS.split(' ').any(|coin| coin.eq_ignore_ascii_case(cell)) { Ok(()) } else { self.add(line, cell) }
+        let Some(coin) = code(cell).filter(|code| is_coin(code)) else { return self.add(line, cell) };
+        self.coins.entry(coin).or_insert(line);
+        Ok(())
     }
 
     /// The option must agree with the content. The file's name counts only if both are silent.
@@ -100,6 +119,12 @@ impl<'a> Evidence<'a> {
         let advice = "pass --currency, or name it in a header like date,EUR";
         let currency =
             currency.ok_or_else(|| (line, format!("the column {} names no currency: {advice}", quote(column))))?;
+        if let Some((coin, line)) = self.coins.iter().find(|(coin, _)| !serves_as(coin, currency)) {
+            return Err((
+                *line,
+                format!("this is a price of {coin} or in {coin}, and not that of {} in {currency}", self.token),
+            ));
+        }
         match self.dollar_line {
             Some(line) if currency != "USD" && SIGNS.iter().any(|(_, code)| *code == currency) => {
                 Err((line, format!("the prices have a dollar sign, so they are not in {currency}")))

@@ -201,6 +201,7 @@ fn a_price_belongs_to_its_utc_day() {
         "close_time,close\n2027-01-13 00:00:00,0.0412\n2027-01-14 00:00:00,0.0435",
         "close date,close\n2027-01-12,0.0412\n2027-01-13,0.0435",
         "open_time,close\n2027-01-11 16:00,0.0412\n2027-01-12 16:00,0.0435",
+        "time,open,close\n2027-01-11T16:00:00Z,1,0.0412\n2027-01-12T16:00:00Z,1,0.0435",
         "open_time,close\n2027-01-12 12:00,9\n2027-01-12 18:00,0.0412\n2027-01-13 00:00,0.0435",
         "time,price\n2027-01-12 00:00,0.0412\n2027-01-13 14:07,9\n2027-01-13 00:00,0.0435",
     ] {
@@ -225,6 +226,8 @@ fn an_ambiguous_table_names_the_option_that_settles_it() {
         ),
         ("date,EUR\n27-01-13,2", 2, "--date-order dmy or ymd", "--date-order ymd", "2027-01-13 2000000"),
         ("date;JPY\n2027-01-12;1,234", 2, "--decimal-mark", "--decimal-mark comma", "2027-01-12 1234000"),
+        ("Tanggal;IDR\n13/01/2027;3.298", 2, "--decimal-mark", "--decimal-mark comma", "2027-01-13 3298000000"),
+        ("date,EUR\n2027-01-12,1.234", 2, "--decimal-mark", "--decimal-mark point", "2027-01-12 1234000"),
         ("date,bid EUR,ask EUR\n2027-01-12,2,3", 1, "--price-column", "--price-column 3", "2027-01-12 3000000"),
         (
             "Date,BTC,NYM\n2027-01-12,90000,2",
@@ -240,7 +243,9 @@ fn an_ambiguous_table_names_the_option_that_settles_it() {
         assert!(found == line && reason.contains(advice), "{table}: {found}: {reason}");
         assert_eq!(read(table, &format!("p.csv {options}")), expected, "{table}");
     }
-    assert_eq!(read("date,EUR\n2027-01-12,1.234", "p.csv"), "2027-01-12 1234000");
+    assert_eq!(read("date,EUR\n2027-01-12,1.234\n2027-01-13,0.5", "p.csv"), "2027-01-12 1234000, 2027-01-13 500000");
+    let rupiahs = read("Tanggal;IDR\n12/01/2027;3.298\n13/01/2027;3.310,5", "p.csv");
+    assert_eq!(rupiahs, "2027-01-12 3298000000, 2027-01-13 3310500000");
     assert_eq!(read("date;EUR\n2027-01-12;1,234\n2027-01-13;0,5", "p.csv"), "2027-01-12 1234000, 2027-01-13 500000");
     assert_eq!(parse("date,price\n2027-01-12,2", "nym-usd-max.csv --currency EUR").unwrap().currency, "EUR");
     assert_eq!(parse("date,USDT\n2027-01-12,2", "p.csv --currency USD").unwrap().currency, "USD");
@@ -273,6 +278,17 @@ fn a_table_that_would_give_wrong_values_is_refused_with_its_line() {
         ("date,pair,close\n2027-01-01,NYM/EUR,1\n2027-01-02,NYM/USD,1", 3, "keep one currency"),
         ("date,close,EUR rate\n2027-01-01,1,2", 1, "could be the price"),
         ("date,NYM per EUR\n2027-01-01,20", 1, "not the price of one NYM"),
+        ("date,EUR,note\n2027-01-01,1,05", 2, "may be one number"),
+        ("date,symbol,close\n2027-01-01,BTC/EUR,43000", 2, "else than NYM"),
+        ("date,symbol,price_eur\n2027-01-01 00:00:01,BTC,43000\n2027-01-01 00:00:02,NYM,1", 2, "else than NYM"),
+        ("Name,Date,Close\nDogecoin,2027-01-01,1", 2, "else than NYM"),
+        ("Datum,Paar,Kurs\n2027-01-01,ETC-EUR,1", 2, "else than NYM"),
+        ("Currency,Date,Close\nBTC,2027-01-01,1", 2, "a price of BTC"),
+        ("Date,NYM/USD,USD/EUR\n2027-01-01,0.21,0.92", 1, "else than NYM"),
+        ("Date,EUR/NYM\n2027-01-01,4.76", 1, "else than NYM"),
+        ("Date,ETH price (EUR)\n2027-01-01,1", 1, "else than NYM"),
+        ("Price,Close\nTicker,DOGE-EUR\n2027-01-01,1", 2, "else than NYM"),
+        ("time,PriceUSD,ReferenceRate,ReferenceRateBTC\n2027-01-01,1,1,2", 1, "has prices in USD"),
         ("date,price in cents\n2027-01-01,4", 1, "not the price of one NYM"),
         ("date,price (¢)\n2027-01-01,4", 1, "not the price of one NYM"),
         ("date,price\n2027-01-01,4.12¢", 2, "write a number"),
@@ -281,5 +297,8 @@ fn a_table_that_would_give_wrong_values_is_refused_with_its_line() {
     ] {
         let (found, reason) = parse(table, "p.csv --currency EUR").expect_err(table);
         assert!(found == line && reason.contains(cause), "{table}: {found}: {reason}");
+    }
+    for name in ["btc-eur-max.csv", "ETHEUR-1d.csv"] {
+        assert!(parse("date,EUR\n2027-01-01,1", name).unwrap_err().1.contains("else than NYM"), "{name}");
     }
 }
