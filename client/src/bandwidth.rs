@@ -19,6 +19,7 @@
 
 use std::marker::PhantomData;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use nym_credential_storage::error::StorageError;
@@ -30,11 +31,17 @@ use nym_ecash::SecretKeyUser;
 pub use nym_ecash::TicketType;
 use nym_net::Route;
 use nym_network::NymNetworkDetails;
-use nym_ticketbooks::{Buyer, HttpApis, TicketbookError, Wallet};
+use nym_ticketbooks::{Buyer, HttpApis, NOW_WARNING, Progress, Recovered, TicketbookError, Wallet, is_buy_now_set};
 pub use nym_ticketbooks::{CredentialProxy, ProxyError};
 use nyxd_client::{AccountKey, SigningClient};
+use tokio::time::sleep;
 
 use crate::{Error, Result};
+
+/// Before a running client first looks for purchases in its store.
+const FIRST_PAUSE: Duration = Duration::from_secs(5);
+/// Between two such looks.
+const PURCHASE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Works on a thread of its own, until the result is there or is dropped. The store's futures cannot move between threads, and
 /// packets must go on while a ticket is computed. `None` if the runtime ends.
@@ -64,7 +71,6 @@ pub struct BandwidthAcquireClient<St = ReadyStorage>(pub(crate) Acquirer, pub(cr
 #[derive(Debug)]
 pub(crate) struct Acquirer {
     purse: Purse,
-    buyer: Arc<Buyer<SigningClient, HttpApis>>,
     user: Arc<SecretKeyUser>,
     ticket_type: TicketType,
     key: Arc<AccountKey>,
@@ -72,12 +78,46 @@ pub(crate) struct Acquirer {
 }
 
 impl<St> BandwidthAcquireClient<St> {
-    /// Buys a ticketbook of fifty tickets. A purchase that was interrupted is finished before another one is paid for.
+    /// Buys a ticketbook of fifty tickets. A purchase that is unfinished is finished before another one is paid for.
+    ///
+    /// On our contracts its steps have secret random times, so that the public deposit does not name the buyer. Without tickets it
+    /// returns when the new ones can be used, within 30 minutes. With tickets it returns at once, and a connected client of this
+    /// store finishes the purchase within a day: see [`Self::ready_by`].
     ///
     /// # Errors
     /// [`Error::CredentialIssuanceError`], which says whether anything was paid, and what to do.
     pub async fn acquire(&self) -> Result<()> {
-        self.0.buy().await
+        self.0.buy(is_buy_now_set()).await
+    }
+
+    /// As [`Self::acquire`], without the wait. **By the time of the deposit, the client's gateways and its internet provider can
+    /// then tell which account has paid.** With the variable `NYM_BUY_NOW=1`, every purchase is made so.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn acquire_now(&self) -> Result<()> {
+        self.0.buy(true).await
+    }
+
+    /// By when the tickets that are on their way are ready, in Unix seconds. `None` if there are none.
+    ///
+    /// # Errors
+    /// [`Error::CredentialStorageError`].
+    pub async fn ready_by(&self) -> Result<Option<i64>> {
+        let store = self.0.wallet.store.clone();
+        let ready_by = elsewhere(async move || store.ready_by().await).await.ok_or(Error::MessageSendingFailure)?;
+        ready_by.map_err(|error| stored(error.into()))
+    }
+
+    /// Adds a transfer of NYM to the account's credit at `proxy`, and returns the credit. The next [`Self::acquire_from`] then waits
+    /// for a random time, because the transfer is public.
+    ///
+    /// # Errors
+    /// As [`CredentialProxy::claim_transfer`], which makes no order wait.
+    pub async fn claim_transfer(&self, proxy: &CredentialProxy, hash: &str) -> Result<u64, ProxyError> {
+        let (buyer, hash) = (self.0.buyer(is_buy_now_set())?, hash.to_owned());
+        let proxy = proxy.with_route(self.0.wallet.route())?;
+        elsewhere(async move || buyer.claim_transfer(&proxy, &hash).await).await.ok_or_else(stopping)?
     }
 
     /// This wallet's account at a credential proxy, for vouchers and for [`Self::acquire_from`]. The wallet may be empty.
@@ -112,38 +152,107 @@ impl Acquirer {
         let queries = wallet.chain().map_err(unusable)?;
         let invalid = |_| nym_files::mnemonic(mnemonic).err().map_or(bip39::Error::InvalidChecksum, Into::into);
         let key = Arc::new(AccountKey::from_mnemonic(mnemonic, 0, queries.prefix()).map_err(invalid)?);
-        let buyer = wallet.buyer_on(SigningClient::new(queries, key.clone())).map_err(|error| match error {
+        let acquirer = Self { purse, user: Arc::new(user), ticket_type, key, wallet };
+        acquirer.buyer(false).map_err(|error| match error {
             TicketbookError::Chain(error) => unusable(error),
             error => Error::new_unsupported(error.to_string()),
         })?;
-        Ok(Self { purse, buyer: Arc::new(buyer), user: Arc::new(user), ticket_type, key, wallet })
+        Ok(acquirer)
+    }
+
+    fn buyer(&self, is_at_once: bool) -> Result<Buyer<SigningClient, HttpApis>, TicketbookError> {
+        let buyer = self.wallet.buyer_on(SigningClient::new(self.wallet.chain()?, self.key.clone()))?;
+        Ok(if is_at_once { buyer.at_once() } else { buyer })
     }
 
     fn order(&self, proxy: CredentialProxy) -> BoxFuture<'_, Result<(), ProxyError>> {
-        let unusable = |reason: &str| ProxyError::Unusable(reason.to_owned());
-        let (buyer, ticket_type) = (self.buyer.clone(), self.ticket_type);
         Box::pin(async move {
             if self.purse.is_custom() {
-                return Err(unusable("a custom store cannot keep orders; use the default storage"));
+                let reason = "a custom store cannot keep orders; use the default storage";
+                return Err(ProxyError::Unusable(reason.to_owned()));
             }
-            let ordering = elsewhere(async move || buyer.order(&proxy, ticket_type).await.map(drop));
-            ordering.await.ok_or_else(|| unusable("the runtime is stopping"))?
+            let (buyer, wallet, named) = (self.buyer(is_buy_now_set())?, self.wallet.clone(), self.ticket_type);
+            let ordering = elsewhere(async move || {
+                let is_ordered = wallet.store.ordered(&proxy).await?.contains(&named);
+                let ticket_type = if is_ordered { named } else { type_to_buy(&wallet, named).await? };
+                buyer.order_with(&proxy, ticket_type, &mut log).await.map(drop)
+            });
+            ordering.await.ok_or_else(stopping)?
         })
     }
 
     /// Boxed, so that it is compiled here and not in every program.
-    fn buy(&self) -> BoxFuture<'_, Result<()>> {
-        let (purse, buyer, user, ticket_type) =
-            (self.purse.clone(), self.buyer.clone(), self.user.clone(), self.ticket_type);
+    fn buy(&self, is_at_once: bool) -> BoxFuture<'_, Result<()>> {
+        if is_at_once {
+            tracing::warn!("{NOW_WARNING}");
+        }
+        let (purse, user, wallet) = (self.purse.clone(), self.user.clone(), self.wallet.clone());
+        let (buyer, named) = (self.buyer(is_at_once), self.ticket_type);
         let buying = elsewhere(async move || {
-            let mut progress = |step| tracing::info!(%step, "buying a ticketbook");
-            purse.issue(&buyer, &user, ticket_type, &mut progress).await.map_err(|error| match error {
+            let ticket_type = if purse.is_buying(named).await? { named } else { type_to_buy(&wallet, named).await? };
+            purse.issue(&buyer?, &user, ticket_type, &mut log).await.map(drop)
+        });
+        Box::pin(async {
+            buying.await.ok_or(Error::MessageSendingFailure)?.map_err(|error| match error {
                 StorageError::Ticketbooks(source) => Error::CredentialIssuanceError { source },
                 error => stored(error),
             })
-        });
-        Box::pin(async { buying.await.ok_or(Error::MessageSendingFailure)? })
+        })
     }
+}
+
+/// Returns when a client has tickets, or none are on their way. `prepare` runs before the first request.
+pub(crate) async fn await_tickets(wallet: Wallet, prepare: impl Future<Output = Result<()>>) -> Result<()> {
+    let looking = wallet.clone();
+    let must_wait = elsewhere(async move || looking.must_wait(&[TicketType::V1MixnetEntry]).await).await;
+    // A store that fails says so at the payment.
+    if !matches!(must_wait, Some(Ok(true))) {
+        return Ok(());
+    }
+    prepare.await?;
+    let finishing = elsewhere(async move || {
+        let Some(buyer) = wallet.buyer() else { return Ok(()) };
+        let mut outcomes = buyer.recover(&mut log).await?.into_iter();
+        outcomes.try_for_each(|outcome| match outcome {
+            Recovered::Failed(error) => Err(error),
+            // Only the wallet can give it the short window.
+            Recovered::Pending { .. } => Err(TicketbookError::NeedsAccount),
+            Recovered::Issued(_) | Recovered::NothingPaid(_) => Ok(()),
+        })
+    });
+    finishing
+        .await
+        .ok_or(Error::MessageSendingFailure)?
+        .map_err(|error| Error::CredentialIssuanceError { source: Box::new(error) })
+}
+
+/// For as long as a client runs. It begins no purchase, and also finishes those that a command has put into its store.
+pub(crate) async fn finish_purchases(wallet: Wallet) {
+    let mut pause = FIRST_PAUSE;
+    loop {
+        sleep(pause).await;
+        let wallet = wallet.clone();
+        let advancing = elsewhere(async move || match wallet.store.ready_by().await?.and_then(|_| wallet.buyer()) {
+            Some(buyer) => buyer.advance(&mut log).await,
+            None => Ok(None),
+        });
+        let Some(next) = advancing.await else { return };
+        let next = next.inspect_err(|error| tracing::warn!(%error, "cannot finish a purchase"));
+        pause = next.ok().flatten().unwrap_or(PURCHASE_INTERVAL);
+    }
+}
+
+/// Programs name the mixnet's type because they pay the mixnet. Any other type is bought as named.
+async fn type_to_buy(wallet: &Wallet, named: TicketType) -> Result<TicketType, TicketbookError> {
+    if named == TicketType::V1MixnetEntry { wallet.type_to_buy(named).await } else { Ok(named) }
+}
+
+fn log(step: Progress) {
+    tracing::info!(%step, "buying a ticketbook");
+}
+
+fn stopping() -> ProxyError {
+    ProxyError::Unusable("the runtime is stopping".to_owned())
 }
 
 /// Brings ticketbooks into a client's store, with the public data of their epoch, in any order.

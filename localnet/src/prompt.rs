@@ -51,9 +51,14 @@ pub struct Prompt {
     #[arg(long, value_name = "DIR")]
     folder: Option<PathBuf>,
 
-    /// Mnemonic of a test account that buys a ticketbook to pay the gateway. Needed with `--enforce-zk-nyms`.
+    /// Mnemonic of a test account that buys a ticketbook to pay the gateway. Needed with `--enforce-zk-nyms`. The first
+    /// purchase takes half an epoch, at most 30 minutes.
     #[arg(long, value_name = "MNEMONIC")]
     pay_with: Option<Secret>,
+
+    /// Buy without the random wait, so that a gateway could tell the account.
+    #[arg(long, env = nym_ticketbooks::BUY_NOW, value_parser = clap::builder::FalseyValueParser::new())]
+    now: bool,
 }
 
 struct Session {
@@ -132,7 +137,8 @@ impl Prompt {
     ) -> Result<MixnetClient, LocalnetError> {
         let client = builder.credentials_mode(self.pay_with.is_some()).build()?;
         if let Some(words) = &self.pay_with {
-            client.create_bandwidth_client(words.expose().into(), TicketType::V1MixnetEntry).await?.acquire().await?;
+            let buyer = client.create_bandwidth_client(words.expose().into(), TicketType::V1MixnetEntry).await?;
+            if self.now { buyer.acquire_now().await } else { buyer.acquire().await }?;
         }
         Ok(client.connect_to_mixnet().await?)
     }

@@ -14,6 +14,7 @@ pub use client_config::ClientFiles;
 use cosmwasm_std::Coin;
 pub(crate) use holdings::{Holdings, spending_notice};
 use nym_ecash::{EcashDay, IssuedTicketBook, SecretKeyUser, TICKETBOOK_SIZE, TicketType};
+use nym_files::format_time;
 pub use nym_ticketbooks::Encoded;
 use nym_ticketbooks::store::HeldTicketbook;
 use nym_ticketbooks::{Buyer, HttpApis, Include, Progress, Recovered, Store, TicketPayment, TicketbookError};
@@ -25,6 +26,8 @@ use serde::Serialize;
 use crate::output::once_sent;
 use crate::session::AnyLedger;
 use crate::{CliError, Receipt};
+
+pub(crate) const PAID_IN_FULL: &str = "it is already paid in full";
 
 /// Buys from the quorum of a network into a store.
 pub type QuorumBuyer = Buyer<AnyLedger, HttpApis>;
@@ -55,6 +58,40 @@ impl Ticketbook {
             file: None,
         }
     }
+
+    /// The last one of this type that came into the store.
+    pub(crate) async fn newest(store: &Store, ticket_type: TicketType) -> Result<Self, CliError> {
+        let books = store.ticketbooks().await?.into_iter().filter(|held| held.ticket_type == ticket_type);
+        let missing = TicketbookError::NoTickets { ticket_type, wanted: TICKETBOOK_SIZE, left: 0 };
+        let held = books.max_by_key(|held| held.id).ok_or(missing)?;
+        Ok(Self::of(&held.book, held.total))
+    }
+}
+
+/// A purchase that is finished later.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Pending {
+    /// What its tickets will pay for.
+    pub ticketbook_type: &'static str,
+    /// When they can be used at the latest, in RFC 3339.
+    pub ready_by: String,
+}
+
+impl Pending {
+    pub(crate) fn new(ticket_type: TicketType, ready_by: i64) -> Self {
+        Self { ticketbook_type: ticket_type.name(), ready_by: format_time(ready_by) }
+    }
+}
+
+impl fmt::Display for Pending {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { ticketbook_type, ready_by } = self;
+        write!(
+            f,
+            "a {ticketbook_type} ticketbook is ready by {ready_by}: the running client finishes the purchase, or \
+             `nym-cli ecash recover-ticket-book` after that time"
+        )
+    }
 }
 
 impl fmt::Display for Ticketbook {
@@ -77,6 +114,8 @@ impl fmt::Display for Ticketbook {
 pub enum Recovery {
     /// Its ticketbook is in the store.
     Issued(Ticketbook),
+    /// Its time has not come yet.
+    Pending(Pending),
     /// The chain has no deposit for it and takes none any more.
     NothingPaid {
         /// What its tickets would have paid for.
@@ -88,6 +127,7 @@ impl fmt::Display for Recovery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Issued(book) => book.fmt(f),
+            Self::Pending(purchase) => purchase.fmt(f),
             Self::NothingPaid { ticketbook_type } => write!(f, "nothing was paid for a {ticketbook_type} ticketbook"),
         }
     }
@@ -220,12 +260,18 @@ pub(crate) async fn issue_to_file(
     buyer: QuorumBuyer,
     user: &SecretKeyUser,
     ticket_type: TicketType,
+    reuses_key: bool,
     export: &Export,
     progress: &mut (dyn FnMut(Progress) + Send),
 ) -> Result<Ticketbook, CliError> {
     export.check()?;
-    if unexported(&buyer.store, ticket_type).await?.is_none() {
-        buyer.issue(user, ticket_type, progress).await?;
+    let is_waiting = buyer.store.expected().await?.iter().any(|expected| expected.ticket_type == ticket_type);
+    if is_waiting || unexported(&buyer.store, ticket_type).await?.is_none() {
+        if reuses_key {
+            buyer.issue(user, ticket_type, progress).await?;
+        } else {
+            buyer.issue_with_new_key(user, ticket_type, progress).await?;
+        }
     }
     let held = unexported(&buyer.store, ticket_type).await?.ok_or(TicketbookError::NoTickets {
         ticket_type,
@@ -254,7 +300,7 @@ pub(crate) async fn issue_to_file(
 }
 
 /// The ticketbook in a purchase's store that is not in its file yet.
-pub(crate) async fn unexported(store: &Store, ticket_type: TicketType) -> Result<Option<HeldTicketbook>, CliError> {
+async fn unexported(store: &Store, ticket_type: TicketType) -> Result<Option<HeldTicketbook>, CliError> {
     Ok(store.ticketbooks().await?.into_iter().find(|held| held.ticket_type == ticket_type && held.left() > 0))
 }
 
@@ -269,6 +315,7 @@ pub async fn recover(
     let outcomes = buyer.recover(progress).await?;
     let recovery = |outcome| match outcome {
         Recovered::Issued(book) => Ok(Recovery::Issued(Ticketbook::of(&book, TICKETBOOK_SIZE))),
+        Recovered::Pending { ticket_type, ready_by } => Ok(Recovery::Pending(Pending::new(ticket_type, ready_by))),
         Recovered::NothingPaid(ticket_type) => Ok(Recovery::NothingPaid { ticketbook_type: ticket_type.name() }),
         Recovered::Failed(error) => Err(CliError::from(error)),
     };
@@ -286,7 +333,7 @@ pub async fn top_up_deposit(
 ) -> Result<Receipt, CliError> {
     // The question is about a user's key as well, which does not matter here.
     let missing = ecash.issuance_standing(deposit_id, "").await?.missing;
-    let missing = missing.ok_or_else(|| CliError::value("deposit", deposit_id, "it is already paid in full"))?;
+    let missing = missing.ok_or_else(|| CliError::value("deposit", deposit_id, PAID_IN_FULL))?;
     progress(&missing);
     Ok(Receipt::from(&ecash.top_up_deposit(deposit_id, missing).await?))
 }

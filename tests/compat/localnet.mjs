@@ -20,6 +20,8 @@ export async function withLocalnet(programs, contracts, use) {
     if (!report.ok) throw new Error(`the localnet did not start:\n${readFileSync(join(cwd, "log"))}`);
     Object.assign(env, {
       MNEMONIC: report.mnemonics["user-1"],
+      // With epochs of an hour, a purchase would wait for 30 minutes. tests/compat/localnet-home buys with the wait.
+      NYM_BUY_NOW: "1",
       OTHER: report.addresses["user-2"],
       GROUP: report.contracts.group,
       GATEWAY: report.nodes[0].identity,

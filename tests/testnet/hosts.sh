@@ -63,7 +63,7 @@ start_switch() {
 on() {
     [ -s "$lab/$1/pid" ] || fail "the host $1 does not run"
     on_switch nsenter --target "$(cat "$lab/$1/pid")" --all --root env --chdir="$(home "$1")" -i HOME="$(home "$1")" LANG=C.UTF-8 \
-        PATH=/usr/sbin:/usr/bin NAME="$1" HOST="$1.test" NYM_KEY_PASSPHRASE="passphrase of $1" SYSTEMD_PAGER= "${@:2}"
+        PATH=/usr/sbin:/usr/bin NAME="$1" HOST="$1.test" NYM_KEY_PASSPHRASE="passphrase of $1" SYSTEMD_PAGER= NYM_BUY_NOW=1 "${@:2}"
 }
 
 # create HOST LAYERS: its disk, as an overlay on these folders, and its link.

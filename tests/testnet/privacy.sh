@@ -92,7 +92,8 @@ without_first_entry() {
 buy_tickets() {
     on desktop rm -f client.pem book.bin
     note identity "$(on desktop nym-cli -o json mixnet operators identity-key generate --private-key client.pem | jq -er .identity_key)"
-    wallet ecash issue-ticket-book --client-key client.pem --output-file book.bin
+    # With the random wait, which the other purchases skip.
+    on desktop NYM_BUY_NOW=0 nym-cli -c network.env --from desktop ecash issue-ticket-book --client-key client.pem --output-file book.bin
 }
 
 browse() {

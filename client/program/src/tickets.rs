@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use nym_ecash::{AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, Stored};
-use nym_ticketbooks::{ALL_TICKETS, Encoded, Store, Wallet};
+use nym_ticketbooks::{ALL_TICKETS, Encoded, Store, Wallet, on_their_way};
 use nyxd_client::AccountKey;
 use serde_json::{Value, json};
 
@@ -111,7 +111,11 @@ impl Command {
                 if let Some(code) = voucher {
                     proxy.redeem_voucher(&code).await?;
                 }
-                Box::pin(buyer.order(&proxy, nym_ecash::TicketType::V1MixnetEntry)).await?;
+                let hop = nym_ecash::TicketType::V1MixnetEntry;
+                let kind =
+                    if store.ordered(&proxy).await?.contains(&hop) { hop } else { wallet.type_to_buy(hop).await? };
+                let mut progress = |step| tracing::info!(%step, "ordering a ticketbook");
+                Box::pin(buyer.order_with(&proxy, kind, &mut progress)).await?;
                 return show(&store).await;
             }
             Self::ShowTicketBooks(_) => return show(&store).await,
@@ -160,7 +164,8 @@ async fn show(store: &Store) -> Result<(String, Value)> {
         let line = format!("{kind} ticketbook: {left} tickets left, valid until {expiration}");
         (line, json!({"id": book.id, "type": kind, "tickets_left": left, "expiration": expiration}))
     });
-    let (lines, objects): (Vec<_>, Vec<_>) = books.unzip();
+    let (mut lines, objects): (Vec<_>, Vec<_>) = books.unzip();
+    lines.extend(store.ready_by().await?.map(on_their_way));
     let none = "no ticketbooks: nym-cli ecash issue-ticket-book buys one";
     Ok((if lines.is_empty() { none.to_owned() } else { lines.join("\n") }, objects.into()))
 }

@@ -15,6 +15,7 @@ use nym_credential_storage::Purse;
 use nym_ecash::SecretKeyUser;
 use nym_net::Route;
 use nym_network::{Network, NetworkError, NymNetworkDetails};
+use nym_ticketbooks::Wallet;
 use nym_topology::{Entries, EntryGateway, EntryList};
 use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
@@ -39,7 +40,9 @@ use super::{
     ClientKeys, ClientRequest, Ephemeral, EventSender, MixTrafficEvent, MixnetClient, MixnetClientEvent,
     MixnetClientStorage, NodeIdentity, relay,
 };
-use crate::bandwidth::{Acquirer, BandwidthAcquireClient, BandwidthImporter, TicketType};
+use crate::bandwidth::{
+    Acquirer, BandwidthAcquireClient, BandwidthImporter, TicketType, await_tickets, finish_purchases,
+};
 use crate::{ClientCoreError, Error, ForgetMe, GatewayClientError, Result};
 
 /// Between looks for a network that is not there yet.
@@ -117,7 +120,8 @@ impl<S: MixnetClientStorage> DisconnectedMixnetClient<S> {
         BandwidthImporter(&self.0.purse, PhantomData)
     }
 
-    /// Reads the network's nodes, registers with a gateway unless that was done before, and connects.
+    /// Reads the network's nodes, registers with a gateway unless that was done before, and connects. A client whose only tickets
+    /// are on their way waits for them first, for up to 30 minutes.
     ///
     /// # Errors
     /// Every step has a deadline, and an error that names it.
@@ -223,6 +227,9 @@ impl Plan {
     async fn connect_now(&self) -> Result<MixnetClient> {
         let keeper = self.store.keeper()?;
         self.check_keys().await?;
+        if let Some(wallet) = self.wallet().await {
+            await_tickets(wallet, async { Ok(self.entries.prepare(&self.network, &self.route).await?) }).await?;
+        }
         let mut directory = self.directory().await?;
         let listing = self.read(&mut directory).await?;
         if let Some(transceiver) = &self.settings.transceiver {
@@ -265,6 +272,14 @@ impl Plan {
             connection = paid.map_err(|error| error.at(gateway))?;
         }
         self.start(gateway, Carrier::Websocket(Box::new(account), connection, wallet), keeper, directory, listing).await
+    }
+
+    /// `None` unless the client pays from a store that can keep purchases. One that fails says so at the payment.
+    async fn wallet(&self) -> Option<Wallet> {
+        if !self.settings.pays || self.purse.is_custom() {
+            return None;
+        }
+        Some(Wallet::new(self.purse.store().await.ok()?.clone(), self.network.clone().into(), &self.route))
     }
 
     /// A route that the program has given follows its own entry.
@@ -374,6 +389,7 @@ impl Plan {
             Duration::ZERO,
         )?;
         keeper.restore(&mut engine).await?;
+        let wallet = self.wallet().await;
         let (address, ended, mut tasks) = (engine.address(), shutdown.child_shutdown_token(), JoinSet::new());
         let listings = Arc::new(Listings::new(listing, self.stakes.clone(), ended.clone()));
         let (mut work, handles, to_say) =
@@ -433,6 +449,12 @@ impl Plan {
         tasks.spawn(shutdown.track(async move {
             token.run_until_cancelled(renewed.keep_renewing()).await;
         }));
+        if let Some(wallet) = wallet {
+            let token = ended.clone();
+            tasks.spawn(shutdown.track(async move {
+                token.run_until_cancelled(finish_purchases(wallet)).await;
+            }));
+        }
         let (identity, connection) = (keys.identity_keypair(), self.access.latest.clone());
         Ok(MixnetClient {
             address,

@@ -109,8 +109,7 @@ impl std::fmt::Display for Progress {
                 )
             }
             Self::Waiting { ready_by } => {
-                let seconds = (ready_by - nyxd_client::machine_time()).max(0);
-                write!(f, "waiting to hide the buyer: ready in {} min {} s", seconds / 60, seconds % 60)
+                write!(f, "waiting to hide the buyer: {}", crate::waiting::deadline(*ready_by))
             }
             Self::Depositing { price } => write!(f, "depositing {price}"),
             Self::Deposited { deposit_id } => write!(f, "deposit {deposit_id} is made"),

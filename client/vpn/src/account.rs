@@ -1,22 +1,20 @@
 //! The wallet on the chain, and the tickets that were bought with it.
 
+mod buying;
+
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
 use ed25519_dalek::SigningKey;
-use futures::future::{FutureExt, LocalBoxFuture, join_all};
-use nym_api_requests::KeyGeneration;
+use futures::future::{FutureExt, LocalBoxFuture};
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, TicketType};
 use nym_files::{ED25519, read_text, wipe, write_private};
-use nym_net::Route;
 use nym_network::Network;
 use nym_program::Exit;
-use nym_ticketbooks::{
-    CredentialProxy, Occasion, Payer, Progress, Recovered, SpentCheck, Store, TicketbookError, Wallet, is_renewal_due,
-};
+use nym_ticketbooks::{CredentialProxy, Payer, SpentCheck, Store, TicketbookError, Wallet, is_buy_now_set};
 use nym_topology::Entries;
-use nyxd_client::{AccountId, AccountKey, QuorumContracts, SigningClient, redacted};
+use nyxd_client::{AccountId, AccountKey, QuorumContracts};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
@@ -40,6 +38,8 @@ pub struct Account {
     pub wallet: Wallet,
     paying: Arc<Mutex<()>>,
     buying: Mutex<()>,
+    /// Whether purchases skip their random wait.
+    is_at_once: bool,
     /// Whether the route knows the entry that requests go through.
     has_entry: AtomicBool,
 }
@@ -60,6 +60,7 @@ impl Account {
                 wallet,
                 paying: Arc::default(),
                 buying: Mutex::default(),
+                is_at_once: is_buy_now_set(),
                 has_entry: AtomicBool::new(false),
             })
         }
@@ -146,9 +147,11 @@ impl Account {
 
     /// Makes requests go through the entry that a tunnel would take. Call it before the first one.
     pub(crate) async fn prepare(&self) -> Result<()> {
-        if self.has_entry.load(Relaxed) {
-            return Ok(());
-        }
+        if self.has_entry.load(Relaxed) { Ok(()) } else { self.find_entry().await }
+    }
+
+    /// The same for a running client that has not chosen its gateways yet.
+    pub(crate) async fn find_entry(&self) -> Result<()> {
         let (relay, network) = (self.wallet.route(), &self.wallet.network().details);
         if relay.is_relayed() {
             Box::pin(Directory::through(relay.clone(), &self.home, network)?.use_wished_entry(&self.home, network))
@@ -172,52 +175,6 @@ impl Account {
 
     fn proxy_at(&self, url: &str, words: &str) -> Result<CredentialProxy> {
         Ok(self.wallet.proxy(url, self.signer(words)?)?)
-    }
-
-    /// Buys a ticketbook, or finishes a purchase of this type that was interrupted.
-    ///
-    /// # Errors
-    /// Each says what was paid.
-    pub fn buy<'a>(
-        &'a self,
-        kind: TicketType,
-        progress: &'a mut (dyn FnMut(Progress) + Send),
-    ) -> LocalBoxFuture<'a, Result<()>> {
-        async move {
-            let words = self.words()?;
-            self.prepare().await?;
-            let buyer = self.wallet.buyer_on(SigningClient::new(self.wallet.chain()?, self.signer(&words)?))?;
-            if let Some(proxy) = self.proxy()? {
-                // Deposits that the wallet has paid before are used first. This makes no new one.
-                let recovered = Box::pin(buyer.recover(progress)).await?;
-                if !recovered.iter().any(|one| matches!(one, Recovered::Issued(book) if book.ticketbook_type == kind)) {
-                    Box::pin(buyer.order(&proxy, kind)).await?;
-                }
-                return Ok(());
-            }
-            // Behind a censor, signers without a front would stay out of reach until the deposit has lapsed.
-            if !self.wallet.route().is_relayed()
-                && !access::fronts(self.wallet.network())?.is_empty()
-                && !self.unfinished().await?.contains(&kind)
-            {
-                check_signers(&buyer.generation().await?, self.wallet.route()).await?;
-            }
-            buyer.issue_with_new_key(&self.user()?, kind, progress).await?;
-            Ok(())
-        }
-        .boxed_local()
-    }
-
-    /// The types of purchases that were interrupted; with a credential proxy, of the orders there.
-    ///
-    /// # Errors
-    /// Their file cannot be read.
-    pub async fn unfinished(&self) -> Result<Vec<TicketType>> {
-        if let Some(proxy) = self.proxy()? {
-            return Ok(self.wallet.store.ordered(&proxy).await?);
-        }
-        let purchases = self.wallet.store.purchases().await?.into_iter().filter(|purchase| !purchase.stage.is_missed());
-        Ok(purchases.map(|purchase| purchase.ticket_type).collect())
     }
 
     /// Removes words, keys and tickets from the folder. The list of entries stays, because they know this machine all the same.
@@ -255,16 +212,6 @@ impl Account {
 
     pub(crate) async fn left(&self, kind: TicketType) -> Result<u64> {
         Ok(self.wallet.stock(kind).await?.left)
-    }
-
-    /// Buys a ticketbook if one is due on this `occasion`, or without one if no ticket is left.
-    pub(crate) async fn restock(&self, kind: TicketType, occasion: Option<Occasion>) -> Result<()> {
-        let _one_at_a_time = self.buying.lock().await;
-        let stock = self.wallet.stock(kind).await?;
-        if !occasion.map_or(stock.left == 0, |occasion| is_renewal_due(stock, occasion)) {
-            return Ok(());
-        }
-        self.buy(kind, &mut |step| tracing::info!(%step, %kind, "buying a ticketbook")).await
     }
 
     pub(crate) fn is_buying(&self) -> bool {
@@ -321,15 +268,9 @@ pub fn ticket_type(kind: Kind) -> TicketType {
     }
 }
 
-async fn check_signers(generation: &KeyGeneration, route: &Route) -> Result<()> {
-    let answers = join_all(generation.signers.iter().map(|signer| access::health(&signer.api, route))).await;
-    let silent = generation.signers.iter().zip(answers).filter(|(_, answer)| answer.is_err());
-    let silent: Vec<_> = silent.map(|(signer, _)| redacted(&signer.api)).collect();
-    if generation.signers.len() - silent.len() >= generation.threshold {
-        return Ok(());
-    }
-    let advice = "nothing was paid; try again later, or name fronts for them in NYM_FRONT_HOSTS";
-    Err(Error::because(Exit::Node, format_args!("too many signers are unreachable ({}): {advice}", silent.join(", "))))
+/// The hops that a tunnel pays, each by its own type.
+pub(crate) fn paid_hops(is_mixnet: bool) -> &'static [TicketType] {
+    if is_mixnet { &[TicketType::V1MixnetEntry] } else { &[TicketType::V1WireguardEntry, TicketType::V1WireguardExit] }
 }
 
 /// The key in this file, which is made if there is none.

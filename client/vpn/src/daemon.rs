@@ -11,9 +11,11 @@ mod resolver;
 mod routes;
 mod supervisor;
 
+use std::convert::Infallible;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::{Parser, Subcommand, ValueEnum};
 use nix::unistd::{Gid, setgid};
@@ -21,10 +23,12 @@ use nym_files::FileLock;
 use nym_program::{Common, Exit, Format};
 use serde_json::json;
 use supervisor::Supervisor;
+use tokio::sync::watch;
 use tokio::task::LocalSet;
+use tokio::time::sleep;
 
-use crate::program::{network, remote};
-use crate::{Error, Home, ProxySettings, Result, Settings, access};
+use crate::program::{context, network, remote};
+use crate::{Account, Error, Home, ProxySettings, Result, Settings, State, Status, access};
 
 /// The TUN device.
 const DEVICE: &str = "nym0";
@@ -38,6 +42,8 @@ const REDIRECTED_DNS_PORT: u16 = 1053;
 const MARK: u32 = 0x14d;
 /// The daemon runs in this group, which Debian keeps unassigned. The firewall knows its sockets by it, also those of libraries.
 const GROUP: u32 = 65_333;
+/// Between two looks for a purchase that nobody else finishes.
+const PURCHASE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// VPN daemon: sends all traffic of this machine through the tunnel, and blocks it while there is none. Control it with nym-vpnc.
 #[derive(Parser)]
@@ -156,7 +162,33 @@ impl Cli {
         tracing::info!(socket = %self.socket.display(), "ready");
         tokio::select! {
             done = serving => done,
+            never = finish_purchases(home.clone(), daemon.status.clone()) => match never {},
             never = listener.serve(home, daemon) => match never {},
         }
+    }
+}
+
+/// While no client runs, for a command that has returned or was interrupted, and for a kept deposit that a sweep would take. It
+/// begins no purchase.
+async fn finish_purchases(home: Home, status: watch::Receiver<Status>) -> Infallible {
+    // The folder is opened each time, because a command may have replaced its network or its account.
+    let advance = async || -> Result<Option<Duration>> {
+        let Some(store) = Account::stored_in(&home).await else { return Ok(None) };
+        if store.expected().await?.is_empty() {
+            return Ok(None);
+        }
+        let network = context::network(&home, &home.settings()?)?;
+        Account::open(home.clone(), network).await?.advance(false).await
+    };
+    loop {
+        let is_idle = status.borrow().state == State::Disconnected;
+        let mut pause = PURCHASE_INTERVAL;
+        if is_idle {
+            match Box::pin(advance()).await {
+                Ok(next) => pause = next.unwrap_or(pause),
+                Err(error) => tracing::warn!(%error, "cannot finish a purchase"),
+            }
+        }
+        sleep(pause).await;
     }
 }

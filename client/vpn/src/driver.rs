@@ -2,6 +2,7 @@
 //! never wait for it.
 
 mod outage;
+mod purchases;
 mod records;
 mod selection;
 mod stock;
@@ -18,7 +19,7 @@ use nym_topology::{Entries, HopStake, Topology};
 use nym_wireguard::{StaticSecret, Transport};
 use nyxd_client::machine_time;
 use outage::Connections;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -70,8 +71,6 @@ pub(crate) struct Client {
     pub(crate) status: watch::Sender<Status>,
     /// Whether its keys are for another WireGuard.
     pub(crate) exports: bool,
-    /// A gateway was topped up.
-    pub(crate) spent: Notify,
     pub(crate) topology: watch::Receiver<Option<Arc<Topology>>>,
     /// Behind the hops of the last choice.
     pub(crate) stakes: RefCell<Vec<HopStake>>,
@@ -198,7 +197,6 @@ impl Client {
             settings,
             status: watch::Sender::default(),
             exports,
-            spent: Notify::new(),
             topology: directory.topology.subscribe(),
             stakes: RefCell::default(),
             advice: Cell::default(),
@@ -223,7 +221,7 @@ impl Client {
         nym_io::runtime::block_on_thread(move || async move {
             tokio::select! {
                 () = Box::pin(self.run(directory, wanted)) => {}
-                () = Box::pin(self.buy_ahead()) => {}
+                never = Box::pin(self.follow_purchases()) => match never {},
             }
             self.way.send_replace(Way::Closed);
             self.leave_mixnet().await;
@@ -269,6 +267,7 @@ impl Client {
 
     async fn serve(&self, directory: &mut Directory, wanted: &Wanted, anew: bool) -> Result<Infallible> {
         self.leave_mixnet().await;
+        Box::pin(self.await_tickets(&wanted.route)).await?;
         let pair = Box::pin(self.select(directory, &wanted.choice, &wanted.route, anew)).await?;
         tokio::select! {
             biased;

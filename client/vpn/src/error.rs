@@ -29,6 +29,8 @@ pub enum Error {
     Related(nym_topology::Relation),
     #[error("there is no ticket for the {0}: buy some with `nym-vpnc account obtain-ticketbooks`")]
     NoTickets(Kind),
+    #[error("{}", nym_ticketbooks::on_their_way(*.ready_by))]
+    TicketsOnTheirWay { ready_by: i64 },
     #[error("there is no account to pay with: store a mnemonic with `nym-vpnc account set`")]
     NoAccount,
     #[error(
@@ -82,6 +84,7 @@ impl Error {
     pub fn exit(&self) -> Exit {
         match self {
             Self::Gateway { .. } | Self::Cheated { .. } | Self::Chain(_) | Self::Topology(_) => Exit::Node,
+            Self::TicketsOnTheirWay { .. } => Exit::Node,
             Self::NoGateway(_) | Self::NoTickets(_) => Exit::NotFound,
             Self::NoAccount | Self::Words(_) => Exit::Secret,
             Self::NoNetwork | Self::Network(_) => Exit::Network,
@@ -116,6 +119,8 @@ fn of_purchase(error: &TicketbookError) -> Exit {
             None => Exit::Node,
         },
         E::Blacklisted | E::TakenOver => Exit::Refused,
+        E::NeedsAccount => Exit::Secret,
+        E::NotHeld { .. } | E::Dropped => Exit::Unknown,
         E::NoKeys | E::BrokenGeneration(_) | E::Unavailable { .. } => Exit::Node,
         E::DepositUncertain { .. } | E::AfterDeposit { .. } | E::DepositShort { .. } | E::NotEnoughShares { .. } => {
             Exit::Unknown

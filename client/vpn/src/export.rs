@@ -48,6 +48,7 @@ pub async fn export(
     let mut attempts = 1;
     loop {
         client.note(Machine::begin);
+        Box::pin(client.await_tickets(&route)).await?;
         let pair = client.select(&mut directory, &settings.gateways, &route, false).await?;
         let error = match Box::pin(pay_and_write(&client, pair.each_ref(), folder, tickets)).await {
             Ok(files) => return Ok(files),

@@ -58,6 +58,8 @@ pub enum State {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Step {
+    /// Waiting for tickets that are on their way.
+    AwaitingTickets,
     /// Reading the directory.
     Choosing,
     /// Telling keys to gateways, and paying.
@@ -110,6 +112,11 @@ impl Machine {
         self.failed.retain(|_, (at, _)| now < *at + AVOIDED);
         (self.since, self.has_answer) = (now, false);
         self.reach(Step::Choosing);
+    }
+
+    /// It cannot go on before a purchase is finished.
+    pub(crate) fn await_tickets(&mut self) {
+        self.reach(Step::AwaitingTickets);
     }
 
     /// It has a pair with this entry.

@@ -15,7 +15,7 @@ use nym_program::Exit;
 use nym_sdk::ipr_wrapper::{IpMixStream, Patience};
 use nym_sdk::mixnet::{MixnetClient, MixnetClientBuilder, StoragePaths};
 use nym_sdk::{ClientCoreError, DebugConfig, GatewayClientError};
-use nym_ticketbooks::{COMMON_TYPE, FEW_TICKETS, Occasion, Payer};
+use nym_ticketbooks::{COMMON_TYPE, FEW_TICKETS, Payer};
 use nym_topology::{HopKind, HopStake};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -141,7 +141,7 @@ pub(crate) async fn enter(
     // In a registration, the tunnel's hops may need all tickets that are left.
     let auto_buy = client.settings.borrow().auto_buy;
     if may_pay && auto_buy && client.account.left(COMMON_TYPE).await? > 0 && client.spare_tickets(&TYPES).await? == 0 {
-        client.buy_for(&TYPES).await?;
+        account.restock(V1MixnetEntry).await?;
     }
     let pays = may_pay && client.spare_tickets(&TYPES).await? > 0;
     if pays && client.may_prepare(entry).await? {
@@ -268,12 +268,8 @@ async fn keep_stock(client: &Client, timing: Timing) -> Result<Infallible> {
         let ((left, spent), may_buy) = (take_stock(client).await?, client.settings.borrow().auto_buy);
         let mut warning = (left <= FEW_TICKETS).then(|| format!("tickets left for the mixnet: {left}"));
         if may_buy {
-            warning = client
-                .account
-                .restock(V1MixnetEntry, Some(Occasion::Payment))
-                .await
-                .err()
-                .map(|error| error.to_string());
+            let restocked = if left == 0 { client.account.restock(V1MixnetEntry).await } else { Ok(()) };
+            warning = restocked.err().map(|error| error.to_string());
         }
         client.status.send_if_modified(|status| {
             let Some(entry) = &mut status.entry else { return false };
@@ -306,6 +302,6 @@ async fn refusal(client: &Client, entry: &Gateway, error: nym_sdk::Error) -> Res
         let advice = "there is no ticket for the mixnet: buy some with `nym-vpnc account obtain-ticketbooks`";
         return Ok(Error::because(Exit::NotFound, advice));
     }
-    client.account.restock(V1MixnetEntry, None).await?;
+    client.account.restock(V1MixnetEntry).await?;
     Ok(Error::because(Exit::Node, "the entry demands tickets, which have now been bought"))
 }

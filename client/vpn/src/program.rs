@@ -155,7 +155,10 @@ impl Cli {
         let mut given = Given { directory: std::env::current_dir().unwrap_or_default(), ..Given::default() };
         let mut env_file = self.global.config_env_file.clone();
         match &self.command {
-            Command::Account(command) => given.mnemonic = command.mnemonic()?,
+            Command::Account(command) => {
+                given.mnemonic = command.mnemonic()?;
+                given.is_at_once = command.is_at_once();
+            }
             Command::AdBlock(command) => given.blocklist = command.list()?,
             Command::Network(command) => env_file = command.named().and_then(|(file, _)| file).or(env_file),
             _ => {}

@@ -47,6 +47,7 @@ impl Display for Status {
             State::Disconnected => write!(formatter, "disconnected"),
             State::Connecting { step, attempt } => {
                 let step = match step {
+                    Step::AwaitingTickets => "waiting for tickets",
                     Step::Choosing => "choosing gateways",
                     Step::Registering => "registering",
                     Step::Handshaking => "WireGuard handshake",

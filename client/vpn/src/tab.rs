@@ -218,7 +218,7 @@ impl<'a> Tab<'a> {
         }
         let auto_buy = client.settings.borrow().auto_buy;
         if auto_buy && types.contains(&client.account.wallet.type_to_buy(types[0]).await?) {
-            client.buy_for(&types).await?;
+            client.account.restock(types[0]).await?;
         } else if !self.takes_common_type && (auto_buy || client.account.left(COMMON_TYPE).await? > 0) {
             let reason = format!(
                 "there is no ticket for the entry {}, which is not known to take {COMMON_TYPE}: buy some with \

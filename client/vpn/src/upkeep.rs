@@ -199,8 +199,6 @@ impl<'a> Keeper<'a> {
             let answer = soon(async { metadata::top_up(self.connect().await?, &ticket).await }).await;
             let balance = self.tab.outcome(answer).await?;
             self.take(balance).await?;
-            // Only a tunnel that is used buys ahead.
-            self.tab.client.spent.notify_one();
             self.show();
         }
         Ok(())

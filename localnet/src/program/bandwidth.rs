@@ -53,7 +53,7 @@ pub async fn pay(network: &Localnet, was_paid: bool) -> Result<((), Outcome), Lo
     Ok(((), Outcome::of(&wrong, format!("{} from the deposits to {role} for a ticket", nym(worth)))))
 }
 
-/// A client that pays this gateway with tickets that it has just bought.
+/// A client that pays this gateway with tickets that it has just bought. It skips the wait, which is 30 minutes with `--once`.
 pub async fn paying(
     network: &Localnet,
     builder: MixnetClientBuilder,
@@ -63,7 +63,7 @@ pub async fn paying(
     let gateway = bs58::encode(network.nodes[gateway].identity()).into_string();
     let client = builder.request_gateway(gateway).enable_credentials_mode().build()?;
     let words = payer.mnemonic.to_string();
-    client.create_bandwidth_client(words, TicketType::V1MixnetEntry).await?.acquire().await?;
+    client.create_bandwidth_client(words, TicketType::V1MixnetEntry).await?.acquire_now().await?;
     Ok(client)
 }
 

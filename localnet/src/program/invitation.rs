@@ -51,6 +51,10 @@ impl Invitation {
             network.accounts.users[0].mnemonic,
             quoted(&vpn_folder(network)?),
         );
+        // A purchase waits for half of an epoch's length, which says nothing where the chain's clock jumps.
+        if network.setup.warp {
+            script += &format!("export {}=1\n", nym_ticketbooks::BUY_NOW);
+        }
         if network.is_governed {
             script += &member_function(network);
         }

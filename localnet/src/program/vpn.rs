@@ -55,8 +55,8 @@ async fn buy(network: &Localnet, proxy: &Service) -> Result<Account, LocalnetErr
     let account = Account::open(home, network.details()?.into()).await?;
     let (credit, voucher) = (account.use_proxy(proxy.url()).await?, proxy.create_voucher(2).await?);
     credit.redeem_voucher(&voucher).await.map_err(nym_vpnc::Error::from)?;
-    for kind in [Kind::Entry, Kind::Exit] {
-        account.buy(ticket_type(kind), &mut |step| tracing::debug!(%step, "ticketbook")).await?;
+    for kind in account.wallet.types_to_buy(&[Kind::Entry, Kind::Exit].map(ticket_type)).await? {
+        account.buy(kind, 1, &mut |step| tracing::debug!(%step, "ticketbook")).await?;
     }
     Ok(account)
 }

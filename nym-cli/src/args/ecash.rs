@@ -3,19 +3,21 @@ mod stores;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use clap::builder::FalseyValueParser;
 use clap::{ArgGroup, Args, Subcommand};
 use cosmwasm_std::Coin;
 use nym_ecash::{
     AggregatedCoinIndicesSignatures, AggregatedExpirationDateSignatures, EpochVerificationKey, SecretKeyUser, Stored,
-    TICKETBOOK_SIZE, TicketType,
+    TicketType,
 };
 use nym_net::Route;
-use nym_ticketbooks::{Include, Progress, Store, Wallet};
+use nym_ticketbooks::{BUY_NOW, Include, NOW_WARNING, Outcome, Progress, Store, Wallet, narrate, types_for};
+use serde_json::json;
 use stores::{Generate, Import, List};
 use zeroize::Zeroizing;
 
 use super::Ran;
-use crate::ecash::{self, ClientFiles, Encoded, Export, QuorumBuyer, Ticketbook};
+use crate::ecash::{self, ClientFiles, Encoded, Export, Pending, QuorumBuyer, Ticketbook};
 use crate::output::{Output, for_people, say};
 use crate::{CliError, Session, identity_key};
 
@@ -25,15 +27,18 @@ const ANSWER: Duration = Duration::from_secs(10);
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
     /// Buy a ticketbook of 50 tickets and save it to a client's credential store or a file. Your account pays the price
-    /// set in the ecash contract (75 nym by default)
+    /// set in the ecash contract (75 nym by default). It takes up to 30 minutes, and up to a day for a client that has
+    /// tickets: random times hide which account is yours
     IssueTicketBook(Issue),
     /// Resume interrupted purchases without paying again
     RecoverTicketBook(Recover),
-    /// Pay the difference on a deposit that was made before a price increase
+    /// Pay the difference on a deposit that was made before a price increase, at a random time within 30 minutes
     TopUpDeposit {
         /// Deposit ID, as reported by the failed purchase
         #[arg(long, value_name = "NUMBER")]
         deposit_id: u32,
+        #[command(flatten)]
+        haste: Haste,
     },
     /// Import a ticketbook into a credential store
     ImportTicketBook(Import),
@@ -52,6 +57,13 @@ pub(super) enum Command {
     ImportExpirationDateSignatures(ImportSignatures),
     /// Import the master verification key of a DKG epoch
     ImportMasterVerificationKey(ImportKey),
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Haste {
+    /// Skip the random wait. Your gateways and your internet provider can then tell which account is yours
+    #[arg(long, env = BUY_NOW, value_parser = FalseyValueParser::new())]
+    now: bool,
 }
 
 #[derive(Debug, Args)]
@@ -75,9 +87,12 @@ pub(super) struct Recover {
 
 #[derive(Args)]
 pub(super) struct Issue {
-    /// Ticket type: v1-mixnet-entry, v1-mixnet-exit, v1-wireguard-entry or v1-wireguard-exit
-    #[arg(long, default_value = "v1-mixnet-entry", value_name = "TYPE", value_parser = ticket_type)]
-    ticketbook_type: TicketType,
+    /// Ticket type: v1-mixnet-entry, v1-mixnet-exit, v1-wireguard-entry or v1-wireguard-exit. A gateway sees it [default:
+    /// v1-wireguard-exit, which pays for every hop; v1-mixnet-entry on upstream's contracts]
+    #[arg(long, value_name = "TYPE", value_parser = ticket_type)]
+    ticketbook_type: Option<TicketType>,
+    #[command(flatten)]
+    haste: Haste,
     /// Configuration file of the client that receives the ticketbook
     #[arg(long, value_name = "TOML", conflicts_with = "output_file", required_unless_present = "output_file")]
     client_config: Option<PathBuf>,
@@ -206,14 +221,22 @@ impl Command {
                     None => existing_store(command.credentials_store, None).await?,
                 };
                 let buyer = buyer(session, store, false)?;
-                let recovered = ecash::recover(&buyer, &mut show).await?;
+                let recovered = narrated(session, async |progress| ecash::recover(&buyer, progress).await).await?;
                 let text = match recovered.as_slice() {
                     [] => "no purchase was interrupted".to_owned(),
                     some => some.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"),
                 };
                 Output::list(&recovered, text)
             }
-            Self::TopUpDeposit { deposit_id } => {
+            Self::TopUpDeposit { deposit_id, haste } if !haste.now && session.mode.sends() => {
+                let buyer = buyer(session, Store::in_memory().await?, true)?;
+                let paid = narrated(session, async |progress| Ok(buyer.top_up(deposit_id, progress).await?)).await?;
+                let paid = paid.ok_or_else(|| CliError::value("deposit", deposit_id, ecash::PAID_IN_FULL))?;
+                let text = format!("paid {} on top of deposit {deposit_id}", for_people(&paid));
+                Output::large(&json!({"deposit_id": deposit_id, "paid": paid}), text)
+            }
+            Self::TopUpDeposit { deposit_id, haste } => {
+                haste.warn();
                 let paying =
                     |missing: &Coin| say(&format!("paying {} on top of deposit {deposit_id}", for_people(missing)));
                 Output::of(&ecash::top_up_deposit(&session.quorum(true)?.0, deposit_id, paying).await?)
@@ -255,12 +278,17 @@ impl Issue {
         if let Some(config) = &self.client_config {
             let files = ClientFiles::read(config)?;
             let user = files.user()?;
-            let buyer = buyer(session, Store::open(&files.credentials_database).await?, true)?;
-            if !self.reuse_key {
-                let book = buyer.issue_with_new_key(&user, self.ticketbook_type, &mut show).await?;
-                return Output::of(&Ticketbook::of(&book, TICKETBOOK_SIZE));
+            let buyer = self.haste.buyer(session, Store::open(&files.credentials_database).await?)?;
+            let kind = type_to_buy(session, &buyer.store, self.ticketbook_type).await?;
+            if self.reuse_key {
+                return Output::of(
+                    &narrated(session, async |steps| ecash::issue(&buyer, &user, kind, steps).await).await?,
+                );
             }
-            return Output::of(&ecash::issue(&buyer, &user, self.ticketbook_type, &mut show).await?);
+            return match narrated(session, async |steps| Ok(buyer.buy(&user, kind, 1, steps).await?)).await? {
+                Outcome::Ready => Output::of(&Ticketbook::newest(&buyer.store, kind).await?),
+                Outcome::Pending { ready_by } => Output::of(&Pending::new(kind, ready_by)),
+            };
         }
         let Some(file) = self.output_file else { return Err(CliError::Usage("give --client-config or --output-file")) };
         let user = match (self.client_key, self.bs58_encoded_client_secret.map(Zeroizing::new)) {
@@ -285,11 +313,29 @@ impl Issue {
         export.check()?;
         // What can be wrong with the arguments is wrong before a store is made.
         session.signing()?;
-        let buyer = buyer(session, Store::open(&export.purchase_store()).await?, true)?;
-        if !self.reuse_key && ecash::unexported(&buyer.store, self.ticketbook_type).await?.is_none() {
-            buyer.issue_with_new_key(&user, self.ticketbook_type, &mut show).await?;
+        let buyer = self.haste.buyer(session, Store::open(&export.purchase_store()).await?)?;
+        let unexported = buyer.store.ticketbooks().await?.into_iter().find(|held| held.left() > 0);
+        let unexported = unexported.map(|held| held.ticket_type).filter(|kind| *kind == TicketType::V1MixnetEntry);
+        let kind = type_to_buy(session, &buyer.store, self.ticketbook_type.or(unexported)).await?;
+        let reuses_key = self.reuse_key;
+        let buying = async |progress: &mut (dyn FnMut(Progress) + Send)| {
+            ecash::issue_to_file(buyer, &user, kind, reuses_key, &export, progress).await
+        };
+        Output::of(&narrated(session, buying).await?)
+    }
+}
+
+impl Haste {
+    fn buyer(&self, session: &Session, store: Store) -> Result<QuorumBuyer, CliError> {
+        let buyer = buyer(session, store, true)?;
+        self.warn();
+        Ok(if self.now { buyer.at_once() } else { buyer })
+    }
+
+    fn warn(&self) {
+        if self.now {
+            say(&format!("note: {NOW_WARNING}"));
         }
-        Output::of(&ecash::issue_to_file(buyer, &user, self.ticketbook_type, &export, &mut show).await?)
     }
 }
 
@@ -323,14 +369,23 @@ fn buyer(session: &Session, store: Store, pays: bool) -> Result<QuorumBuyer, Cli
     Ok(Wallet::new(store, session.network()?, &session.route).buyer_on(ecash.ledger().clone())?)
 }
 
-/// A line on standard error for each step: buying takes a while, and results alone belong on standard output.
-fn show(mut step: Progress) {
-    if let Progress::Depositing { price } = &mut step
-        && let Ok(coin) = price.parse::<Coin>()
-    {
-        *price = for_people(&coin);
+/// The `named` type, or that of a purchase which an earlier command has left, or the network's for the mixnet.
+async fn type_to_buy(session: &Session, store: &Store, named: Option<TicketType>) -> Result<TicketType, CliError> {
+    let hop = TicketType::V1MixnetEntry;
+    let purchases = store.purchases().await?.into_iter().filter(|purchase| !purchase.stage.is_missed());
+    let mut left = purchases.map(|purchase| purchase.ticket_type);
+    match named.or_else(|| left.find(|kind| types_for(hop, true).contains(kind))) {
+        Some(kind) => Ok(kind),
+        None => Ok(Wallet::new(store.clone(), session.network()?, &session.route).type_to_buy(hop).await?),
     }
-    say(&step.to_string());
+}
+
+/// A line on standard error for each step: buying takes a while, and results alone belong on standard output.
+async fn narrated<T>(
+    session: &Session,
+    buying: impl AsyncFnOnce(&mut (dyn FnMut(Progress) + Send)) -> Result<T, CliError>,
+) -> Result<T, CliError> {
+    narrate(&session.network()?.details.chain_details, &|_, line| say(&line), buying).await
 }
 
 fn encoded(data: Option<String>, path: Option<PathBuf>) -> Result<Encoded, CliError> {

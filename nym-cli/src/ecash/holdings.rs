@@ -15,6 +15,8 @@ use crate::output::table;
 pub(crate) struct Holdings {
     ticketbooks: Vec<Listed>,
     unfinished_purchases: usize,
+    /// When the tickets that are on their way can be used at the latest.
+    ready_by: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -48,7 +50,7 @@ impl Holdings {
         }
         let unfinished_purchases =
             store.purchases().await?.iter().filter(|purchase| !purchase.stage.is_missed()).count();
-        Ok(Self { ticketbooks, unfinished_purchases })
+        Ok(Self { ticketbooks, unfinished_purchases, ready_by: store.ready_by().await?.map(nym_files::format_time) })
     }
 }
 
@@ -75,6 +77,9 @@ impl fmt::Display for Holdings {
             for provider in &book.reserved_for {
                 write!(f, "\none more ticket of ticketbook {} is reserved for {provider}", book.id)?;
             }
+        }
+        if let Some(ready_by) = &self.ready_by {
+            write!(f, "\ntickets are on their way: ready by {ready_by}")?;
         }
         if self.unfinished_purchases > 0 {
             write!(

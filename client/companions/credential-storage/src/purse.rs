@@ -110,6 +110,16 @@ impl Purse {
         self.storage.insert(item).await
     }
 
+    /// Whether a purchase of this type is unfinished. A program's own store need not be able to list them.
+    pub async fn is_buying(&self, ticket_type: TicketType) -> Result<bool> {
+        if self.is_custom() {
+            let listed = self.storage.pending().await.unwrap_or_default();
+            return Ok(listed.iter().any(|book| book.ticketbook_type() == ticket_type));
+        }
+        let purchases = self.store().await?.purchases().await?;
+        Ok(purchases.iter().any(|purchase| purchase.ticket_type == ticket_type && !purchase.stage.is_missed()))
+    }
+
     /// Finishes an interrupted purchase, or else buys a ticketbook under a key that is not `user`. With a program's own store the
     /// outcome is never pending.
     pub async fn issue(

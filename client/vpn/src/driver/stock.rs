@@ -1,7 +1,7 @@
 //! How the hops share the tickets of the common type (`docs/protocol/dvpn.md` §4).
 
 use nym_ecash::TicketType;
-use nym_ticketbooks::{COMMON_TYPE, Occasion};
+use nym_ticketbooks::COMMON_TYPE;
 
 use super::Client;
 use crate::{Kind, Result, ticket_type};
@@ -21,11 +21,5 @@ impl Client {
             spare += if ticket_type == COMMON_TYPE { left.saturating_sub(needed) } else { left };
         }
         Ok(spare)
-    }
-
-    /// Buys a ticketbook for a hop that has no spare ticket of these types.
-    pub(crate) async fn buy_for(&self, types: &[TicketType]) -> Result<()> {
-        let is_empty = self.account.wallet.stock_of(types).await?.left == 0;
-        self.account.restock(types[0], (!is_empty).then_some(Occasion::Payment)).await
     }
 }

@@ -1,23 +1,17 @@
-//! The client's tickets: the check before a payment, and `auto-buy`. The rules are those of `nym-ticketbooks`.
+//! The check before a payment. The rules are those of `nym-ticketbooks`.
 
 use std::pin::pin;
 use std::time::Duration;
 
-use nym_ecash::TicketType;
-use nym_io::clock::{SECONDS_PER_DAY, unix_seconds};
 use nym_program::Exit;
-use nym_ticketbooks::{Occasion, Payer, PaymentError, Stop};
-use tokio::time::{sleep, timeout};
+use nym_ticketbooks::{Payer, PaymentError, Stop};
+use tokio::time::timeout;
 
 use super::Client;
 use super::outage::responds_by_tcp;
 use crate::gateways::Gateway;
-use crate::{Error, Kind, Result, Status, ticket_type};
+use crate::{Error, Kind, Result};
 
-/// Between two looks at the stock, at most. No gateway can foresee or choose their time.
-const MAX_INTERVAL: Duration = Duration::from_secs(3600);
-/// Between a payment and a purchase that cannot wait, at most.
-const MAX_DELAY: Duration = Duration::from_secs(15);
 /// A preparation that takes longer is a check with the signers.
 const SLOW_PREPARATION: Duration = Duration::from_secs(1);
 
@@ -64,41 +58,6 @@ impl Client {
     /// Whether a payment may be prepared before this entry is contacted. While the machine is offline, that would use up the check.
     pub(crate) async fn may_prepare(&self, entry: &Gateway) -> Result<bool> {
         Ok(!self.account.wallet.is_check_due().await? || responds_by_tcp(entry).await)
-    }
-
-    /// Runs for as long as the client does.
-    pub(super) async fn buy_ahead(&self) {
-        // Ticketbooks expire at midnight, and not all clients shall renew theirs in the same hour.
-        let renewal_time = rand::random::<u64>() % (SECONDS_PER_DAY / 2);
-        let at_random_times = async {
-            loop {
-                sleep(MAX_INTERVAL.mul_f64(rand::random())).await;
-                self.restock(Occasion::Timer { is_late: unix_seconds() % SECONDS_PER_DAY >= renewal_time }).await;
-            }
-        };
-        let after_payments = async {
-            loop {
-                self.spent.notified().await;
-                sleep(MAX_DELAY.mul_f64(rand::random())).await;
-                self.restock(Occasion::Payment).await;
-            }
-        };
-        tokio::join!(at_random_times, after_payments);
-    }
-
-    /// For the hops that cost tickets.
-    async fn restock(&self, occasion: Occasion) {
-        let Status { entry, exit, .. } = self.status.borrow().clone();
-        let hops = [(Kind::Entry, entry), (Kind::Exit, exit)].into_iter();
-        let paid = hops.filter(|(_, hop)| hop.as_ref().is_some_and(|hop| hop.balance.is_some()));
-        let of_mixnet =
-            (self.mixnet.is_paying.get() && self.last_mixnet.borrow().is_some()).then_some(TicketType::V1MixnetEntry);
-        for kind in paid.map(|(kind, _)| ticket_type(kind)).chain(of_mixnet) {
-            let may_buy = self.settings.borrow().auto_buy;
-            if may_buy && let Err(error) = self.account.restock(kind, Some(occasion)).await {
-                tracing::warn!(%error, %kind, "cannot buy tickets");
-            }
-        }
     }
 }
 

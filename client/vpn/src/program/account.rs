@@ -2,17 +2,20 @@
 
 use std::io::{self, IsTerminal};
 
-use clap::{Subcommand, ValueEnum};
-use nym_ecash::TicketType;
-use nym_files::Secret;
+use clap::builder::FalseyValueParser;
+use clap::{Args, Subcommand, ValueEnum};
+use nym_files::{Secret, format_time};
 use nym_network::ChainDetails;
 use nym_program::Exit;
+use nym_ticketbooks::{BUY_NOW, COMMON_TYPE, NOW_WARNING, Outcome, Progress, narrate, on_their_way};
 use nyxd_client::display_amount;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
 use super::control::Request;
+use super::remote::Reply;
 use super::{Context, Switch};
+use crate::account::paid_hops;
 use crate::sessions::Sessions;
 use crate::{Account, Error, Result};
 
@@ -39,9 +42,10 @@ pub enum Command {
         #[arg(long, hide = true)]
         locale: Option<String>,
     },
-    /// Buy ticketbooks (each 50 tickets, valid for a week), or resume a purchase
+    /// Buy ticketbooks (each 50 tickets, valid for a week), or resume a purchase. It takes up to 30 minutes, and up to a day
+    /// while you have tickets: random times hide which account is yours
     ObtainTicketbooks {
-        /// Which books [default: all with the daemon, else those that the settings need]
+        /// Buy upstream's types, for its gateways. A gateway sees the type [default: one type for every hop, where the network has it]
         #[arg(long = "type", value_name = "TYPE")]
         books: Option<Books>,
         /// Number of ticketbooks of each type
@@ -50,6 +54,8 @@ pub enum Command {
         /// Kept for scripts; there is no other
         #[arg(long, hide = true, value_parser = ["smartcontract"])]
         source: Option<String>,
+        #[command(flatten)]
+        haste: Haste,
     },
     /// Skip the tickets that another copy of this folder has spent, and let a client that has stopped pay again
     CheckTickets,
@@ -60,12 +66,18 @@ pub enum Command {
     },
     /// Add a voucher to the credit at the credential proxy
     Voucher { code: String },
-    /// Add a transfer of NYM to the credit at the credential proxy
+    /// Pay NYM for credit at the credential proxy, or add a transfer that you have sent
     Transfer {
-        /// The transaction's hash
-        hash: String,
+        /// The hash of a transfer that you have sent
+        #[arg(required_unless_present = "books", conflicts_with = "books")]
+        hash: Option<String>,
+        /// Pay for so many ticketbooks from this account, at a random time within 30 minutes
+        #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
+        books: Option<u32>,
+        #[command(flatten)]
+        haste: Haste,
     },
-    /// Buy ticketbooks automatically before tickets run out
+    /// While connected, keep one ticketbook paid ahead, and collect it before tickets run out
     AutoBuy { switch: Switch },
     /// Delete the mnemonic, keys and all tickets
     Forget {
@@ -73,6 +85,13 @@ pub enum Command {
         #[arg(long)]
         yes: bool,
     },
+}
+
+#[derive(Args)]
+pub struct Haste {
+    /// Skip the random wait. Your gateways and your internet provider can then tell which account is yours
+    #[arg(long, env = BUY_NOW, value_parser = FalseyValueParser::new())]
+    now: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -97,11 +116,17 @@ impl Command {
         Ok(Some(Secret::new(read_words(words.clone())?.as_str())))
     }
 
+    pub(crate) fn is_at_once(&self) -> bool {
+        matches!(self, Self::ObtainTicketbooks { haste, .. } | Self::Transfer { haste, .. } if haste.now)
+    }
+
     pub(crate) fn changes_account(&self) -> bool {
         matches!(self, Self::Set { .. } | Self::Forget { .. } | Self::Proxy { .. })
     }
 
     pub async fn run(self, mut context: Context) -> Result<()> {
+        // The daemon has parsed the words again, but has other variables than its caller.
+        context.given.is_at_once |= self.is_at_once();
         let (text, object) = match self {
             Self::Set { .. } => {
                 let address =
@@ -125,6 +150,9 @@ impl Command {
                     let (line, credit) = credit(proxy.credit().await?);
                     (text, object["credit"]) = (format!("{text}\n{line}"), credit["credit"].clone());
                 }
+                let ready_by = account.wallet.store.ready_by().await?;
+                text.extend(ready_by.map(|ready_by| format!("\n{}", on_their_way(ready_by))));
+                object["ready_by"] = json!(ready_by.map(format_time));
                 (text, object)
             }
             Self::Proxy { url } if url == "off" => {
@@ -140,8 +168,17 @@ impl Command {
                 }
                 credit(proxy.credit().await?)
             }
-            Self::Voucher { code } => credit(proxy(&context).await?.redeem_voucher(&code).await?),
-            Self::Transfer { hash } => credit(proxy(&context).await?.claim_transfer(&hash).await?),
+            Self::Voucher { code } => credit(proxy(&context.account().await?).await?.redeem_voucher(&code).await?),
+            Self::Transfer { hash, books, .. } => {
+                let account = buyer(&context).await?;
+                let proxy = proxy(&account).await?;
+                credit(match books {
+                    Some(books) => {
+                        narrated(&context, async |progress| account.transfer(&proxy, books, progress).await).await?
+                    }
+                    None => account.claim_transfer(&proxy, &hash.unwrap_or_default()).await?,
+                })
+            }
             Self::Summary => summary(&context, &context.account().await?).await?,
             Self::Links { .. } => {
                 let (address, details) = (context.account().await?.address()?, context.network()?.details);
@@ -188,9 +225,8 @@ pub fn device(context: &Context) -> Result<()> {
     Ok(())
 }
 
-async fn proxy(context: &Context) -> Result<nym_ticketbooks::CredentialProxy> {
+async fn proxy(account: &Account) -> Result<nym_ticketbooks::CredentialProxy> {
     let missing = || Error::because(Exit::NotFound, "no credential proxy is set: run `nym-vpnc account proxy URL`");
-    let account = context.account().await?;
     let proxy = account.proxy()?.ok_or_else(missing)?;
     account.prepare().await?;
     Ok(proxy)
@@ -200,33 +236,69 @@ fn credit(books: u64) -> (String, Value) {
     (format!("credit at the credential proxy, in ticketbooks: {books}"), json!({"credit": books}))
 }
 
-async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(String, Value)> {
+/// The account, for a command that takes `--now`.
+async fn buyer(context: &Context) -> Result<Account> {
     let account = context.account().await?;
     account.address()?;
-    let books = books.unwrap_or(match context.home.options()?.two_hop {
-        _ if context.daemon.is_some() => Books::All,
+    if !context.given.is_at_once {
+        return Ok(account);
+    }
+    context.note(NOW_WARNING);
+    Ok(account.at_once())
+}
+
+/// Tells the user what is bought, and for how long it will wait.
+async fn narrated<T>(
+    context: &Context,
+    buying: impl AsyncFnOnce(&mut (dyn FnMut(Progress) + Send)) -> Result<T>,
+) -> Result<T> {
+    let (output, has_two_hops) = (&context.output, context.home.options()?.two_hop);
+    let show = |step: &Progress, line: String| match step {
+        Progress::Terms { ticket_type: COMMON_TYPE, .. } if has_two_hops => {
+            output.send(Reply::Note(format!("{line}; a tunnel that pays both hops from it carries half of that")));
+        }
+        Progress::Terms { .. } | Progress::Depositing { .. } | Progress::Waiting { .. } => {
+            output.send(Reply::Note(line));
+        }
+        _ => tracing::info!("{line}"),
+    };
+    narrate(&chain(context)?, &show, buying).await
+}
+
+async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(String, Value)> {
+    let account = buyer(context).await?;
+    let needed = match context.home.options()?.two_hop {
         true if context.settings.legacy => Books::All,
         true => Books::Wireguard,
         false => Books::Mixnet,
-    });
-    let mut types = vec![TicketType::V1WireguardEntry, TicketType::V1WireguardExit, TicketType::V1MixnetEntry];
-    types.retain(|kind| books == Books::All || (books == Books::Mixnet) == (*kind == TicketType::V1MixnetEntry));
-    // A run that was interrupted had bought the types before that one.
-    let unfinished = account.unfinished().await?;
-    let bought = types.iter().position(|kind| unfinished.contains(kind)).unwrap_or(0);
-    let price = match account.proxy()? {
-        Some(_) => "one unit of credit".to_owned(),
-        None => {
-            let chain = chain(context)?;
-            display_amount(account.price().await?, &chain.mix_denom.base, &chain)
-        }
     };
-    for kind in types.repeat(amount.into()).into_iter().skip(bought) {
-        context.note(format!("getting a {kind} ticketbook; one costs {price}"));
-        account.buy(kind, &mut |step| tracing::info!("{step}")).await?;
+    let mut types = match books.unwrap_or(needed) {
+        Books::All => [paid_hops(false), paid_hops(true)].concat(),
+        one => paid_hops(one == Books::Mixnet).to_vec(),
+    };
+    let unfinished = account.unfinished().await?;
+    if books.is_none() {
+        if unfinished.contains(&COMMON_TYPE) && account.wallet.store.ready_by().await?.is_some() {
+            // Only our contracts have such purchases, so the chain need not be asked during the wait.
+            types = vec![COMMON_TYPE];
+        } else {
+            account.prepare().await?;
+            types = account.wallet.types_to_buy(&types).await?;
+        }
+    }
+    // A run that was interrupted had bought the types before that one.
+    let bought = types.iter().position(|kind| unfinished.contains(kind)).unwrap_or(0);
+    let mut is_pending = false;
+    for &kind in &types[bought..] {
+        let outcome = narrated(context, async |progress| account.buy(kind, amount.into(), progress).await).await?;
+        is_pending |= matches!(outcome, Outcome::Pending { .. });
     }
     // Settings may have changed meanwhile.
-    context.ask(Request::Configure(Box::new(context.home.settings()?))).await?;
+    let running = context.ask(Request::Configure(Box::new(context.home.settings()?))).await?;
+    if is_pending && running.is_none() && context.daemon.is_none() {
+        context
+            .note("a running client finishes the purchase, and so does this command if you repeat it after that time");
+    }
     summary(context, &account).await
 }
 
@@ -237,18 +309,29 @@ async fn summary(context: &Context, account: &Account) -> Result<(String, Value)
         lines.push(format!("{kind}: {left} tickets left, valid until {expiration}"));
         books.push(json!({"type": kind, "tickets_left": left, "expiration": expiration}));
     }
-    if books.is_empty() {
-        lines.push("no tickets: `nym-vpnc account obtain-ticketbooks` buys some".to_owned());
+    let (unfinished, ready_by) = (account.unfinished().await?, account.wallet.store.ready_by().await?);
+    let kept = account.wallet.store.expected().await?.iter().filter(|one| one.is_kept).count();
+    match ready_by {
+        Some(ready_by) => lines.push(on_their_way(ready_by)),
+        None if books.is_empty() && kept == 0 => {
+            lines.push("no tickets: `nym-vpnc account obtain-ticketbooks` buys some".to_owned());
+        }
+        None => {}
     }
-    let unfinished = account.unfinished().await?;
-    lines.extend(unfinished.iter().map(|kind| format!("{kind}: `obtain-ticketbooks` has a purchase to finish")));
+    let interrupted = unfinished.iter().filter(|_| ready_by.is_none());
+    lines.extend(interrupted.map(|kind| format!("{kind}: `obtain-ticketbooks` has a purchase to finish")));
+    lines.extend(
+        (kept > 0).then(|| format!("ticketbooks paid ahead: {kept}; `auto-buy` or `obtain-ticketbooks` collects them")),
+    );
     for session in Sessions::load(&context.home)?.list().iter().filter(|session| session.tickets > 0) {
         let (kind, gateway, tickets) = (session.ticket_type, &session.gateway, session.tickets);
         let doubt = session.unanswered.as_ref().map(|_| ", the last one unconfirmed");
         lines.push(format!("{kind}: {tickets} to {gateway}{}", doubt.unwrap_or_default()));
         spent.push(json!({"type": kind, "gateway": gateway, "tickets": tickets, "unanswered": doubt.is_some()}));
     }
-    Ok((lines.join("\n"), json!({"ticketbooks": books, "unfinished": unfinished, "spent": spent})))
+    let ready_by = ready_by.map(format_time);
+    let object = json!({"ticketbooks": books, "unfinished": unfinished, "ready_by": ready_by, "paid_ahead": kept, "spent": spent});
+    Ok((lines.join("\n"), object))
 }
 
 fn read_words(given: Option<String>) -> io::Result<Zeroizing<String>> {

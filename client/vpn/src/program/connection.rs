@@ -4,15 +4,16 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use clap::Args;
-use nym_files::{failed, owner_only};
+use nym_files::{failed, format_time, owner_only};
 use nym_program::{Common, Exit};
+use nym_ticketbooks::on_their_way;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::control::{PATIENCE, Request, Running, SOCKET};
 use super::{Context, service};
 use crate::sessions::Sessions;
-use crate::{Error, Home, Result, State, Status};
+use crate::{Account, Error, Home, Result, State, Status, Step};
 
 const LOG: &str = "nym-vpnc.log";
 /// Between two looks whether the process in the background answers.
@@ -21,6 +22,8 @@ const LOOK: Duration = Duration::from_millis(10);
 const LONG_LOOK: Duration = Duration::from_millis(200);
 /// Of the timeout of `--wait`. It is enough for the longest check for spent tickets.
 const MAX_EXTENSION: Duration = Duration::from_secs(20 * 60);
+/// Of `--wait` for tickets. It is enough for a purchase that has to be ordered again twice.
+const MAX_PURCHASE: Duration = Duration::from_secs(90 * 60);
 const BLOCKED: &str = "traffic is blocked until there is a tunnel; `nym-vpnc disconnect` lifts the block";
 
 #[derive(Args)]
@@ -37,7 +40,7 @@ pub struct Wait {
     /// Wait until the tunnel is up or has failed
     #[arg(short, long)]
     wait: bool,
-    /// Timeout for --wait; a check for spent tickets can extend it by up to 20 minutes
+    /// Timeout for --wait; it begins after a wait for tickets that are on their way, and a check for spent ones can extend it
     #[arg(long, value_name = "SECONDS", default_value_t = 60, requires = "wait")]
     timeout: u32,
 }
@@ -85,7 +88,7 @@ impl Wait {
         let idle = || Error::because(Exit::Other, "there is no tunnel: make one with `nym-vpnc connect`");
         let mut running = running.ok_or_else(idle)?;
         if self.wait
-            && let Err(error) = self.connected(&context.home, &mut running).await
+            && let Err(error) = self.connected(context, &mut running).await
         {
             let is_blocked = is_blocked(context, &running.status);
             return Err(if is_blocked {
@@ -94,15 +97,16 @@ impl Wait {
                 error
             });
         }
-        show(context, Some(&running));
+        show(context, Some(&running)).await;
         if !matches!(running.status.state, State::Connected { .. }) {
             context.note("there is no tunnel yet: check progress with `nym-vpnc status`");
         }
         Ok(())
     }
 
-    async fn connected(&self, home: &Home, running: &mut Running) -> Result<()> {
-        let (mut expiry, mut last) = (std::pin::pin!(self.expiry(home)), None);
+    async fn connected(&self, context: &Context, running: &mut Running) -> Result<()> {
+        let (mut expiry, mut last) = (std::pin::pin!(self.expiry(&context.home)), None);
+        let purchase_deadline = Instant::now() + MAX_PURCHASE;
         loop {
             match running.status.state.clone() {
                 State::Connected { .. } => return Ok(()),
@@ -113,6 +117,13 @@ impl Wait {
                 State::Waiting { reason } => {
                     tracing::warn!("trying again: {reason}");
                     last = Some(reason);
+                }
+                State::Connecting { step: Step::AwaitingTickets, .. } => {
+                    Account::ready_by(&context.home).await.into_iter().for_each(|at| context.note(on_their_way(at)));
+                    let Ok(next) = timeout_at(purchase_deadline, running.next()).await else { break };
+                    next?;
+                    expiry.set(self.expiry(&context.home));
+                    continue;
                 }
                 State::Connecting { .. } => {}
             }
@@ -145,7 +156,7 @@ pub async fn reconnect(context: &Context, wait: &Wait) -> Result<()> {
 
 pub async fn status(context: &Context, listen: bool) -> Result<()> {
     let mut running = context.ask(Request::Status).await?;
-    show(context, running.as_ref());
+    show(context, running.as_ref()).await;
     // A client that ends in good order takes its socket away.
     if running.is_none() && context.home.path(SOCKET).exists() {
         context.note(format_args!("the last client was killed; its log is {}", context.home.path(LOG).display()));
@@ -159,17 +170,20 @@ pub async fn status(context: &Context, listen: bool) -> Result<()> {
             break running;
         }
         sleep(LONG_LOOK).await;
-        running = context.ask(Request::Status).await?.inspect(|running| show(context, Some(running)));
+        running = context.ask(Request::Status).await?;
+        if running.is_some() {
+            show(context, running.as_ref()).await;
+        }
     };
     while context.daemon.is_some() || running.status.state != State::Disconnected {
         running.next().await?;
-        show(context, Some(&running));
+        show(context, Some(&running)).await;
     }
     Ok(())
 }
 
 pub async fn disconnect(context: &Context) -> Result<()> {
-    show(context, context.ask(Request::Disconnect).await?.as_ref());
+    show(context, context.ask(Request::Disconnect).await?.as_ref()).await;
     Ok(())
 }
 
@@ -196,12 +210,15 @@ fn is_blocked(context: &Context, status: &Status) -> bool {
     has_firewall && !matches!(status.state, State::Connected { .. })
 }
 
-fn show(context: &Context, running: Option<&Running>) {
+async fn show(context: &Context, running: Option<&Running>) {
     let status = running.map_or_else(Status::default, |running| running.status.clone());
     let mut object = json!(status);
     object["pid"] = json!(running.and_then(Running::pid));
     object["blocked"] = json!(is_blocked(context, &status));
-    context.output.print(describe(context, &status), &object);
+    let ready_by = Account::ready_by(&context.home).await;
+    object["ready_by"] = json!(ready_by.map(format_time));
+    let purchase = ready_by.map(|ready_by| format!("\n{}", on_their_way(ready_by)));
+    context.output.print(describe(context, &status) + &purchase.unwrap_or_default(), &object);
 }
 
 /// Starts this program again, out of reach of the terminal's signals.

@@ -40,6 +40,8 @@ pub(crate) struct Given {
     pub(crate) mnemonic: Option<Secret>,
     pub(crate) env_text: Option<String>,
     pub(crate) blocklist: Option<String>,
+    /// Whether `--now` or its variable is set.
+    pub(crate) is_at_once: bool,
     /// Its working directory.
     pub(crate) directory: PathBuf,
 }

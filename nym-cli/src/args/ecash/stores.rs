@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args};
 use nym_ecash::verifier::PAY_INFO_WINDOW;
 use nym_ecash::{TICKETBOOK_SIZE, TicketType};
 use nym_network::{Network, NymNetworkDetails};
-use nym_ticketbooks::{Clock, Store, Wallet};
+use nym_ticketbooks::{Clock, Store, Wallet, types_for};
 
 use super::{buyer, encoded, existing_store, ticket_type};
 use crate::args::Ran;
@@ -63,9 +63,9 @@ pub(in crate::args) struct Import {
 #[command(group(ArgGroup::new("which").required(true).args(["ticket_index", "full", "next"])))]
 #[command(group(ArgGroup::new("from").required(true).args(["client_config", "credential_storage"])))]
 pub(in crate::args) struct Generate {
-    /// Ticket type
-    #[arg(long, default_value = "v1-mixnet-entry", value_name = "TYPE", value_parser = ticket_type)]
-    ticketbook_type: TicketType,
+    /// Ticket type [default: v1-mixnet-entry, or v1-wireguard-exit if the store has only that]
+    #[arg(long, value_name = "TYPE", value_parser = ticket_type)]
+    ticketbook_type: Option<TicketType>,
     /// Spend the ticket with this index, forfeiting unspent tickets before it. Repeating the command prints the same
     /// payment
     #[arg(long, value_name = "INDEX")]
@@ -138,11 +138,15 @@ impl Generate {
             session.consent.settle(check_clock(&wallet.clock, last_block).await?)?;
         }
         skip_spent_tickets(&wallet).await?;
+        let kind = match self.ticketbook_type {
+            Some(named) => named,
+            None => type_to_spend(&wallet).await?,
+        };
         // Time passes during the check and the question, and a client may be spending from the same store.
         let mut agreed = None;
         let now = loop {
             let now = wallet.clock.now().await;
-            let notice = ecash::spending_notice(&store, self.ticketbook_type, which, &provider, now).await?;
+            let notice = ecash::spending_notice(&store, kind, which, &provider, now).await?;
             let Some(notice) = notice.filter(|notice| agreed.as_ref() != Some(notice)) else { break now };
             say(&format!("note: {notice}"));
             // `--full` names what it spends, while an index does not show that tickets are given up.
@@ -152,13 +156,25 @@ impl Generate {
             confirm("Continue?")?;
             agreed = Some(notice);
         };
-        let tickets = ecash::generate_tickets(&store, self.ticketbook_type, which, &provider, now).await?;
+        let tickets = ecash::generate_tickets(&store, kind, which, &provider, now).await?;
         for index in tickets.iter().filter(|ticket| ticket.already_spent).map(|ticket| ticket.ticket_index) {
             say(&format!("note: ticket {index} is spent, and this is the same payment again; --next makes a new one"));
         }
         let text = tickets.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
         Output::list(&tickets, text)
     }
+}
+
+/// The first type for the mixnet that has tickets. Without any it is that of the newest ticketbook, whose payments can be repeated.
+async fn type_to_spend(wallet: &Wallet) -> Result<TicketType, CliError> {
+    let (types, today) = (types_for(TicketType::V1MixnetEntry, true), wallet.today().await?);
+    for &kind in &types {
+        if wallet.store.tickets_left(kind, today).await? > 0 {
+            return Ok(kind);
+        }
+    }
+    let books = wallet.store.ticketbooks().await?.into_iter().filter(|held| types.contains(&held.ticket_type));
+    Ok(books.max_by_key(|held| held.id).map_or(types[0], |held| held.ticket_type))
 }
 
 /// These commands also work without a network.

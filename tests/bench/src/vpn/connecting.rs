@@ -25,10 +25,10 @@ pub async fn measure(options: &Options) -> Result<Row> {
 /// A new user, who has bought tickets for both hops.
 pub async fn new_account(network: &Localnet, person: u32) -> Result<Account> {
     let home = Home::open(&network.path(&format!("vpn-{person}")))?.with_own_entries();
-    let account = Account::open(home, network.details()?.into()).await?;
+    let account = Account::open(home, network.details()?.into()).await?.at_once();
     account.set(&network.accounts.users[0].mnemonic.to_string())?;
     for kind in [Kind::Entry, Kind::Exit] {
-        account.buy(ticket_type(kind), &mut drop).await?;
+        account.buy(ticket_type(kind), 1, &mut drop).await?;
     }
     Ok(account)
 }

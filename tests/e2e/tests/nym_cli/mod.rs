@@ -592,7 +592,7 @@ async fn a_deposit_from_before_a_rise_of_the_price_is_topped_up() {
     let deposit = json!({"deposit_ticket_book_funds": {"identity_key": key["identity_key"]}}).to_string();
     world.ok_as(1, &["cosmwasm", "execute", &ecash, &deposit, &(75 * TOKEN).to_string()]);
 
-    let top_up = ["ecash", "top-up-deposit", "--deposit-id", "0"];
+    let top_up = ["ecash", "top-up-deposit", "--now", "--deposit-id", "0"];
     world.fails_as(1, 9, &top_up);
     let rise = json!({"update_default_deposit_value": {"new_deposit": price(100)}}).to_string();
     world.ok_as(0, &["cosmwasm", "execute", &ecash, &rise]);

@@ -39,7 +39,7 @@ async fn a_ticketbook_is_bought_and_spent(network: &Processes, client: &Client) 
     let book = json(&output);
     assert_eq!(
         (&book["ticketbook_type"], &book["epoch_id"], &book["tickets"]),
-        (&"v1-mixnet-entry".into(), &0.into(), &50.into())
+        (&"v1-wireguard-exit".into(), &0.into(), &50.into())
     );
     let shown = text(&output.stderr);
     assert!(shown.contains("3/4 shares, need 3"), "{shown}");
@@ -267,7 +267,7 @@ impl Client {
     fn command(&self, arguments: &[&str]) -> std::process::Command {
         let mut command = command("nym-cli").unwrap();
         command.args(["-c", &self.env_file, "--mnemonic-file", &self.file("words"), "-o", "json", "ecash"]);
-        command.args(arguments).env("NYM_CLI_FOLDER", self.file("nym-cli"));
+        command.args(arguments).env("NYM_CLI_FOLDER", self.file("nym-cli")).env(nym_ticketbooks::BUY_NOW, "1");
         command
     }
 

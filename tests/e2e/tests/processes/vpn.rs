@@ -1,5 +1,6 @@
 //! The VPN with tickets that a quorum sells. Faults at exact places need no chain: `client/vpn/tests`.
 
+mod buying;
 mod outages;
 #[path = "../../../../client/vpn/tests/vpnc/person.rs"]
 mod person;
@@ -13,8 +14,8 @@ use std::time::{Duration, Instant};
 use cosmwasm_std::Coin;
 use localnet::{Localnet, Process, Setup, beside};
 use nym_ecash::EcashDay;
-use nym_ticketbooks::Store;
-use nym_vpnc::{Account, Home, Kind, TICKETS, ticket_type};
+use nym_ticketbooks::{BUY_NOW, COMMON_TYPE, Store};
+use nym_vpnc::{Account, Home, TICKETS};
 use person::{Person, download, server, soon, tickets};
 use test_support::process::{Signal, signal};
 
@@ -23,8 +24,8 @@ use crate::processes::proxy::{Proxy, TOKEN};
 /// The nodes in CH and in JP.
 const HOPS: [usize; 2] = [0, 3];
 const TICKET: u64 = 1_000_000;
-/// Of two ticketbooks, in whole NYM.
-const PRICE: u128 = 150;
+/// Of a ticketbook, in whole NYM.
+const PRICE: u128 = 75;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_price_that_is_shown_is_the_accounts_own() {
@@ -47,21 +48,19 @@ async fn a_stranger_buys_tickets_runs_out_of_them_in_a_download_and_outlives_bot
     person.fails("connect --wait", 10, "obtain-ticketbooks").await;
     person.types("account obtain-ticketbooks").await;
     let status = person.connects().await;
-    assert_eq!((person.left().await, (before - coins().await) / 1_000_000), ([49; 2], PRICE));
+    assert_eq!((person.left().await, (before - coins().await) / 1_000_000), ([0, 48], PRICE));
 
     let mut restarted = Vec::new();
     for node in HOPS.map(|hop| &network.nodes[hop]) {
         restarted.push(restart(node).await);
         person.gets_through(port).await;
     }
-    assert_eq!(person.left().await, [49; 2]);
+    assert_eq!(person.left().await, [0, 48]);
 
-    // The books are used up, and the download needs three tickets.
+    // The book is used up, and the download needs three tickets.
     let store = Store::open(&person.home.path(TICKETS)).await.unwrap();
     let today = EcashDay::containing(nyxd_client::chain_time(network.queries()).await.unwrap()).unwrap();
-    for kind in [Kind::Entry, Kind::Exit] {
-        store.reserve(ticket_type(kind), 49, today).await.unwrap();
-    }
+    store.reserve(COMMON_TYPE, 48, today).await.unwrap();
     store.close().await;
     person.types("account auto-buy on").await;
     let (bytes, curl) = download(&status, port, 2 * TICKET).await;
@@ -85,7 +84,7 @@ async fn a_voucher_is_enough_for_the_vpn_and_for_clients_of_the_mixnet() {
     person.fails("account proxy http://proxy.example", 9, "https").await;
     person.types(&format!("account proxy {}", proxy.url)).await;
     person.fails("account obtain-ticketbooks", 10, "account voucher").await;
-    let voucher = proxy.voucher(4).await;
+    let voucher = proxy.voucher(3).await;
     person.types(&format!("account voucher {voucher}")).await;
     person.types("account proxy off").await;
     person.fails("account forget", 1, "credit").await;
@@ -115,7 +114,7 @@ async fn a_voucher_is_enough_for_the_vpn_and_for_clients_of_the_mixnet() {
         assert!(output.status.success(), "{line}: {output:?}");
     }
     let balance = person.types("account balance").await;
-    assert_eq!((&balance["amount"], &balance["credit"], person.left().await), (&"0".into(), &0.into(), [49; 2]));
+    assert_eq!((&balance["amount"], &balance["credit"], person.left().await), (&"0".into(), &0.into(), [0, 48]));
     drop(proxy);
     soon(network.discard()).await.unwrap();
 }
@@ -154,7 +153,7 @@ async fn a_long_download_is_paid_on_its_way() {
     eprintln!("{BYTES} bytes in {:.1?}", began.elapsed());
     // Three are used; a fast client keeps up to two more at each gateway.
     let status = person.sees(|status| tickets(status).iter().all(|paid| *paid >= 3)).await;
-    assert!(person.left().await.iter().all(|left| (45..=47).contains(left)), "{status}");
+    assert!(matches!(person.left().await, [0, 40..=44]), "{status}");
     eprintln!("{status}\ntickets: {:?}", tickets(&status));
     person.types("disconnect").await;
     soon(network.discard()).await.unwrap();
@@ -169,8 +168,10 @@ async fn begin(vpn_ticket_bytes: Option<u64>) -> (Localnet, Person) {
     (network, person)
 }
 
+/// They buy without the random wait, which takes half an hour where epochs have an hour.
 async fn with_wallet(network: &Localnet, vpn_ticket_bytes: Option<u64>) -> Person {
-    let person = Person::new(beside("nym-vpnc").unwrap(), |_| network.env_file(), vpn_ticket_bytes);
+    let mut person = Person::new(beside("nym-vpnc").unwrap(), |_| network.env_file(), vpn_ticket_bytes);
+    person.variables.push((BUY_NOW, "1".into()));
     let (user, words) = (&network.accounts.users[0], network.path("words"));
     std::fs::write(&words, format!("{}\n", user.mnemonic)).unwrap();
     soon(person.command("account set").stdin(std::fs::File::open(words).unwrap()).status()).await.unwrap();

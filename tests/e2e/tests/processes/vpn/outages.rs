@@ -40,7 +40,8 @@ async fn buy(network: &Localnet, wire: &Wire, buyer: &Account, number: usize) {
     let balance = async || network.queries().balance(&buyer.address, "unym").await.unwrap().amount.u128();
     let before = balance().await;
     let secret = bs58::encode([u8::try_from(number).unwrap(); 32]).into_string();
-    run(format!("ecash issue-ticket-book --output-file book-{number} --bs58-encoded-client-secret {secret}")).await;
+    run(format!("ecash issue-ticket-book --now --output-file book-{number} --bs58-encoded-client-secret {secret}"))
+        .await;
     assert_eq!((before - balance().await) / price, 1);
     run(format!("ecash import-ticket-book --credential-path book-{number} --credentials-store {STORE}")).await;
 }

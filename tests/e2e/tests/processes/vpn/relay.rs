@@ -26,7 +26,7 @@ async fn purchases_starts_restores_and_outages_show_a_client_to_gateways_only() 
     restore(&person, &backup);
     assert!(person.connects().await.avoided.is_empty());
     person.types("disconnect").await;
-    assert_eq!((others(), person.left().await), (vec![], [48; 2]), "a restore");
+    assert_eq!((others(), person.left().await), (vec![], [0, 46]), "a restore");
 
     let words = network.accounts.users[1].mnemonic.to_string();
     let run = async |program: &str, line: &str| {
@@ -38,7 +38,7 @@ async fn purchases_starts_restores_and_outages_show_a_client_to_gateways_only() 
         String::from_utf8(output.stdout).unwrap()
     };
     run("nym-client", "websocket init --id a --enabled-credentials-mode").await;
-    run("nym-cli", "ecash issue-ticket-book --client-config .nym/clients/a/config/config.toml").await;
+    run("nym-cli", "ecash issue-ticket-book --now --client-config .nym/clients/a/config/config.toml").await;
     assert!(run("nym-client", "websocket ecash check-tickets --id a").await.ends_with("skipped as spent: 0\n"));
     assert_eq!(others(), [0; 0], "nym-client");
 
@@ -58,7 +58,7 @@ async fn purchases_starts_restores_and_outages_show_a_client_to_gateways_only() 
     signal(network.signers[0].pid().unwrap(), Signal::SIGKILL).unwrap();
     assert!(person.connects().await.avoided.is_empty());
     person.types("disconnect").await;
-    assert_eq!((others(), person.left().await), (vec![], [47; 2]), "an outage of the signers");
+    assert_eq!((others(), person.left().await), (vec![], [0, 44]), "an outage of the signers");
     drop(credential_proxy);
     let _signer_is_gone = soon(network.discard()).await;
 }

@@ -100,7 +100,7 @@ pub(super) fn restore(person: &Person, backup: &[u8]) {
 
 /// Returns a backup of the store from before its first payment.
 async fn a_vpn_folder(network: &Localnet, person: &Person) -> Vec<u8> {
-    person.types("account obtain-ticketbooks").await;
+    person.types("account obtain-ticketbooks --type wireguard").await;
     let backup = spend_after_backup(network, person, 2).await;
     restore(person, &backup);
     assert_eq!(person.left().await, [50; 2]);
@@ -112,7 +112,7 @@ async fn a_vpn_folder(network: &Localnet, person: &Person) -> Vec<u8> {
 }
 
 async fn a_ticketbook_file(network: &Localnet) {
-    ecash(network, &format!("issue-ticket-book --output-file book --bs58-encoded-client-secret {PROVIDER}"));
+    ecash(network, &format!("issue-ticket-book --now --output-file book --bs58-encoded-client-secret {PROVIDER}"));
     for store in ["first.db", "sdk.db", "cli.db", "failover.db", "shared.db", "outage.db"] {
         let mut offline = command("nym-cli").unwrap();
         offline.args(["ecash", "import-ticket-book", "--credential-path", "book", "--credentials-store", store]);
