@@ -26,6 +26,7 @@ mod first_key;
 mod holding;
 mod host;
 mod losses;
+mod observers;
 mod refusals;
 mod rehearsal;
 mod schedule;
