@@ -109,15 +109,20 @@ fn to_json<T: Serialize>(result: &T) -> Result<Value, CliError> {
     serde_json::to_value(result).map_err(|reason| CliError::value("the result", "", reason))
 }
 
-/// A line on standard error: results alone belong on standard output.
+/// A line on standard error: results alone belong on standard output. Secrets in it are concealed.
 pub(crate) fn say(line: &str) {
-    let _closed = writeln!(std::io::stderr().lock(), "{}", escape(&conceal(line)));
+    say_whole(&conceal(line));
 }
 
-/// As [`say`], but not to scripts that asked for JSON.
+/// As [`say`], for what the user must see as it is: a new mnemonic, or what is about to be signed.
+pub(crate) fn say_whole(line: &str) {
+    let _closed = writeln!(std::io::stderr().lock(), "{}", escape(line));
+}
+
+/// As [`say_whole`], but not to scripts that asked for JSON.
 pub(crate) fn progress(line: &str) {
     if shows_progress() {
-        say(line);
+        say_whole(line);
     }
 }
 

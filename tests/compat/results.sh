@@ -28,7 +28,7 @@ case_amounts_as_arguments() {
 }
 
 case_delegate_multi_in_a_script() {
-    echo 2,125.50 >stake.csv
+    echo 2,125.500 >stake.csv
     status cli mixnet delegators delegate-multi --input stake.csv
     echo 3,133 >stake.csv
     status in_terminal "nym-cli -c ../env mixnet delegators delegate-multi --input stake.csv"

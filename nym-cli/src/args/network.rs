@@ -25,7 +25,7 @@ use url::Url;
 use self::proposals::Notices;
 use super::Ran;
 use crate::keys::{Keyring, address_or_key};
-use crate::output::{Output, progress, say, table};
+use crate::output::{Output, progress, say, say_whole, table};
 use crate::unused::GlobalOption;
 use crate::{CliError, Receipt, Session, account};
 
@@ -254,7 +254,7 @@ impl Joining {
         keyring.add(&self.name, &words, 0, session.secret.passphrase_file())?;
         warn(&plan, std::slice::from_ref(&join));
         say(&format!("Write down the mnemonic of the key {}. It is not shown again:", self.name));
-        say(&words);
+        say_whole(&words);
         Output::json(&join)
     }
 }

@@ -38,6 +38,8 @@ const PAYMENT_TERMS: [&str; 10] =
     ["memo", "memos", "tag", "message", "paid", "vesting", "unlock", "lockup", "cliff", "multiplier"];
 /// In a table of payments, such a column tells rows apart, unless it is the same in all of them.
 const PAYMENT_SELECTORS: [&str; 7] = ["status", "state", "approved", "enabled", "active", "sender", "from"];
+/// What such a column says of a row that is not to be paid.
+const NOT_DUE: [&str; 9] = ["paid", "sent", "done", "completed", "cancelled", "canceled", "rejected", "no", "false"];
 /// Rows that are searched for a header below a title.
 const TITLE_ROWS: usize = 10;
 
@@ -105,8 +107,9 @@ impl<'l> Columns<'l> {
     /// Refuses a row of which a cell would be ignored, although it changes the outcome.
     pub(super) fn check_instructions(&self, line: &Line, first: &Line) -> Result<(), String> {
         let is_ignored = |column: &&Instruction| {
+            let cell = line.cell(column.index);
             let neutral = if column.is_selector { first.cell(column.index) } else { "" };
-            !line.cell(column.index).eq_ignore_ascii_case(neutral)
+            !cell.eq_ignore_ascii_case(neutral) || NOT_DUE.iter().any(|word| cell.eq_ignore_ascii_case(word))
         };
         let Some(Instruction { header, .. }) = self.instructions.iter().find(is_ignored) else { return Ok(()) };
         Err(format!(

@@ -95,6 +95,7 @@ fn refusals_name_the_line_and_the_cause() {
         ("address,amount,Memo\n@,1 nym,\n@,1 nym,mine", 3, "\"Memo\" would be ignored"),
         ("Destination tag;To;NYM\n7;@;1", 2, "would be ignored"),
         ("address,amount_nym,status\n@,1,open\n@,1,sent", 3, "would be ignored"),
+        ("address,amount_nym,status\n@,1,Paid", 2, "would be ignored"),
         ("address,amount_nym,note\n@,1,500", 2, "\"1,500\" may be one number"),
         ("@ 1 nym", 1, "one column"),
         ("", 1, "no rows"),

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::value::{RawValue, Value};
 
-use crate::output::{Output, for_people, progress, say};
+use crate::output::{Output, for_people, progress, say, say_whole};
 use crate::{CliError, Mode, Receipt, Session};
 
 // Not a doc comment: clap would show it as the description of the command.
@@ -85,9 +85,9 @@ impl Sign {
         let passed = session.gate_for_files()?.pass_file(chain.as_ref(), &transaction, sequence).await?;
         // Before the passphrase prompt, so that there is still time to stop.
         say("signing this transaction:");
-        review(&transaction, &chain_id, account_number, sequence).iter().for_each(|line| say(line));
-        transaction.messages().iter().flat_map(|message| proposed(message)).for_each(|line| say(&line));
-        transaction.messages().iter().flat_map(|message| payments(message)).for_each(|line| say(&line));
+        review(&transaction, &chain_id, account_number, sequence).iter().for_each(|line| say_whole(line));
+        transaction.messages().iter().flat_map(|message| proposed(message)).for_each(|line| say_whole(&line));
+        transaction.messages().iter().flat_map(|message| payments(message)).for_each(|line| say_whole(&line));
         let key = session.secret.signer(sender.prefix())?;
         Ok(Output::verbatim(&passed.sign(&key, &chain_id, account_number, sequence)?.to_json()))
     }

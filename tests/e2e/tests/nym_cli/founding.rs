@@ -193,6 +193,19 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
 }
 
 #[test]
+fn a_founder_is_shown_the_mnemonic_of_a_new_key() {
+    let founders = Founders::new();
+    let mut join = nym_cli(&["network", "join", "plan.toml", "--name", "new", "--node", "--new-key"]);
+    join.current_dir(founders.0.path()).env("HOME", founders.0.path()).env("NYM_KEY_PASSPHRASE", "a long passphrase");
+    let output = join.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let said = text(&output.stderr);
+    let words = said.lines().skip_while(|line| !line.ends_with("not shown again:")).nth(1).expect(&said);
+    let key = nyxd_client::AccountKey::from_mnemonic(words, 0, "n").unwrap();
+    assert!(text(&output.stdout).contains(&key.address().to_string()));
+}
+
+#[test]
 fn slips_in_a_founding_are_refused_or_warned_of() {
     let founders = Founders::new();
     let join = |role: &str, code, words: &str| {
