@@ -307,7 +307,7 @@ async fn an_operator_sees_its_node_from_the_bond_until_after_the_unbonding() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_offer_of_a_node_shows_to_both_sides_until_it_expires() {
     let staking = Staking::start().await;
-    let (world, buyer) = (&staking.world, staking.world.account(DELEGATOR));
+    let (world, buyer) = (&staking.world, staking.world.account(DELEGATOR as usize));
     let offer =
         |to: &str, code, words| world.types(1, &format!("mixnet operators nymnode offer --to {to}"), code, words);
     let shows = |account| staking.status(account).checks().iter().any(|check| check["name"] == "offer");

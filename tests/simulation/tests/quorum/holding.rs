@@ -11,7 +11,7 @@ use nym_api_requests::{ErrorCode, NymApiClient};
 use nym_net::Route;
 use nyxd_client::ecash::contract::constants::PRICE_NOTICE_SECS;
 use nyxd_client::ecash::contract::msg::ExecuteMsg;
-use nyxd_client::{Execution, Payment, Sequenced};
+use nyxd_client::{Execution, HeldPayment, Sequenced};
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
 use tokio::time::sleep;
@@ -142,7 +142,7 @@ async fn signers_broadcast_on_time_and_only_what_succeeds(world: &mut World) {
         let identity_key = bs58::encode(SigningKey::generate(&mut OsRng).verifying_key()).into_string();
         let message = ExecuteMsg::DepositTicketBookFunds { identity_key };
         let execution = Execution::new(buyer.ecash.address(), &message, vec![price.clone()]).unwrap();
-        account.sign(&Payment::Executions(vec![execution]), "", sequence, 1_000_000).await.unwrap()
+        account.sign(&HeldPayment::Executions(vec![execution]), "", sequence, 1_000_000).await.unwrap()
     };
     let api = buyer.generation().await.unwrap().signers[0].api.clone();
     let signer = NymApiClient::new(api, &Route::direct()).unwrap();

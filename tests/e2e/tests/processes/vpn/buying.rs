@@ -18,7 +18,8 @@ async fn a_purchase_that_is_killed_at_each_step_pays_once_and_a_running_client_f
     let network = Localnet::deploy(setup).await.unwrap();
     network.make_keys().await.unwrap();
     let deposits = async || network.quorum.ecash.latest_deposit().await.unwrap().map_or(0, |latest| latest.id + 1);
-    let coins = async || network.chain.balance(&network.accounts.users[0].address).await.unwrap();
+    let coins =
+        async || network.queries().balance(&network.accounts.users[0].address, "unym").await.unwrap().amount.u128();
     let (deposits_before, coins_before) = (deposits().await, coins().await);
 
     let person = patient(&network).await;
