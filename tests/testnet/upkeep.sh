@@ -38,6 +38,10 @@ restore_signer() {
     backup=/var/backups/nym-api/$(on s2 ls /var/backups/nym-api | grep Z | tail -n 1)
     eventually 120 "the monitor's ticket store" on s2 test -s /var/lib/nym-api/data/monitor_tickets.sqlite
     echo damaged | on s2 tee /var/lib/nym-api/data/options.toml >/dev/null
+    sleep 1
+    if on s2 systemctl start nym-api-backup 2>/dev/null; then fail "the backup of a damaged signer is reported as good"; fi
+    on s2 test -d /var/backups/nym-api/failed -a "$(on s2 ls /var/backups/nym-api | grep -c Z)" = 2 ||
+        fail "the copy of a damaged signer counts as a backup"
     keeps_omitted_files type_block s2 "signer: restore" BACKUP="$backup"
     keeps_omitted_files paste_block s2 "signer: restore" BACKUP="$backup"
     s2_issues
