@@ -24,7 +24,7 @@ use nyxd_client::{
 
 use crate::CliError;
 use crate::journal::{Finished, Journal, RETRY_WINDOW};
-use crate::output::say;
+use crate::output::{progress, say};
 
 /// The gate of one run.
 pub(crate) struct Gate {
@@ -113,6 +113,7 @@ impl Gate {
         let mut facts = self.facts.clone();
         if let Some(payment) = Payment::of(&unsigned.sender, &unsigned.messages, &unsigned.memo) {
             facts.paid = self.paid_before(&account, &payment, signing.sequence).await?;
+            facts.rows = self.journal.rows_in_flight();
         }
         if review.is_claim() {
             facts.claimed = claimed(&account, unsigned).await?;
@@ -141,7 +142,9 @@ impl Gate {
         if let Some(Finished { hash, time, .. }) = finished.filter(|finished| finished.time >= since) {
             return Ok(Some((hash, time)));
         }
-        let earlier = account.earlier_payment(payment, since, sequence).await?;
+        let earlier = account.earlier_payment(payment, since, sequence).await;
+        let earlier =
+            earlier.inspect_err(|_| progress("note: the search for an equal payment has failed; --again skips it"))?;
         if let Some(error) = earlier.unindexed {
             UNINDEXED.call_once(|| {
                 say(&format!(

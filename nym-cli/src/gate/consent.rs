@@ -40,7 +40,7 @@ impl Consent {
         for doubt in doubts {
             let (option, is_given) = match doubt {
                 Doubt::Mnemonic => return Err(CliError::Mistake(doubt.to_string())),
-                Doubt::Repeat { .. } => ("--again", self.allowed.again),
+                _ if doubt.is_repeat() => ("--again", self.allowed.again),
                 Doubt::HighFee { .. } => ("--allow-high-fee", self.allowed.allow_high_fee),
                 _ => ("--force", self.allowed.force),
             };
@@ -54,8 +54,7 @@ impl Consent {
                 confirm("Continue?").map_err(|_| CliError::Usage("not confirmed: nothing was sent"))?;
             } else {
                 let reason = format!("{doubt}; pass {option} if you mean it");
-                let is_repeat = matches!(doubt, Doubt::Repeat { .. });
-                return Err(if is_repeat { CliError::Refused(reason) } else { CliError::Mistake(reason) });
+                return Err(if doubt.is_repeat() { CliError::Refused(reason) } else { CliError::Mistake(reason) });
             }
             self.accepted.lock().push(doubt);
         }
@@ -78,6 +77,6 @@ impl Consent {
     }
 
     pub(super) fn allows_repeats(&self) -> bool {
-        self.allowed.again || self.accepted.lock().iter().any(|doubt| matches!(doubt, Doubt::Repeat { .. }))
+        self.allowed.again || self.accepted.lock().iter().any(Doubt::is_repeat)
     }
 }

@@ -1,5 +1,7 @@
 //! What the chain accepts, but is probably a mistake. These are pure functions of a transaction and of facts.
 
+use std::collections::BTreeSet;
+
 use bip39::Language;
 use cosmwasm_std::{Binary, Coin, Decimal, coin};
 use nym_files::{Reach, check_host, format_time};
@@ -17,6 +19,8 @@ use crate::output::for_people;
 const HARMLESS_FEE: u64 = 1_000_000;
 /// Words of the shortest mnemonic.
 const MNEMONIC_WORDS: usize = 12;
+/// So many of them differ if they are spread over a list. Ordinary lists repeat a few words, like "layer".
+const DISTINCT_WORDS: usize = 8;
 /// Length of a contract's address. An account with a key has 20.
 const CONTRACT_BYTES: usize = 32;
 /// The messages of the mixnet and vesting contracts that pay out rewards.
@@ -30,6 +34,10 @@ pub(crate) enum Doubt {
     Mnemonic,
     #[error("this was already paid at {}, in transaction {hash}", format_time(*time))]
     Repeat { hash: String, time: i64 },
+    #[error(
+        "the first {rows} rows were already paid, last in transaction {hash}: delete them from the table, or they are paid twice"
+    )]
+    PaidRows { rows: usize, hash: String },
     #[error("line {line} repeats line {first}, so both would be paid")]
     EqualRows { line: u64, first: u64 },
     #[error("{0} is a contract: it has no key, and would credit the coins to nobody")]
@@ -76,6 +84,8 @@ pub(super) struct Facts {
     pub(super) is_fee_chosen: bool,
     /// Hash and time of a recent transaction that made the same payment.
     pub(super) paid: Option<(String, i64)>,
+    /// Its number of rows, if it is the first transaction of a table. The others may be unpaid.
+    pub(super) rows: Option<usize>,
     /// The rewards that it would pay out.
     pub(super) claimed: Option<Coin>,
     /// The most that a node can earn in an interval, in base units.
@@ -87,7 +97,10 @@ pub(super) fn doubts(review: &Review, facts: &Facts) -> Vec<Doubt> {
     if review.has_mnemonic() {
         return vec![Doubt::Mnemonic];
     }
-    let mut doubts = Vec::from_iter(facts.paid.clone().map(|(hash, time)| Doubt::Repeat { hash, time }));
+    let mut doubts = Vec::from_iter(facts.paid.clone().map(|(hash, time)| match facts.rows {
+        Some(rows) => Doubt::PaidRows { rows, hash },
+        None => Doubt::Repeat { hash, time },
+    }));
     doubts.extend(review.recipients().into_iter().filter_map(|recipient| of_recipient(recipient, facts)));
     doubts.extend(review.of_node("host").into_iter().filter_map(|host| of_host(host.as_str()?, facts)));
     if let Some((cost, max)) = review.raised_cost().zip(facts.max_reward)
@@ -116,6 +129,12 @@ pub(super) fn max_interval_reward(RewardingParams { interval, rewarded_set }: &R
     let share = work.checked_add(pledge_bonus).ok()?.checked_div(Decimal::one() + alpha).ok()?;
     let budget = interval.reward_pool.checked_mul(interval.interval_pool_emission.value()).ok()?;
     Some(budget.checked_mul(share).ok()?.to_uint_floor().u128())
+}
+
+impl Doubt {
+    pub(super) fn is_repeat(&self) -> bool {
+        matches!(self, Self::Repeat { .. } | Self::PaidRows { .. })
+    }
 }
 
 impl Review {
@@ -162,20 +181,18 @@ impl Review {
             keys.push(key);
             texts.extend(value.as_str());
         }
-        // The words may be spread over a list.
-        has_word_run(&texts) || has_word_run(&keys) || texts.iter().any(|text| nym_files::mnemonic(text).is_ok())
+        let is_one = |text: &&str| has_word_run(&[*text], 1) || nym_files::mnemonic(text).is_ok();
+        texts.iter().chain(&keys).any(is_one) || has_word_run(&texts, DISTINCT_WORDS)
     }
 }
 
-/// Whether enough words of the BIP-39 list follow each other. The checksum does not matter: a mnemonic with a wrong word
-/// gives the account away too. The list lacks "the", "a", "and" and "of", so sentences have no such runs.
-fn has_word_run(texts: &[&str]) -> bool {
+/// Whether enough words of the BIP-39 list follow each other, of which `distinct` differ. The checksum does not matter: a mnemonic
+/// with a wrong word gives the account away too. The list lacks "the", "a", "and" and "of", so sentences have no such runs.
+fn has_word_run(texts: &[&str], distinct: usize) -> bool {
     let words = texts.iter().flat_map(|text| text.split(|letter: char| !letter.is_alphabetic()));
-    let mut run = 0;
-    words.filter(|word| !word.is_empty()).any(|word| {
-        run = if Language::English.find_word(&word.to_lowercase()).is_some() { run + 1 } else { 0 };
-        run >= MNEMONIC_WORDS
-    })
+    let words = words.filter(|word| !word.is_empty());
+    let numbers: Vec<_> = words.map(|word| Language::English.find_word(&word.to_lowercase())).collect();
+    numbers.windows(MNEMONIC_WORDS).any(|run| !run.contains(&None) && BTreeSet::from_iter(run).len() >= distinct)
 }
 
 /// The multisig spends what it holds by a vote.

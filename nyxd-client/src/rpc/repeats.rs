@@ -71,8 +71,11 @@ impl SigningClient {
     #[doc(hidden)]
     pub async fn earlier_payment(&self, payment: &Payment, since: i64, sequence: u64) -> Result<Earlier, ClientError> {
         let queries = self.queries();
-        // A node that refuses dry runs does not show its mempool.
-        let awaited = self.mempool_sequence().await.unwrap_or(0).min(sequence);
+        let awaited = match self.mempool_sequence().await {
+            // A node that refuses dry runs does not show its mempool.
+            Err(ClientError::Chain(_) | ClientError::Refused { .. }) => 0,
+            next => next?.min(sequence),
+        };
         let start = Instant::now();
         let height = loop {
             let (account, height) = queries.account_and_height(self.address()).await?;
@@ -103,12 +106,21 @@ impl SigningClient {
         }
         let indexed = height.saturating_sub(UNINDEXED_BLOCKS);
         search.read_blocks(indexed + 1..=height).await?;
-        let unindexed = search.read_index().await.err();
+        let unindexed = match search.read_index().await {
+            Err(error) if !is_without_index(&error) => return Err(error),
+            searched => searched.err(),
+        };
         if unindexed.is_some() {
             search.read_blocks(height.saturating_sub(RECENT_BLOCKS as u64) + 1..=indexed).await?;
         }
         Ok(Earlier { paid: search.latest.filter(|_| search.missing.is_empty()), unindexed })
     }
+}
+
+/// Whether the node never searches. Any other failure may have hidden a payment.
+fn is_without_index(error: &ClientError) -> bool {
+    let is_lasting = |reason: &str| ["disabled", "method"].iter().any(|word| reason.to_lowercase().contains(word));
+    matches!(error, ClientError::Refused { what: "tx_search", reason } if is_lasting(reason))
 }
 
 struct Search<'a> {

@@ -53,6 +53,11 @@ async fn an_earlier_payment_is_found_in_the_index_or_in_the_latest_blocks() {
     }
     chain.chain().mine(200, None).await.unwrap();
     assert_eq!(paid(&[1], "rent", 0).await, (false, true));
+    for fault in [Fault::DropAnswer, Fault::Error("too many requests")] {
+        proxy.always([("tx_search", fault)]);
+        let transfers = vec![[recipient(1).to_string(), "7".into(), "unym".into()]];
+        alice.earlier_payment(&Payment { transfers, memo: "rent".into() }, 0, u64::MAX).await.unwrap_err();
+    }
     proxy.always([]);
     assert_eq!(paid(&[1], "rent", 0).await, (true, false));
 }

@@ -64,6 +64,8 @@ fn a_mnemonic_is_found_in_every_form_and_place() {
     }
     assert_eq!(judged(execute(json!({"words": words})), &facts()), [Doubt::Mnemonic]);
     assert_eq!(judged(execute(json!({WORDS: {}})), &facts()), [Doubt::Mnemonic]);
+    let balances = vec![json!({"address": account(), "amount": "1"}); 12];
+    assert_eq!(judged(execute(json!({"balances": balances, "roles": vec!["layer1"; 12]})), &facts()), []);
     let sentence = "Payment for the work that you did in March, and a bonus for all the help with our new node";
     assert_eq!(doubts(&review(vec![send(&account())], sentence, 1), &facts()), []);
 }

@@ -61,6 +61,17 @@ async fn a_killed_payment_is_not_repeated_by_a_run_without_its_records() {
 }
 
 #[test]
+fn a_half_paid_table_without_records_names_its_paid_rows() {
+    let world = World::start();
+    let rows = |last| (1..=last).map(|units| format!("{},{units},unym\n", world.account(1))).collect::<String>();
+    for (last, code, words) in [(1000, 0, "in block"), (1001, 6, "the first 1000 rows were already paid")] {
+        fs::write(world.path("pay.csv"), rows(last)).unwrap();
+        let mut pay = world.typed(0, "account send-multiple --yes --input pay.csv");
+        answers(pay.env("NYM_CLI_FOLDER", last.to_string()), code, words);
+    }
+}
+
+#[test]
 fn a_mnemonic_never_goes_on_the_chain() {
     let world = World::start();
     let (bob, before) = (world.account(1), world.balance(0));
