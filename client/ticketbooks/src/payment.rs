@@ -1,7 +1,7 @@
 //! Paying for held purchases. All that an account owes goes into one transaction. That has the sequence of its earlier copies until
 //! the account has used it and the deposits are absent, so each purchase is paid once (`docs/protocol/crypto.md` §6.6).
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use cosmwasm_std::Coin;
@@ -148,11 +148,11 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let ledger = self.ecash.ledger();
         let (Some(account), Some(sender)) = (ledger.sequenced(), ledger.sender()) else {
             let height = ledger.latest_block().await?.height;
-            self.find_deposits(plans, None, progress).await?;
+            self.find_deposits(plans, None, &mut None, progress).await?;
             return Ok((0, height));
         };
         let (mut sequence, mut height) = account.sequence().await?;
-        self.find_deposits(plans, Some(height), progress).await?;
+        self.find_deposits(plans, Some(height), &mut None, progress).await?;
         let signed_with = |plan: &Plan| plan.signed.as_ref().map(|(_, sequence)| *sequence);
         let is_open = |plan: &&Plan| plan.is_sought() && self.may_pay(plan);
         let changing = plans.iter().filter(is_open).filter(|plan| signed_with(plan) != Some(sequence));
@@ -185,15 +185,16 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         Ok(proved.await?)
     }
 
-    /// The query names no key. With a `height`, a node that lags fails instead of omitting a deposit.
+    /// Searches after `seen`, and names no key. With a `height`, a node that lags fails instead of omitting a deposit.
     pub(crate) async fn find_deposits(
         &self,
         plans: &mut [Plan],
         height: Option<u64>,
+        seen: &mut Option<u32>,
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<()> {
         let sought = plans.iter().filter(|plan| plan.is_sought());
-        let Some(after) = sought.map(|plan| plan.latest_before).min() else { return Ok(()) };
+        let Some(after) = sought.map(|plan| plan.latest_before.max(*seen)).min() else { return Ok(()) };
         let pinned = height.and_then(|height| self.ecash.ledger().pinned(height));
         let pinned = pinned.map(|ledger| Ecash::new(ledger, self.ecash.address().clone()));
         let mut listed = match &pinned {
@@ -201,8 +202,13 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             None => self.ecash.deposits(after),
         };
         let mut deposits = Deposits::new();
-        while let Some(made) = listed.next().await.transpose()? {
-            deposits.entry(made.deposit.bs58_encoded_ed25519_pubkey).or_insert(made.id);
+        let sought = plans.iter().filter(|plan| plan.is_sought());
+        let mut keys: HashSet<_> = sought.map(|plan| plan.purchase.deposit_public_key()).collect();
+        while !keys.is_empty()
+            && let Some(made) = listed.next().await.transpose()?
+        {
+            *seen = Some(made.id);
+            deposits.extend(keys.take(&made.deposit.bs58_encoded_ed25519_pubkey).map(|key| (key, made.id)));
         }
         self.note_deposits(plans, &deposits, progress).await
     }

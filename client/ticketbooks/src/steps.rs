@@ -160,9 +160,14 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         progress: &mut (dyn FnMut(Progress) + Send),
     ) -> Result<()> {
         let (mut due, mut owed) = (Vec::new(), Vec::new());
-        for plan in self.plans_in(scope).await? {
+        for mut plan in self.plans_in(scope).await? {
             let is_needed =
                 plan.is_long && !plan.is_kept && (scope.is_urgent || self.tickets_last(&plan).await?.is_zero());
+            // Without the account it can only be collected early. A second look could closely follow the broadcast.
+            if is_needed && !self.may_pay(&plan) && self.store.is_first_look(plan.purchase.id) {
+                self.find_deposits(std::slice::from_mut(&mut plan), None, &mut None, progress).await?;
+                plan.left = plan.deposit_id().map(|_| Duration::ZERO).or(plan.left);
+            }
             match next_step(plan.left, plan.is_kept, self.may_pay(&plan) && (is_needed || self.wait == Wait::Never)) {
                 Step::Wait => {}
                 Step::Collect => due.push(plan),
@@ -170,11 +175,12 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
             }
         }
         // With a short window, the deposit's block may still be to come.
-        let mut outcome = self.find_deposits(&mut due, None, progress).await;
+        let mut seen = None;
+        let mut outcome = self.find_deposits(&mut due, None, &mut seen, progress).await;
         for _ in 1..self.deadlines.looks {
             if outcome.is_ok() && due.iter().any(Plan::is_sought) {
                 sleep(self.deadlines.look_pause).await;
-                outcome = self.find_deposits(&mut due, None, progress).await;
+                outcome = self.find_deposits(&mut due, None, &mut seen, progress).await;
             }
         }
         if outcome.is_ok() {

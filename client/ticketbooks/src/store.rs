@@ -17,7 +17,7 @@ mod shared_key;
 mod stamp;
 mod unanswered;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -211,6 +211,8 @@ pub struct Store {
     pub(crate) checks: Arc<Checks>,
     /// The ends of the stored waits by the monotonic clock, under their `due`.
     timers: Arc<Mutex<HashMap<i64, Instant>>>,
+    /// The purchases whose deposit this run has looked for before its time.
+    looked_for: Arc<Mutex<HashSet<i64>>>,
     /// None for a store in memory.
     stamp_file: Option<PathBuf>,
 }
@@ -262,6 +264,7 @@ impl Store {
             decoded: Arc::default(),
             checks: Arc::default(),
             timers: Arc::default(),
+            looked_for: Arc::default(),
         };
         store.prepare_tables(may_take_over).await?;
         Ok(store)
@@ -291,6 +294,7 @@ impl Store {
             decoded: Arc::default(),
             checks: Arc::default(),
             timers: Arc::default(),
+            looked_for: Arc::default(),
         };
         store.prepare_tables(false).await?;
         Ok(store)

@@ -39,11 +39,15 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
                     return Ok(credit);
                 }
                 if sequence > earlier.sequence {
+                    for hash in &earlier.hashes {
+                        if account.has_succeeded(hash).await.map_err(TicketbookError::from)? {
+                            return Err(ProxyError::Unanswered(format!("it has not credited transfer {hash} yet")));
+                        }
+                    }
                     self.store.drop_transfer(&proxy.account).await?;
+                    let hashes = earlier.hashes.join(", ");
                     return Err(ProxyError::Unanswered(format!(
-                        "the wallet has sent a transaction, and the proxy credits none of {}; if the chain has one of \
-                         them, claim it",
-                        earlier.hashes.join(", ")
+                        "neither it nor the chain has a transfer among {hashes}"
                     )));
                 }
             }

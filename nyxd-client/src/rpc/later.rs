@@ -40,6 +40,9 @@ pub trait Sequenced: Send + Sync {
 
     /// Gives it to a node. Only the chain tells whether it takes effect.
     async fn broadcast(&self, transaction: &[u8]) -> Result<(), ClientError>;
+
+    /// Whether the transaction with this hash, in hex, has taken effect.
+    async fn has_succeeded(&self, hash: &str) -> Result<bool, ClientError>;
 }
 
 #[async_trait]
@@ -87,5 +90,10 @@ impl Sequenced for SigningClient {
             Broadcast::Invalid(failure) => Err(failure.into()),
             Broadcast::Accepted | Broadcast::Inconclusive(_) => Ok(()),
         }
+    }
+
+    async fn has_succeeded(&self, hash: &str) -> Result<bool, ClientError> {
+        let hash = hash.parse().map_err(|reason| ClientError::message("a transaction's hash", reason))?;
+        Ok(self.queries().find_transaction(hash).await?.is_some_and(|found| found.is_ok()))
     }
 }

@@ -6,6 +6,7 @@ use nym_network::TrustAnchor;
 use nyxd_client::{Execution, HeldPayment, LightClient, Sequenced};
 use nyxlet::chain::Mining;
 use serde_json::json;
+use sha2::{Digest, Sha256};
 use tendermint_rpc::client::Client as _;
 
 use super::{FUNDED, chain, client, unym};
@@ -32,9 +33,11 @@ async fn of_two_copies_one_pays_and_the_sequence_is_proved() {
     let (alice, bob) = (client(&chain, 0), client(&chain, 1));
     let transfer = |amount| HeldPayment::Transfer(bob.address().clone(), coin(amount, "unym"));
     assert!(alice.sign(&transfer(FUNDED), "memo", 0, 100_000).await.is_err(), "nothing is left for the fee");
-    for _ in 0..2 {
-        alice.broadcast(&alice.sign(&transfer(5), "memo", 0, 100_000).await.unwrap()).await.unwrap();
+    for is_first in [true, false] {
+        let signed = alice.sign(&transfer(5), "memo", 0, 100_000).await.unwrap();
+        alice.broadcast(&signed).await.unwrap();
         chain.chain().mine(1, None).await.unwrap();
+        assert_eq!(alice.has_succeeded(&format!("{:X}", Sha256::digest(&signed))).await.unwrap(), is_first);
     }
     assert_eq!(alice.sequence().await.unwrap().0, 1);
     assert_eq!(alice.queries().balance(bob.address(), "unym").await.unwrap(), coin(FUNDED + 5, "unym"));

@@ -190,6 +190,11 @@ impl Store {
         Ok(())
     }
 
+    /// True once in a run.
+    pub(crate) fn is_first_look(&self, id: i64) -> bool {
+        self.looked_for.lock().insert(id)
+    }
+
     /// The purchase stays, as an interrupted one.
     pub(crate) async fn drop_plan(&self, id: i64) -> Result<()> {
         self.drop_where("DELETE FROM plan WHERE purchase = ?", id).await

@@ -235,6 +235,23 @@ async fn the_window_is_long_until_the_tickets_run_out() {
 }
 
 #[tokio::test]
+async fn a_client_without_the_account_looks_once_when_its_tickets_run_out() {
+    let client = Client::new().await;
+    let buyer = client.run(SHORT).await;
+    buyer.buy(&user(1), TYPE, 1, &mut drop).await.unwrap();
+    client.hold(Holding::Keeps);
+    buyer.buy(&user(1), TYPE, 1, &mut drop).await.unwrap();
+    buyer.store.reserve(TYPE, 50, client.quorum.day().await).await.unwrap();
+    client.quorum.state.lock().chain.lacks_account = true;
+    buyer.advance(&mut drop).await.unwrap();
+    client.quorum.broadcast_held().await;
+    buyer.advance(&mut drop).await.unwrap();
+    assert_eq!(buyer.store.ticketbooks().await.unwrap().len(), 1);
+    client.run(SHORT).await.recover(&mut drop).await.unwrap();
+    assert_eq!((client.quorum.deposits().await, client.usable(&buyer.store).await), (2, 50));
+}
+
+#[tokio::test]
 async fn a_kept_deposit_outlasts_new_keys_and_prices_and_is_not_swept() {
     let client = Client::new().await;
     let (quorum, buyer) = (&client.quorum, client.run(LONG).await);

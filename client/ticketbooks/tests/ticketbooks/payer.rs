@@ -42,6 +42,7 @@ pub struct Transactions {
     pub held: Vec<(Url, u8)>,
     pub holding: Holding,
     pub own_broadcasts: u32,
+    pub lacks_account: bool,
 }
 
 impl Issuers {
@@ -83,6 +84,10 @@ impl Sequenced for Payer {
         self.quorum.deliver(transaction[0]).await;
         Ok(())
     }
+
+    async fn has_succeeded(&self, _: &str) -> Result<bool, ClientError> {
+        Err(lost())
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -115,7 +120,7 @@ impl Ledger for Payer {
     }
 
     fn sequenced(&self) -> Option<&dyn Sequenced> {
-        Some(self)
+        if self.quorum.state.lock().chain.lacks_account { None } else { Some(self) }
     }
 
     async fn chain_id(&self) -> Result<String, ClientError> {
