@@ -213,9 +213,13 @@ pub(crate) async fn await_tickets(wallet: Wallet, prepare: impl Future<Output = 
     let finishing = elsewhere(async move || {
         let Some(buyer) = wallet.buyer() else { return Ok(()) };
         let mut outcomes = buyer.recover(&mut log).await?.into_iter();
+        // A purchase that this client does not need may have failed.
+        if !wallet.must_wait(&[TicketType::V1MixnetEntry]).await? {
+            return Ok(());
+        }
         outcomes.try_for_each(|outcome| match outcome {
             Recovered::Failed(error) => Err(error),
-            // Only the wallet can give it the short window.
+            // Its deposit is not made yet, and only the wallet can give it the short window.
             Recovered::Pending { .. } => Err(TicketbookError::NeedsAccount),
             Recovered::Issued(_) | Recovered::NothingPaid(_) => Ok(()),
         })

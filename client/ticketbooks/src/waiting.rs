@@ -83,6 +83,11 @@ impl Store {
         let coming = self.expected().await?.into_iter().filter(|expected| !expected.is_kept);
         Ok(coming.map(|expected| expected.ready_by.unwrap_or_else(machine_time)).max())
     }
+
+    /// The time until a purchase or a kept deposit needs the network, for a program that spends no tickets meanwhile.
+    pub async fn until_next_step(&self) -> Result<Option<Duration>> {
+        Ok(self.plans().await?.iter().filter_map(|plan| plan.left.or((!plan.is_kept).then_some(Duration::ZERO))).min())
+    }
 }
 
 #[allow(clippy::missing_errors_doc, reason = "they fail when the store does")]

@@ -44,6 +44,8 @@ const MARK: u32 = 0x14d;
 const GROUP: u32 = 65_333;
 /// Between two looks for a purchase that nobody else finishes.
 const PURCHASE_INTERVAL: Duration = Duration::from_secs(30);
+/// After a step of one has failed.
+const PURCHASE_RETRY: Duration = Duration::from_secs(300);
 
 /// VPN daemon: sends all traffic of this machine through the tunnel, and blocks it while there is none. Control it with nym-vpnc.
 #[derive(Parser)]
@@ -174,8 +176,10 @@ async fn finish_purchases(home: Home, status: watch::Receiver<Status>) -> Infall
     // The folder is opened each time, because a command may have replaced its network or its account.
     let advance = async || -> Result<Option<Duration>> {
         let Some(store) = Account::stored_in(&home).await else { return Ok(None) };
-        if store.expected().await?.is_empty() {
-            return Ok(None);
+        let left = store.until_next_step().await?;
+        // An account reads the node list before its first request, so it is opened only for a step.
+        if left != Some(Duration::ZERO) {
+            return Ok(left);
         }
         let network = context::network(&home, &home.settings()?)?;
         Account::open(home.clone(), network).await?.advance(false).await
@@ -185,8 +189,11 @@ async fn finish_purchases(home: Home, status: watch::Receiver<Status>) -> Infall
         let mut pause = PURCHASE_INTERVAL;
         if is_idle {
             match Box::pin(advance()).await {
-                Ok(next) => pause = next.unwrap_or(pause),
-                Err(error) => tracing::warn!(%error, "cannot finish a purchase"),
+                Ok(next) => pause = next.unwrap_or(pause).min(pause),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot finish a purchase");
+                    pause = PURCHASE_RETRY;
+                }
             }
         }
         sleep(pause).await;

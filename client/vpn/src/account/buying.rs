@@ -10,7 +10,7 @@ use nym_program::Exit;
 use nym_ticketbooks::{
     Buyer, COMMON_TYPE, CredentialProxy, FEW_TICKETS, HttpApis, Outcome, Progress, Recovered, Renewal, Store,
 };
-use nyxd_client::{SigningClient, redacted};
+use nyxd_client::{SigningClient, machine_time, redacted};
 use tokio::sync::mpsc;
 
 use super::{Account, TICKETS};
@@ -44,7 +44,7 @@ impl Account {
                 for _ in Box::pin(self.use_deposits(&buyer, kind, progress)).await?..count {
                     Box::pin(buyer.order_with(&proxy, kind, progress)).await?;
                 }
-                let ready_by = self.wallet.store.ready_by().await?;
+                let ready_by = self.wallet.store.ready_by().await?.filter(|ready_by| *ready_by > machine_time());
                 return Ok(ready_by.map_or(Outcome::Ready, |ready_by| Outcome::Pending { ready_by }));
             }
             // Behind a censor, signers without a front would stay out of reach until the deposit has lapsed.
@@ -62,13 +62,20 @@ impl Account {
     /// With a proxy, deposits that the wallet has paid before are used first. Returns how many ticketbooks of this type they give.
     async fn use_deposits(&self, buyer: &OwnBuyer, kind: TicketType, progress: Listener<'_>) -> Result<usize> {
         let store = &self.wallet.store;
-        if store.purchases().await?.is_empty() {
+        let purchases = store.purchases().await?;
+        if purchases.is_empty() {
             return Ok(0);
         }
         store.release_kept(kind).await?;
+        // The recovery waits for the first use of those that are collected, and does not report them.
         let expected = store.expected().await?.iter().filter(|one| one.ticket_type == kind).count();
-        let is_issued = |one: &&Recovered| matches!(one, Recovered::Issued(book) if book.ticketbook_type == kind);
-        Ok(buyer.recover(progress).await?.iter().filter(is_issued).count().max(expected))
+        let collected = expected.saturating_sub(purchases.iter().filter(|one| one.ticket_type == kind).count());
+        let gives_one = |one: &&Recovered| match one {
+            Recovered::Issued(book) => book.ticketbook_type == kind,
+            Recovered::Pending { ticket_type, .. } => *ticket_type == kind,
+            Recovered::NothingPaid(_) | Recovered::Failed(_) => false,
+        };
+        Ok(collected + buyer.recover(progress).await?.iter().filter(gives_one).count())
     }
 
     /// The types of purchases that are under way or were interrupted, and of the orders at a credential proxy. A deposit that is
@@ -131,7 +138,7 @@ impl Account {
     pub(crate) async fn renew(&self, hop: TicketType, renewal: &mut Renewal) -> Result<()> {
         let _one_at_a_time = self.buying.lock().await;
         let (stock, now) = (self.wallet.stock_for(hop).await?, self.wallet.clock.now().await);
-        if renewal.is_due(stock, now, &mut rand::thread_rng()) && self.wallet.store.ready_by().await?.is_none() {
+        if renewal.is_due(stock, now, &mut rand::thread_rng()) {
             let kind = self.wallet.type_to_buy(hop).await?;
             until_waiting(async |progress| self.buy(kind, 1, progress).await.map(drop)).await?;
         }

@@ -31,7 +31,10 @@ impl Client {
         }
         self.note(|machine, _| machine.await_tickets());
         account.find_entry().await?;
-        while let Some(next) = account.advance(self.has_auto_buy()).await?
+        // With a proxy, a purchase that the wallet cannot pay must not keep the attempt from ordering.
+        let has_proxy = account.proxy()?.is_some();
+        let unless_proxy = |error| if has_proxy { Ok(None) } else { Err(error) };
+        while let Some(next) = account.advance(self.has_auto_buy()).await.or_else(unless_proxy)?
             && account.wallet.must_wait(hops).await?
         {
             // A command may finish the purchase sooner.

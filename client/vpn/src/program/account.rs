@@ -296,8 +296,9 @@ async fn obtain(context: &Context, books: Option<Books>, amount: u8) -> Result<(
     // Settings may have changed meanwhile.
     let running = context.ask(Request::Configure(Box::new(context.home.settings()?))).await?;
     if is_pending && running.is_none() && context.daemon.is_none() {
-        context
-            .note("a running client finishes the purchase, and so does this command if you repeat it after that time");
+        context.note(
+            "a running client finishes the purchase; so does this command, while `account summary` shows it on its way",
+        );
     }
     summary(context, &account).await
 }

@@ -42,6 +42,7 @@ async fn the_examples_run_as_the_manual_says_and_survive_a_full_disk() {
     let words = &network.accounts.users[0].mnemonic;
     let payer = format!("export NYM_ENV_PATH='{}' MNEMONIC='{words}';", env_file.display());
     assert_eq!(example(&payer, "bandwidth", &[&network.path("payer")]).await.unwrap(), "received: paid for\n");
+    Box::pin(a_connected_client_finishes_a_purchase(&network)).await;
 
     let stored = async |disk| example(disk, "builder_with_storage", &[&env_file, &folder]).await;
     let log = stored(FULL_DISK).await.unwrap_err();
@@ -51,4 +52,27 @@ async fn the_examples_run_as_the_manual_says_and_survive_a_full_disk() {
     assert_eq!(stored(FULL_DISK).await.unwrap(), address);
     assert_eq!(stored("").await.unwrap(), address);
     network.discard().await.unwrap();
+}
+
+/// The purchase is of a type that the client does not spend, so it has the short window and the client does not wait for it.
+async fn a_connected_client_finishes_a_purchase(network: &localnet::Localnet) {
+    use nym_ecash::TicketType::{V1MixnetEntry, V1WireguardEntry};
+    let (file, words) = (network.path("finishing.db"), network.accounts.users[1].mnemonic.to_string());
+    let builder = nym_sdk::mixnet::MixnetClientBuilder::new_ephemeral().with_ticket_store(file.clone());
+    let client = builder.network_details(network.details().unwrap().into()).build().unwrap();
+    client.create_bandwidth_client(words.clone(), V1MixnetEntry).await.unwrap().acquire_now().await.unwrap();
+    let store = nym_ticketbooks::Store::open(&file).await.unwrap();
+    let buyer = client.create_bandwidth_client(words, V1WireguardEntry).await.unwrap();
+    let handed_over = async {
+        while store.expected().await.unwrap().iter().all(|expected| expected.ready_by.is_none()) {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::select! {
+        bought = buyer.acquire() => panic!("it has not waited: {bought:?}"),
+        () = handed_over => {}
+    }
+    let client = client.connect_to_mixnet().await.unwrap();
+    test_support::eventually("the second ticketbook", async || store.ticketbooks().await.unwrap().len() == 2).await;
+    client.disconnect().await;
 }

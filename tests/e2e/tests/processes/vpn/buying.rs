@@ -13,7 +13,7 @@ use super::person::{Person, soon};
 use super::{PRICE, with_wallet};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_purchase_that_is_killed_at_each_step_pays_once_and_a_running_client_finishes_one() {
+async fn a_purchase_that_is_killed_at_each_step_pays_once_and_the_client_or_the_daemon_finishes_one() {
     let setup = Setup { nodes: Some(0), signers: 2, epoch: Some(Duration::from_secs(30)), ..Setup::default() };
     let network = Localnet::deploy(setup).await.unwrap();
     network.make_keys().await.unwrap();
@@ -45,6 +45,15 @@ async fn a_purchase_that_is_killed_at_each_step_pays_once_and_a_running_client_f
     eventually("the first use", async || person.types("account summary").await["ready_by"].is_null()).await;
     assert_eq!(person.left().await, [0, 50]);
     assert_eq!((deposits().await - deposits_before, (coins_before - coins().await) / 1_000_000), (1, PRICE));
+
+    let person = patient(&network).await;
+    killed_after(&person, "ready by").await;
+    let mut daemon = Command::from(localnet::command("nym-vpnd").unwrap());
+    daemon.args(["--mode", "proxy", "--socket", "vpnd.sock", "--folder", "."]).current_dir(person.home.path(""));
+    let mut daemon = daemon.kill_on_drop(true).spawn().unwrap();
+    eventually("the daemon's collection", async || person.left().await == [0, 50]).await;
+    daemon.kill().await.unwrap();
+    assert_eq!(deposits().await - deposits_before, 2);
 
     let person = patient(&network).await;
     person.types("account auto-buy on").await;

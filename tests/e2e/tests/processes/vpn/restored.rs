@@ -100,13 +100,13 @@ pub(super) fn restore(person: &Person, backup: &[u8]) {
 
 /// Returns a backup of the store from before its first payment.
 async fn a_vpn_folder(network: &Localnet, person: &Person) -> Vec<u8> {
-    person.types("account obtain-ticketbooks --type wireguard").await;
+    person.types("account obtain-ticketbooks").await;
     let backup = spend_after_backup(network, person, 2).await;
     restore(person, &backup);
-    assert_eq!(person.left().await, [50; 2]);
+    assert_eq!(person.left().await, [0, 50]);
     assert!(person.connects().await.avoided.is_empty());
     person.types("disconnect").await;
-    assert_eq!(person.left().await, [48; 2]);
+    assert_eq!(person.left().await, [0, 46]);
     listed(network, 4).await;
     backup
 }
@@ -169,7 +169,7 @@ async fn a_stopped_client_names_the_command_that_checks(network: &Localnet, pers
     assert_eq!(person.types("account check-tickets").await["is_complete"], true);
     person.connects().await;
     person.types("disconnect").await;
-    assert_eq!(person.left().await, [47, 44]);
+    assert_eq!(person.left().await, [0, 41]);
 }
 
 /// A gateway reads the signers' lists when it starts, and before it takes a payment.
@@ -196,7 +196,7 @@ async fn copies_connect_while_the_signer_is_down(network: &Localnet, person: &Pe
     restore(person, backup);
     assert!(person.connects().await.avoided.is_empty());
     person.types("disconnect").await;
-    assert_eq!(person.left().await, [48; 2]);
+    assert_eq!(person.left().await, [0, 46]);
     mixnet_client(network, "outage.db").await.disconnect().await;
     assert_eq!(left(network, "outage.db"), 48);
 }
