@@ -7,7 +7,7 @@ use nym_api_requests::payouts::{PayoutRequest, Proposed};
 use nym_api_requests::quorum::key_of_base58;
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::parse_address;
+use nyxd_client::{Stage, parse_address};
 
 use super::redemption::{BATCH_WINDOW, distinct_serials};
 use super::verdicts::require_signature;
@@ -62,8 +62,12 @@ impl Proposals {
             None => ecash.request_payout_to(&commitment, tickets, &payee).await,
             Some(time) => ecash.request_dated_payout(&commitment, tickets, Some(&payee), time).await,
         };
+        let failure = sent.as_ref().err().and_then(|error| error.chain_failure());
+        if failure.is_some_and(|failure| failure.stage != Stage::Delivery) {
+            self.storage.end_request(row, None).await?;
+        }
         let (proposal_id, _) = sent.map_err(|error| refused(format!("the request failed: {error}")))?;
-        self.storage.end_request(row, proposal_id).await?;
+        self.storage.end_request(row, Some(proposal_id)).await?;
         Ok(Proposed { requester: batch.account, proposal_id })
     }
 

@@ -53,13 +53,18 @@ impl Storage {
         self.writer.write(move |connection| Box::pin(begin(connection, identity, bond, commitment, now))).await
     }
 
-    /// Notes the proposal that a request has made.
-    pub(crate) async fn end_request(&self, row: i64, proposal_id: u64) -> Result<()> {
+    /// Notes the proposal that a request has made. One without has cost no fee, and does not count.
+    pub(crate) async fn end_request(&self, row: i64, proposal_id: Option<u64>) -> Result<()> {
         self.writer
             .write(move |connection| {
                 Box::pin(async move {
-                    let note = sqlx::query("UPDATE payout_request SET proposal_id = ? WHERE id = ?");
-                    note.bind(signed(proposal_id)).bind(row).execute(connection).await?;
+                    let note = match proposal_id {
+                        Some(id) => {
+                            sqlx::query("UPDATE payout_request SET proposal_id = ? WHERE id = ?").bind(signed(id))
+                        }
+                        None => sqlx::query("DELETE FROM payout_request WHERE id = ?"),
+                    };
+                    note.bind(row).execute(connection).await?;
                     Ok(())
                 })
             })
@@ -94,7 +99,7 @@ async fn begin(
             .await?;
         return Ok(Some(row));
     }
-    // One pledge can bond many identities in turn, so an ended bond gets no new requests with each day.
+    // One pledge can bond many identities in turn, so the proposals for an ended bond count beyond their day.
     let since = match bond {
         Bond::Ended(at) => at.min(now - DAY),
         Bond::Current | Bond::Unknown => now - DAY,
@@ -105,12 +110,13 @@ async fn begin(
             (SELECT 1 FROM verified_tickets t WHERE t.redemption = q.proposal_id LIMIT {LARGE_BATCH})) < {LARGE_BATCH}"
     );
     let has_room: bool = sqlx::query_scalar(AssertSqlSafe(format!(
-        "SELECT ({counted} AND identity = ?1 AND first_sent_at > ?2) < {SMALL_BATCHES_PER_DAY}
+        "SELECT ({counted} AND identity = ?1 AND first_sent_at > IIF(proposal_id IS NULL, ?4, ?2)) < {SMALL_BATCHES_PER_DAY}
             AND (?3 OR ({counted} AND has_bond = 0 AND first_sent_at > ?2) < {MAX_WITHOUT_BOND})"
     )))
     .bind(&identity[..])
     .bind(since)
     .bind(bond != Bond::Unknown)
+    .bind(now - DAY)
     .fetch_one(&mut *connection)
     .await?;
     if !has_room {
@@ -161,15 +167,22 @@ mod tests {
         // The same request is sent again after a pause, and counts once.
         let again = async |now| storage.begin_request([200; 32], format!("{DAY} 0"), now).await.unwrap();
         assert_eq!(again(DAY + RETRY_AFTER - 1).await, None);
-        storage.end_request(again(DAY + RETRY_AFTER).await.unwrap(), 7).await.unwrap();
+        storage.end_request(again(DAY + RETRY_AFTER).await.unwrap(), Some(7)).await.unwrap();
         assert_eq!(again(DAY + 2 * RETRY_AFTER).await, None);
 
         storage.note_bonds(vec![[200; 32]], 2 * DAY).await.unwrap();
         assert_eq!(storage.bond(&[201; 32]).await.unwrap(), Bond::Ended(2 * DAY));
-        for (day, after_the_bond) in [(3, 4), (5, 0)] {
-            assert_eq!(taken(&storage, 200, 5, day * DAY).await, 4);
-            assert_eq!(taken(&storage, 201, 5, day * DAY).await, after_the_bond);
+        // Free refusals never count, unknown outcomes for a day, and proposals after the bond for good.
+        let begin = async |day: i64| storage.begin_request([201; 32], "again".into(), day * DAY).await.unwrap();
+        for _ in 0..5 {
+            storage.end_request(begin(3).await.unwrap(), None).await.unwrap();
         }
+        assert_eq!(taken(&storage, 201, 5, 3 * DAY).await, 4);
+        for proposal in 10..14 {
+            storage.end_request(begin(5).await.unwrap(), Some(proposal)).await.unwrap();
+        }
+        assert_eq!(begin(7).await, None);
+        assert_eq!(taken(&storage, 200, 5, 7 * DAY).await, 4);
         storage.close().await;
     }
 

@@ -35,6 +35,9 @@ pub struct PayeeRecord {
     /// Another payee that signers knew when there was neither a record nor a setting. It is not adopted, because it may be
     /// an earlier account of the provider whose key was lost with the record.
     pub replaced: Option<String>,
+    /// The node's owner at the last refresh. A stated payee ends when that changes.
+    #[serde(default)]
+    pub owner: Option<String>,
 }
 
 /// The bond of a provider's identity. It carries the signature of that key, so its owner is the operator's choice.
@@ -93,7 +96,12 @@ impl ProviderClient {
         let refused = stored.as_ref().map(|record| &record.statement).filter(|statement| is_early(statement));
         let stated = refused.or(latest.as_ref()).map(|statement| statement.account.as_str());
         let default = owner.map_or(own, str::to_owned);
-        let (wanted, replaced) = choose(setting.as_deref(), &default, stored.as_ref(), stated);
+        let is_transferred =
+            stored.as_ref().and_then(|record| record.owner.as_deref()).is_some_and(|it| Some(it) != owner);
+        let (wanted, replaced) = match is_transferred {
+            true => choose(setting.as_deref(), &default, None, None),
+            false => choose(setting.as_deref(), &default, stored.as_ref(), stated),
+        };
         let statement = match latest {
             Some(latest) if latest.account == wanted && latest.issued_at > now - RENEW_AFTER => latest,
             // A renewal could override a statement that the silent signers hold, and payouts do not need it.
@@ -106,7 +114,13 @@ impl ProviderClient {
                 PayeeStatement::sign(&self.identity, &chain_id, &wanted, earliest.max(now - BACKDATED))
             }
         };
-        let record = PayeeRecord { statement, wanted, setting: setting.unwrap_or(default), replaced };
+        let record = PayeeRecord {
+            statement,
+            wanted,
+            setting: setting.unwrap_or(default),
+            replaced,
+            owner: owner.map(str::to_owned),
+        };
         if stored.as_ref() != Some(&record) {
             record.log();
         }
@@ -229,6 +243,7 @@ mod tests {
             wanted: wanted.into(),
             setting: setting.into(),
             replaced: None,
+            owner: None,
         };
         for (case, setting, stored, stated, expected) in [
             ("stated", None, ["own"; 3], "cold", "cold"),

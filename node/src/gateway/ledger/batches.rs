@@ -177,7 +177,7 @@ impl Ledger {
         self.waiting.range(from..self.held_from().max(from)).filter(|(_, serial)| self.is_unbatched(serial))
     }
 
-    fn is_unbatched(&self, serial: &SerialNumber) -> bool {
+    pub(super) fn is_unbatched(&self, serial: &SerialNumber) -> bool {
         self.ticket(serial).and_then(Ticket::waiting).is_some_and(|waiting| !waiting.is_in_batch)
     }
 

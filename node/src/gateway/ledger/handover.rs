@@ -21,17 +21,18 @@ pub(super) struct Tenure {
     bond: Option<Bond>,
     /// The bond's owner, which outlasts the bond and a handover.
     owner: Option<String>,
-    handover: Option<Handover>,
+    /// While the bond has another owner than `owner`.
+    transfer: Option<Handover>,
+    /// While tickets name this earlier key.
+    former_key: Option<(Seed, Handover)>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Handover {
     /// Tickets with a lower number are from before the change.
     below: u64,
     /// When the payout task first saw it, in Unix seconds.
     since: Option<i64>,
-    /// The key that they name, if the node has another.
-    former_key: Option<Seed>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,33 +47,32 @@ impl fmt::Debug for Seed {
 impl Ledger {
     /// Notes the private identity key at a start. Returns the former one while tickets that name it are to be paid.
     pub(crate) fn note_key(&mut self, key: [u8; 32]) -> Option<[u8; 32]> {
-        let earlier = self.totals.tenure.key.replace(Seed(key)).filter(|earlier| earlier.0 != key);
-        if earlier.is_some() && !self.has_former_key() {
-            self.totals.due_below = self.totals.next_number;
-            self.totals.tenure.handover =
-                Some(Handover { below: self.totals.next_number, since: None, former_key: earlier });
+        let Totals { tenure, next_number, due_below, .. } = &mut self.totals;
+        if let Some(earlier) = tenure.key.replace(Seed(key)).filter(|earlier| earlier.0 != key) {
+            *due_below = *next_number;
+            tenure.former_key.get_or_insert((earlier, Handover { below: *next_number, since: None }));
         }
-        Some(self.totals.tenure.handover.as_ref()?.former_key?.0)
+        tenure.former_key.map(|(seed, _)| seed.0)
     }
 
-    /// Notes the bond that the chain has at its time `now`, and ends a handover whose payouts have passed.
+    /// Notes the bond that the chain has at its time `now`, and ends the handovers whose payouts have passed.
     pub(crate) fn note_bond(&mut self, bond: Option<Bond>, now: i64) {
+        let oldest = self.waiting.iter().find(|(_, serial)| self.is_unbatched(serial)).map(|(number, _)| *number);
+        let has_batch = self.batch.is_some();
+        let has_ended = |handover: &mut Handover| {
+            let is_over = now.saturating_sub(*handover.since.get_or_insert(now)) >= MAX_HANDOVER;
+            !has_batch && (is_over || oldest.is_none_or(|oldest| oldest >= handover.below))
+        };
         let Totals { tenure, next_number, due_below, .. } = &mut self.totals;
         if tenure.owner.is_some() && tenure.bond != bond {
             *due_below = *next_number;
             if bond.as_ref().is_some_and(|bond| tenure.owner.as_ref() != Some(&bond.owner)) {
-                tenure.handover.get_or_insert(Handover { below: *next_number, since: None, former_key: None });
+                tenure.transfer.get_or_insert(Handover { below: *next_number, since: None });
             }
         }
-        let has_tickets = self.unbatched(0).next().is_some();
-        let tenure = &mut self.totals.tenure;
-        if let Some(handover) = &mut tenure.handover {
-            let is_over = now.saturating_sub(*handover.since.get_or_insert(now)) >= MAX_HANDOVER;
-            if self.batch.is_none() && (is_over || !has_tickets) {
-                tenure.handover = None;
-            }
-        }
-        if let Some(bond) = bond.as_ref().filter(|_| tenure.handover.is_none() || tenure.owner.is_none()) {
+        tenure.transfer.take_if(has_ended);
+        tenure.former_key.take_if(|(_, handover)| has_ended(handover));
+        if let Some(bond) = bond.as_ref().filter(|_| tenure.transfer.is_none()) {
             tenure.owner = Some(bond.owner.clone());
         }
         tenure.bond = bond;
@@ -85,12 +85,14 @@ impl Ledger {
 
     /// Whether the tickets of the next batch name the former key.
     pub(crate) fn has_former_key(&self) -> bool {
-        self.totals.tenure.handover.as_ref().is_some_and(|handover| handover.former_key.is_some())
+        self.totals.tenure.former_key.is_some()
     }
 
     /// The number of the first ticket that has to wait for the end of a handover.
     pub(super) fn held_from(&self) -> u64 {
-        self.totals.tenure.handover.as_ref().map_or(u64::MAX, |handover| handover.below)
+        let Tenure { transfer, former_key, .. } = &self.totals.tenure;
+        let handovers = transfer.iter().chain(former_key.iter().map(|(_, handover)| handover));
+        handovers.map(|handover| handover.below).min().unwrap_or(u64::MAX)
     }
 }
 
@@ -138,10 +140,12 @@ mod tests {
         take(&mut ledger, 2);
         ledger.note_bond(bond("buyer"), 2);
         assert!(ledger.schedule(2));
+        assert_eq!(ledger.note_key([2; 32]), Some([1; 32]));
         assert_eq!(ledger.owner().unwrap(), "seller");
         assert_eq!(pass(&mut ledger), [1]);
         ledger.note_bond(bond("buyer"), 3);
         assert_eq!(ledger.owner().unwrap(), "buyer");
+        assert!(ledger.has_former_key());
         assert_eq!(pass(&mut ledger), [2]);
     }
 

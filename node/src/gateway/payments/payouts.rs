@@ -186,7 +186,10 @@ impl Task {
             Some(mixnet) => provider.bond(mixnet).await?,
             None => None,
         };
-        ledger.lock().note_bond(bond, now);
+        let mut ledger = ledger.lock();
+        let owner = ledger.owner();
+        ledger.note_bond(bond, now);
+        self.is_payee_checked &= ledger.owner() == owner;
         Ok(())
     }
 

@@ -47,17 +47,25 @@ async fn tickets_wait_for_a_bond_and_outlast_a_fall_a_transfer_a_new_key_and_the
     all_counted(month).await;
     assert_eq!(month.payee_balance().await, 3 * price / u128::from(TICKETBOOK_SIZE) + worth_of_two);
 
-    month.begin("the node has no payee setting, and is transferred");
+    month.begin("the seller states a payee, which gets nothing of the buyer's");
     month.gateway.kill().await;
     let config = month.gateway.folder().join("config/config.toml");
     fs::write(&config, fs::read_to_string(&config).unwrap().replace("gateway_tasks.payee", "# payee")).unwrap();
     month.gateway.start().await;
+    // Signers take few small batches in a day.
+    month.skip_days(1).await;
+    month.take(1).await;
+    all_counted(month).await;
+    let cold = month.expect_new_payee().await;
+    let mut state = command("nym-cli").unwrap();
+    state.arg("-c").arg(month.network.env_file()).args(["ecash", "state-payee", "--private-key", &key]);
+    let stated = state.args(["--account", cold.as_ref()]).output().unwrap();
+    assert!(stated.status.success(), "{stated:?}");
     serve_two(month).await;
     sellers.offer_node(Some(&buyer.address)).await.unwrap();
-    let before = month.balance(&seller.address).await;
     buyers.accept_node(1).await.unwrap();
     all_counted(month).await;
-    assert_eq!(month.balance(&seller.address).await - before, worth_of_two);
+    assert_eq!(month.payee_balance().await, worth_of_two);
 
     month.begin("a new key overwrites the old one while the node is off");
     serve_two(month).await;
