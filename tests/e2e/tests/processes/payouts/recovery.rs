@@ -29,9 +29,17 @@ fn nym_cli(network: &Processes, sender: &Account, line: &str) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
+/// That of the member who replaces a stolen one. The founders have none.
+fn governance_key(network: &Processes, stolen: usize) -> &Account {
+    &network.accounts.users[stolen - 1]
+}
+
 /// Three of the four members pass a proposal, and execute it.
 fn pass(network: &Processes, members: &[usize; 4], proposal: &str) {
-    let member = |place: usize| &network.signers[members[place]].account;
+    let member = |place: usize| match members[place] == place {
+        true => &network.signers[place].account,
+        false => governance_key(network, place),
+    };
     let id = nym_cli(network, member(0), proposal)["proposal_id"].clone();
     for place in [1, 2] {
         nym_cli(network, member(place), &format!("quorum vote {id} yes"));
@@ -69,6 +77,7 @@ async fn the_printed_recovery_pays_the_new_keys_tickets_and_refuses_lost_deposit
         if line.contains("OLD NEW") {
             for (stolen, new) in REPLACEMENTS {
                 let [old_account, new_account] = [stolen, new].map(|place| &network.signers[place].account.address);
+                let line = line.replace("KEY", governance_key(network, stolen).address.as_ref());
                 pass(network, &members, &line.replace("OLD NEW", &format!("{old_account} {new_account}")));
                 members[stolen] = new;
             }
