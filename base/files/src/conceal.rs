@@ -17,12 +17,21 @@ const MAX_PATH_WORD: usize = 15;
 /// Concealing twice changes nothing.
 pub fn conceal(text: &str) -> Cow<'_, str> {
     let text = without_mnemonics(text);
-    if !text.contains("://") {
+    if !text.contains(":/") {
         return text;
     }
-    let mut parts = text.split("://").peekable();
+    let mut parts = text.split(":/").peekable();
     let mut concealed = parts.next().unwrap_or_default().to_owned();
     while let Some(part) = parts.next() {
+        let is_socket = concealed.ends_with("ws") || concealed.ends_with("wss");
+        let is_web = concealed.ends_with("http") || concealed.ends_with("https");
+        // A URL that was taken for a file's path has lost one of its slashes.
+        let (slash, part) = part.strip_prefix('/').map_or(("", part), |rest| ("/", rest));
+        concealed.extend([":/", slash]);
+        if slash.is_empty() && !is_socket && !is_web {
+            concealed += part;
+            continue;
+        }
         let mut url = part.split(|sign: char| sign.is_whitespace() || "\"\\".contains(sign)).next().unwrap_or(part);
         if url.len() == part.len() && parts.peek().is_some() {
             // It ends with the scheme of the next URL.
@@ -30,11 +39,9 @@ pub fn conceal(text: &str) -> Cow<'_, str> {
         }
         let url = url.trim_end_matches(['.', ',', ':', ';', ')', '\'', '`', '>']);
         // A gateway's address has its identity in the place of a user, and advice has placeholders.
-        let is_socket = concealed.ends_with("ws") || concealed.ends_with("wss");
         let is_public = |(user, host): (&str, &str)| {
             host.starts_with("HOST") || (is_socket && !user.contains(':') && !host.contains(['/', '?']))
         };
-        concealed += "://";
         concealed += &if url.split_once('@').is_some_and(is_public) { url.into() } else { cut(url, is_plain) };
         concealed += &part[url.len()..];
     }
@@ -102,7 +109,8 @@ fn words(text: &str) -> Vec<(Range<usize>, bool)> {
 /// What follows a URL's scheme, without its user, and up to the query or the first part of the path that is not kept.
 fn cut(url: &str, is_kept: fn(&str) -> bool) -> String {
     // A password may have any character that its owner has forgotten to encode.
-    let (user, rest) = url.rsplit_once('@').map_or(("", url), |(_, rest)| ("…@", rest));
+    let has_user = url.split('/').next().is_some_and(|authority| authority.contains([':', '@']));
+    let (user, rest) = url.rsplit_once('@').filter(|_| has_user).map_or(("", url), |(_, rest)| ("…@", rest));
     let (address, query) = rest.split_once(['?', '&']).map_or((rest, ""), |(address, _)| (address, "?…"));
     let mut parts = address.split('/');
     let mut kept = user.to_owned() + parts.next().unwrap_or_default();

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::conceal::without_mnemonics;
+use crate::conceal::{conceal, without_mnemonics};
 
 /// Characters of a value that an error repeats: enough for a contract address or a hash.
 const LONGEST_QUOTATION: usize = 80;
@@ -26,9 +26,9 @@ pub fn escape_json(json: &str) -> Cow<'_, str> {
 }
 
 /// Replaces the middle of a longer text by `…`. The end is kept because messages end with their advice.
-/// A mnemonic is concealed first, since its ends alone would not be recognised.
+/// Secrets are concealed first, since their ends alone would not be recognised.
 pub fn shorten(text: &str, most_chars: usize) -> Cow<'_, str> {
-    let text = without_mnemonics(text);
+    let text = if text.chars().nth(most_chars).is_some() { conceal(text) } else { without_mnemonics(text) };
     let offsets = || text.char_indices().map(|(offset, _)| offset);
     if offsets().nth(most_chars).is_none() {
         return text;

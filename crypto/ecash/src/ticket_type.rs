@@ -115,9 +115,12 @@ impl FromStr for TicketType {
     type Err = EcashError;
 
     fn from_str(name: &str) -> Result<Self> {
+        // The rest may be a secret that was given in the wrong place.
+        let first_word =
+            || name.chars().take_while(|sign| sign.is_alphanumeric() || "-_".contains(*sign)).take(40).collect();
         Self::ALL
             .into_iter()
             .find(|ticket_type| ticket_type.name() == name)
-            .ok_or_else(|| EcashError::UnknownTicketTypeName(name.chars().take(40).collect()))
+            .ok_or_else(|| EcashError::UnknownTicketTypeName(first_word()))
     }
 }

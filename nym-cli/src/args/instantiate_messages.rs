@@ -207,7 +207,7 @@ impl GenerateMixnet {
             maximum_interval_operating_cost: self.maximum_interval_operating_cost,
         };
         let message = init_messages::mixnet(&parameters)?;
-        let pool = Coin::new(parameters.initial_reward_pool, &parameters.rewarding_denom);
+        let pool = Coin::new(parameters.initial_reward_pool, nym_files::conceal(&parameters.rewarding_denom));
         progress(&format!(
             "note: this message declares a reward pool of {pool} but moves no tokens. Fund it with `nym-cli cosmwasm init \
              ... --funds {pool}`, or later with `nym-cli account send CONTRACT {pool}`. Nodes earn only what has been \

@@ -88,6 +88,8 @@ fn a_url_is_printed_without_what_may_be_a_key() {
     for (text, expected) in [
         ("(https://rpc.example/v2/a1B2c3), twice", "(https://rpc.example/v2/…), twice"),
         ("\"wss://me:p#s/s@rpc.example:8/?key=a\"", "\"wss://…@rpc.example:8/?…\""),
+        ("/home/https:/me:key@a/Key: gone", "/home/https:/…@a/…: gone"),
+        ("https://a/x@b", "https://a/…"),
         ("http://a/Key,http://b/qwertyuiopasdfghjk", "http://a/…,http://b/…"),
     ] {
         assert_eq!([conceal(text), conceal(expected)], [expected; 2]);
