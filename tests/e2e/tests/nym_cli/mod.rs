@@ -560,7 +560,7 @@ async fn the_quorum_votes_a_node_out_and_sweeps_old_deposits() {
     decide(&format!("pardon {user}"));
     world.fails_as(0, 9, &["quorum", "propose", "pardon", &user]);
 
-    run(1, &format!("cosmwasm execute {ecash} {} 75", json!({"deposit_ticket_book_funds": {"identity_key": key}})));
+    run(1, &format!("cosmwasm execute {ecash} {} 75unym", json!({"deposit_ticket_book_funds": {"identity_key": key}})));
     let refusal = world.fails_as(0, 6, &["quorum", "propose", "release-deposit", "0"]);
     assert!(refusal.to_string().contains("is not withheld"), "{refusal}");
     decide(&format!("sweep --to {}", world.account(1)));
