@@ -15,8 +15,7 @@ use super::{PRICE, with_wallet};
 #[tokio::test(flavor = "multi_thread")]
 async fn a_purchase_that_is_killed_at_each_step_pays_once_and_the_client_or_the_daemon_finishes_one() {
     let setup = Setup { nodes: Some(0), signers: 2, epoch: Some(Duration::from_secs(30)), ..Setup::default() };
-    let network = Localnet::deploy(setup).await.unwrap();
-    network.make_keys().await.unwrap();
+    let network = Localnet::start(setup).await.unwrap();
     let deposits = async || network.quorum.ecash.latest_deposit().await.unwrap().map_or(0, |latest| latest.id + 1);
     let coins =
         async || network.queries().balance(&network.accounts.users[0].address, "unym").await.unwrap().amount.u128();
