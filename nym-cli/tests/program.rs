@@ -71,7 +71,7 @@ fn the_short_help_leaves_out_unused_global_options_which_are_still_accepted() {
     assert_eq!(globals("--mnemonic x quorum vote"), "--from --dry-run --mnemonic-file --config-env-file --output");
     assert!(!says(2, &["mixnet", "query"]).contains("--mnemonic"));
     for page in [&["--help"][..], &["mixnet", "query", "nodes", "--help"], &["help", "account", "create"]] {
-        assert_eq!(flags(says(0, page).split_once("Global options:").unwrap().1).len(), 16, "{page:?}");
+        assert_eq!(flags(says(0, page).split_once("Global options:").unwrap().1).len(), 19, "{page:?}");
     }
     assert!(says(0, &["account", "create", "--gas-prices", "1unym"]).contains("did not use --gas-prices"));
 }
