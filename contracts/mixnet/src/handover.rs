@@ -9,7 +9,7 @@ use crate::constants::NODE_OFFER_SECS;
 use crate::directory;
 use crate::error::ContractError;
 use crate::events::{self, attributes};
-use crate::msg::NodeOffer;
+use crate::msg::{NodeOffer, PagedNodeOffersResponse};
 use crate::nodes::{Documents, bond_of, ensure_signed, find_bond_of_owner};
 use crate::signing::SigningPayload;
 use crate::state::{NODE_OFFER_ENDS, NODE_OFFERS, REWARDING, STATE, bonds};
@@ -66,7 +66,7 @@ pub(crate) fn offers(
     env: &Env,
     start_after: Option<NodeId>,
     limit: usize,
-) -> StdResult<Vec<NodeOffer>> {
+) -> StdResult<PagedNodeOffersResponse> {
     let keys = NODE_OFFER_ENDS.keys_raw(storage, start_after.map(Bound::exclusive), None, Order::Ascending);
     let mut page = Vec::new();
     for key in keys {
@@ -75,7 +75,8 @@ pub(crate) fn offers(
         }
         page.extend(open_offer(storage, env, NodeId::from_vec(key)?)?);
     }
-    Ok(page)
+    let start_next_after = page.last().map(|offer| offer.node_id);
+    Ok(PagedNodeOffersResponse { offers: page, start_next_after })
 }
 
 fn open_offer(storage: &dyn Storage, env: &Env, node_id: NodeId) -> StdResult<Option<NodeOffer>> {

@@ -5,7 +5,7 @@ use futures::stream::BoxStream;
 use nym_mixnet_contract::constants::pages;
 use nym_mixnet_contract::msg::{
     NodeOffer, NymNodeVersionHistoryResponse, PagedAllDelegationsResponse, PagedDelegatorDelegationsResponse,
-    PagedNodeDelegationsResponse, PagedNymNodeBondsResponse, PagedNymNodeDetailsResponse,
+    PagedNodeDelegationsResponse, PagedNodeOffersResponse, PagedNymNodeBondsResponse, PagedNymNodeDetailsResponse,
     PagedUnbondedNymNodesResponse, PagedUnpaidResponse, PendingEpochEventsResponse, PendingIntervalEventsResponse,
     QueryMsg, UnpaidResponse,
 };
@@ -76,10 +76,7 @@ impl<L: Ledger> Mixnet<L> {
         let offers = self.list(
             pages::OFFERS,
             |limit, start_after| QueryMsg::GetNodeOffers { limit, start_after },
-            |page: Vec<NodeOffer>| {
-                let last = page.last().map(|offer| offer.node_id);
-                (page, last)
-            },
+            |page: PagedNodeOffersResponse| (page.offers, page.start_next_after),
         );
         match offers.try_collect::<Vec<_>>().await {
             Err(error) if error.is_unknown_message() => Ok(Vec::new()),

@@ -317,8 +317,8 @@ pub enum QueryMsg {
     /// Who was asked to become the admin and has not accepted yet.
     #[returns(AdminResponse)]
     GetOfferedAdmin {},
-    /// The offers of nodes that have not expired, by ascending node. An empty page is the last.
-    #[returns(Vec<NodeOffer>)]
+    /// The offers of nodes that have not expired, by ascending node.
+    #[returns(PagedNodeOffersResponse)]
     GetNodeOffers {
         /// Page size.
         limit: Option<u32>,

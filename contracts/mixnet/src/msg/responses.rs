@@ -88,6 +88,15 @@ pub struct NodeOffer {
     pub until: u64,
 }
 
+/// A page of offers.
+#[cw_serde]
+pub struct PagedNodeOffersResponse {
+    /// The offers.
+    pub offers: Vec<NodeOffer>,
+    /// Where the next page starts.
+    pub start_next_after: Option<NodeId>,
+}
+
 /// The node that an account owns.
 #[cw_serde]
 pub struct NodeOwnershipResponse {

@@ -1,6 +1,6 @@
 //! What operators and delegators can put right: requests taken back, nodes with other owners and identities.
 
-use nym_mixnet_contract::msg::{ExecuteMsg, NodeOffer, NumberOfPendingEventsResponse, QueryMsg};
+use nym_mixnet_contract::msg::{ExecuteMsg, NumberOfPendingEventsResponse, PagedNodeOffersResponse, QueryMsg};
 use nym_mixnet_contract::types::{NymNode, PendingNodeChanges, QueuedRequest};
 
 use super::deployment::{Mixnet, attributes_of, nym, usual_costs};
@@ -76,7 +76,8 @@ pub(super) fn another_owner_and_identity<E: Engine>(engine: &mut E) {
     mixnet.takes(&old, &offer(&new), &[]);
     mixnet.refuses(&other, &accept, &[], "was not offered to");
     let offers = |mixnet: &mut Mixnet<E>| {
-        let offers: Vec<NodeOffer> = mixnet.ask(&QueryMsg::GetNodeOffers { limit: None, start_after: None });
+        let PagedNodeOffersResponse { offers, .. } =
+            mixnet.ask(&QueryMsg::GetNodeOffers { limit: None, start_after: None });
         Vec::from_iter(offers.into_iter().map(|offer| (offer.node_id, offer.to)))
     };
     mixnet.engine.advance_time(6 * 86_400);

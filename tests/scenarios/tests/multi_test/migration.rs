@@ -5,7 +5,7 @@ use cosmwasm_std::{Order, Storage};
 use nym_contract_scenarios::mixnet::{Mixnet, nym, percent};
 use nym_contract_scenarios::{Engine, MultiTest};
 use nym_mixnet_contract::contract::migrate;
-use nym_mixnet_contract::msg::{ExecuteMsg, MigrateMsg, NodeOffer, QueryMsg};
+use nym_mixnet_contract::msg::{ExecuteMsg, MigrateMsg, NodeOffer, PagedNodeOffersResponse, QueryMsg};
 use nym_mixnet_contract::state::{INTERVAL_EVENTS, NODE_OFFER_ENDS, REWARDING, bonds, unbonded};
 use nym_mixnet_contract::types::{NodeCostParams, PendingIntervalEventData, PendingIntervalEventKind};
 
@@ -53,6 +53,7 @@ fn an_offer_without_an_end_lasts_seven_days_from_the_first_migration() {
     let until = mixnet.engine.block_time() + 7 * 86_400;
     mixnet.engine.advance_time(86_400);
     mixnet.migrate(&MigrateMsg::default()).unwrap();
-    let offers: Vec<NodeOffer> = mixnet.ask(&QueryMsg::GetNodeOffers { limit: None, start_after: None });
+    let PagedNodeOffersResponse { offers, .. } =
+        mixnet.ask(&QueryMsg::GetNodeOffers { limit: None, start_after: None });
     assert_eq!(offers, [NodeOffer { node_id, to, until }]);
 }
