@@ -115,16 +115,20 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
 }
 
 impl Store {
-    /// The purchases that are paid for.
+    /// The purchases that are paid for, and those that it was given with a placeholder.
     ///
     /// # Errors
     /// When the database fails or a row is unusable.
     pub async fn pending(&self) -> Result<Vec<IssuanceTicketBook>> {
-        let paid = |purchase: Purchase| match purchase.stage {
-            Stage::Paid { deposit_id, .. } => Some(purchase.pending(deposit_id)),
-            _ => None,
+        let (purchases, plans) = (self.purchases().await?, self.plans().await?);
+        let pending = |purchase: Purchase| {
+            let plan = plans.iter().find(|plan| plan.purchase.id == purchase.id);
+            match (plan.and_then(|plan| plan.placeholder), purchase.stage) {
+                (Some(deposit_id), _) | (None, Stage::Paid { deposit_id, .. }) => Some(purchase.pending(deposit_id)),
+                _ => None,
+            }
         };
-        Ok(self.purchases().await?.into_iter().filter_map(paid).collect())
+        Ok(purchases.into_iter().filter_map(pending).collect())
     }
 
     /// Keeps one as a purchase that signers may have seen. A request that they have seen from this store stays.
@@ -137,7 +141,11 @@ impl Store {
             Some(seen) if seen.stage == purchase.stage || has_no_number(pending) => return Ok(seen),
             None if has_no_number(pending) => {
                 let latest_before = pending.deposit_id.saturating_sub(PLACEHOLDER_BASE).checked_sub(1);
-                let mut plans = [Plan { was_asked: true, ..Plan::new(purchase, latest_before) }];
+                let mut plans = [Plan {
+                    was_asked: true,
+                    placeholder: Some(pending.deposit_id),
+                    ..Plan::new(purchase, latest_before)
+                }];
                 self.save_plans(&mut plans).await?;
                 return Ok(plans[0].purchase.clone());
             }

@@ -159,6 +159,7 @@ CREATE TABLE IF NOT EXISTS own_contract (
 CREATE TABLE IF NOT EXISTS plan (
     purchase INTEGER PRIMARY KEY REFERENCES purchase(id) ON DELETE CASCADE,
     is_kept INTEGER NOT NULL,
+    placeholder INTEGER,
     stamp TEXT,
     sender TEXT,
     sequence INTEGER,

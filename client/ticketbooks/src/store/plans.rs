@@ -35,6 +35,8 @@ pub(crate) struct Plan {
     pub(crate) pause: Duration,
     /// As in [`Stage::Paid`].
     pub(crate) was_asked: bool,
+    /// The deposit's number in the pending ticketbook that it comes from.
+    pub(crate) placeholder: Option<u32>,
 }
 
 impl Plan {
@@ -50,6 +52,7 @@ impl Plan {
             is_long: false,
             pause: Duration::ZERO,
             was_asked: false,
+            placeholder: None,
         }
     }
 
@@ -144,6 +147,7 @@ impl Store {
                 is_long: value(row, "is_long")?,
                 pause: Duration::from_millis(unsigned(row, "pause")?),
                 was_asked: value(row, "asked")?,
+                placeholder: value(row, "placeholder")?,
             })
         };
         rows.fetch_all(&self.pool).await.map_err(failed())?.iter().map(read).collect()
@@ -157,9 +161,10 @@ impl Store {
                 plan.purchase.id = purchases::insert(&mut *change, &plan.purchase).await?;
                 let stamp = self.renew_stamp(&mut change).await.map_err(failed())?;
                 // One that comes from another store may have been collected there.
-                let insert = sqlx::query("INSERT INTO plan (purchase, is_kept, stamp) VALUES (?, ?, ?)");
+                let insert =
+                    sqlx::query("INSERT INTO plan (purchase, is_kept, stamp, placeholder) VALUES (?, ?, ?, ?)");
                 let insert = insert.bind(plan.purchase.id).bind(plan.is_kept).bind(stamp.filter(|_| !plan.was_asked));
-                insert.execute(&mut *change).await.map_err(failed())?;
+                insert.bind(plan.placeholder).execute(&mut *change).await.map_err(failed())?;
             }
             let purchase = sqlx::query(
                 "UPDATE purchase SET last_block = max(coalesce(last_block, 0), ?), latest_deposit_before = ?,

@@ -286,7 +286,9 @@ impl Store {
     /// # Errors
     /// When the database fails.
     pub async fn drop_pending(&self, deposit_id: i64) -> Result<()> {
-        self.drop_where("DELETE FROM purchase WHERE deposit_id = ?", deposit_id).await
+        let statement =
+            "DELETE FROM purchase WHERE ? IN (deposit_id, (SELECT placeholder FROM plan WHERE plan.purchase = id))";
+        self.drop_where(statement, deposit_id).await
     }
 
     pub(crate) async fn drop_where(&self, statement: &'static str, id: i64) -> Result<()> {
