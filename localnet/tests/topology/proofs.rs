@@ -118,5 +118,7 @@ async fn renewal(network: &Localnet, chain: &Url, anchor: TrustAnchor) {
         time(&saved["trusted"]["header"]).duration_since(time(&old["result"]["signed_header"]["header"])).unwrap();
     let node = QueryClient::connect(Config::new(chain.clone())).unwrap();
     assert!(LightClient::new(expired, None).latest_state(&node).await.is_err());
-    LightClient::new(expired, Some(trust_file)).latest_state(&node).await.unwrap();
+    let state = LightClient::new(expired, Some(trust_file)).latest_state(&node).await.unwrap();
+    let master = &network.accounts.master.address;
+    assert_eq!(state.sequence(master).await.unwrap(), node.existing_account(master).await.unwrap().sequence);
 }

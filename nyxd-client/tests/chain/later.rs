@@ -2,12 +2,10 @@
 
 use cosmrs::Tx;
 use cosmwasm_std::coin;
-use nym_network::TrustAnchor;
-use nyxd_client::{Execution, HeldPayment, LightClient, Sequenced};
+use nyxd_client::{Execution, HeldPayment, Sequenced};
 use nyxlet::chain::Mining;
 use serde_json::json;
 use sha2::{Digest, Sha256};
-use tendermint_rpc::client::Client as _;
 
 use super::{FUNDED, chain, client, unym};
 
@@ -28,7 +26,7 @@ async fn no_field_tells_when_a_transaction_was_signed() {
 }
 
 #[tokio::test]
-async fn of_two_copies_one_pays_and_the_sequence_is_proved() {
+async fn of_two_copies_one_pays() {
     let chain = chain(Mining::Manual);
     let (alice, bob) = (client(&chain, 0), client(&chain, 1));
     let transfer = |amount| HeldPayment::Transfer(bob.address().clone(), coin(amount, "unym"));
@@ -41,9 +39,4 @@ async fn of_two_copies_one_pays_and_the_sequence_is_proved() {
     }
     assert_eq!(alice.sequence().await.unwrap().0, 1);
     assert_eq!(alice.queries().balance(bob.address(), "unym").await.unwrap(), coin(FUNDED + 5, "unym"));
-
-    let header = alice.queries().rpc().latest_commit().await.unwrap().signed_header.header;
-    let anchor = TrustAnchor::new(header.height.value(), header.hash().as_bytes().try_into().unwrap());
-    let state = LightClient::new(anchor, None).latest_state(alice.queries()).await.unwrap();
-    assert_eq!((state.sequence(alice.address()).await.unwrap(), state.sequence(bob.address()).await.unwrap()), (1, 0));
 }
