@@ -115,7 +115,7 @@ const USES: [(Uses, &[&str]); 6] = [
 /// A command with more flags than this has them in groups.
 const MAX_UNGROUPED: usize = 7;
 /// Headings in their order, each with the flags that it has in any command.
-const GROUPS: [(&str, &str); 18] = [
+const GROUPS: [(&str, &str); 19] = [
     ("Node", "host http-api-port mix-port verloc-port clients-port location version"),
     ("Stake and costs", "amount profit-margin-percent interval-operating-cost owner"),
     ("Node's keys", "private-key identity-key sphinx-key signature"),
@@ -141,6 +141,7 @@ const GROUPS: [(&str, &str); 18] = [
     ("Staking", "staking-address pledge-cap"),
     ("Tickets", "ticketbook-type ticket-index full next"),
     ("Store", "client-config credential-storage"),
+    ("Into a file", "output-file client-key bs58-encoded-client-secret bs58-output"),
     ("Roles", "validator signer node rpc"),
     ("Keys", "home consensus-key node-id governance-key"),
     ("Period", "since until time-zone"),

@@ -27,7 +27,9 @@ const ANSWER: Duration = Duration::from_secs(10);
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
     /// Buy a ticketbook of 50 tickets and save it to a client's credential store or a file. Your account pays the price
-    /// set in the ecash contract (75 nym by default). It takes up to 30 minutes, and up to a day for a client that has
+    /// set in the ecash contract (75 nym by default)
+    ///
+    /// It takes up to 30 minutes, and up to a day for a client that has
     /// tickets: random times hide which account is yours
     IssueTicketBook(Issue),
     /// Resume interrupted purchases without paying again
