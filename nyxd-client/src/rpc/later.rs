@@ -26,7 +26,8 @@ pub enum HeldPayment {
 /// An account whose caller chooses each transaction's sequence. Of all transactions with one sequence, at most one takes effect.
 #[async_trait]
 pub trait Sequenced: Send + Sync {
-    /// The sequence of its next transaction, and the block after which that was so.
+    /// The sequence of its next transaction, and the block after which that was so. It first waits for those in the mempool,
+    /// because signers refuse another transaction with their sequence.
     async fn sequence(&self) -> Result<(u64, u64), ClientError>;
 
     /// A signed `TxRaw`. No node sees its messages. It fails if the account cannot pay for them and the fee.
@@ -48,6 +49,7 @@ pub trait Sequenced: Send + Sync {
 #[async_trait]
 impl Sequenced for SigningClient {
     async fn sequence(&self) -> Result<(u64, u64), ClientError> {
+        let _a_node_may_refuse_dry_runs = self.settled_sequence().await;
         let (account, height) = self.queries().account_and_height(self.address()).await?;
         Ok((account.sequence, height))
     }

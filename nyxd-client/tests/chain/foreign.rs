@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use cosmrs::proto::cosmos::tx::v1beta1::{AuthInfo, SignDoc, TxRaw};
 use cosmrs::proto::traits::Message as _;
 use cosmwasm_std::Binary;
-use nyxd_client::{AccountId, Any, ForeignPurchase, PurchaseError, execute_contract};
+use nyxd_client::{AccountId, Any, ForeignPurchase, PurchaseError, Sequenced as _, execute_contract};
 
 use super::*;
 
@@ -79,7 +79,7 @@ async fn only_deposits_top_ups_and_one_transfer_with_a_memo_are_purchases() {
 
 #[tokio::test]
 async fn a_purchase_is_broadcast_only_if_it_would_succeed() {
-    let chain = chain(Mining::OnDemand);
+    let chain = chain(Mining::Manual);
     let (alice, bob) = (client(&chain, 0), client(&chain, 1));
     let node = bob.queries();
     let transfer = |amount| vec![bank_send(alice.address(), bob.address(), &unym(amount))];
@@ -99,7 +99,11 @@ async fn a_purchase_is_broadcast_only_if_it_would_succeed() {
     assert_eq!(node.check_purchase(&purchase).await.unwrap(), FUNDED);
 
     node.broadcast_purchase(&purchase).await.unwrap();
-    assert_eq!(alice.settled_sequence().await.unwrap(), 1);
+    let block = async {
+        assert!(matches!(node.check_purchase(&purchase).await, Err(PurchaseError::SequenceNotDue)));
+        chain.chain().mine(1, None).await.unwrap();
+    };
+    assert_eq!(tokio::join!(alice.sequence(), block).0.unwrap().0, 1, "the buyer waits for the copy in the mempool");
     assert!(matches!(node.broadcast_purchase(&purchase).await, Err(PurchaseError::SequenceUsed)));
     assert_eq!(node.balance(bob.address(), "unym").await.unwrap().amount.u128(), FUNDED + 75);
 }

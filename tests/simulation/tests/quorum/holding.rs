@@ -9,6 +9,7 @@ use ed25519_dalek::SigningKey;
 use nym_api_requests::held::{HoldTransactionBody, MAX_DELAY};
 use nym_api_requests::{ErrorCode, NymApiClient};
 use nym_net::Route;
+use nym_ticketbooks::TicketbookError;
 use nyxd_client::ecash::contract::constants::PRICE_NOTICE_SECS;
 use nyxd_client::ecash::contract::msg::ExecuteMsg;
 use nyxd_client::{Execution, HeldPayment, Sequenced};
@@ -115,7 +116,15 @@ async fn a_killed_buyer_pays_once(buyers: &Buyers) {
             }
             match sequel {
                 Sequel::AtOnce => buyers.buy_at_once().await.unwrap(),
-                _ => assert!(buyers.buy(Interruption::default(), Treatment::Honest).await.unwrap()),
+                _ => {
+                    let repeat = || buyers.buy(Interruption::default(), Treatment::Honest);
+                    let outcome = match repeat().await {
+                        // The earlier copy was broadcast during the hand-over. The error says to run the command again.
+                        Err(TicketbookError::NotHeld { .. }) => repeat().await,
+                        outcome => outcome,
+                    };
+                    assert!(outcome.unwrap());
+                }
             }
         }
         expected += 1;
