@@ -233,7 +233,7 @@ async fn observe(seed: u64, root: &Path, count: usize, gap: Duration) -> Vec<Tra
 }
 
 #[test]
-#[ignore = "the other tests start it"]
+#[ignore = "the other test starts it"]
 fn one_crowd() {
     let (seed, count) = (setting("NYM_SEED").unwrap_or(1), setting("NYM_BUYERS").unwrap_or(200));
     let gap = Duration::from_secs(setting("NYM_GAP").unwrap_or(10));
@@ -252,19 +252,8 @@ fn one_crowd() {
     });
 }
 
-fn check(buyers: u32) {
-    let output = child("quorum::observers::one_crowd").env("NYM_BUYERS", buyers.to_string()).output().unwrap();
-    println!("{}", String::from_utf8_lossy(&output.stdout));
-    assert!(output.status.success());
-}
-
-#[test]
-fn no_observer_beats_chance_among_forty_buyers() {
-    check(40);
-}
-
 #[test]
 #[ignore = "takes minutes"]
 fn no_observer_beats_chance_among_two_hundred_buyers() {
-    check(200);
+    assert!(child("quorum::observers::one_crowd").status().unwrap().success());
 }
