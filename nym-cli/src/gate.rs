@@ -113,7 +113,6 @@ impl Gate {
         let mut facts = self.facts.clone();
         if let Some(payment) = Payment::of(&unsigned.sender, &unsigned.messages, &unsigned.memo) {
             facts.paid = self.paid_before(&account, &payment, signing.sequence).await?;
-            facts.rows = self.journal.rows_in_flight();
         }
         if review.is_claim() {
             facts.claimed = claimed(&account, unsigned).await?;

@@ -180,11 +180,6 @@ impl Journal {
         state.included.push(entry);
     }
 
-    /// The number of rows that are being sent, if they are a table's.
-    pub(crate) fn rows_in_flight(&self) -> Option<usize> {
-        self.state.lock().intent.as_ref().map(|intent| intent.rows.len()).filter(|rows| *rows > 0)
-    }
-
     /// Whether a transaction of this command has succeeded, in this run or in one that it resumes.
     pub(crate) fn has_paid(&self) -> bool {
         self.state.lock().has_paid

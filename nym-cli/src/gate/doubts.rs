@@ -32,12 +32,8 @@ const CLAIMS: [&str; 4] =
 pub(crate) enum Doubt {
     #[error("the memo or a message holds a mnemonic, and everybody can read what is on the chain: leave it out")]
     Mnemonic,
-    #[error("this was already paid at {}, in transaction {hash}", format_time(*time))]
+    #[error("all or part of this was already paid at {}, in transaction {hash}: leave out what is paid", format_time(*time))]
     Repeat { hash: String, time: i64 },
-    #[error(
-        "the first {rows} rows were already paid, last in transaction {hash}: delete them from the table, or they are paid twice"
-    )]
-    PaidRows { rows: usize, hash: String },
     #[error("line {line} repeats line {first}, so both would be paid")]
     EqualRows { line: u64, first: u64 },
     #[error("{0} is a contract: it has no key, and would credit the coins to nobody")]
@@ -84,8 +80,6 @@ pub(super) struct Facts {
     pub(super) is_fee_chosen: bool,
     /// Hash and time of a recent transaction that made the same payment.
     pub(super) paid: Option<(String, i64)>,
-    /// Its number of rows, if it is the first transaction of a table. The others may be unpaid.
-    pub(super) rows: Option<usize>,
     /// The rewards that it would pay out.
     pub(super) claimed: Option<Coin>,
     /// The most that a node can earn in an interval, in base units.
@@ -97,10 +91,7 @@ pub(super) fn doubts(review: &Review, facts: &Facts) -> Vec<Doubt> {
     if review.has_mnemonic() {
         return vec![Doubt::Mnemonic];
     }
-    let mut doubts = Vec::from_iter(facts.paid.clone().map(|(hash, time)| match facts.rows {
-        Some(rows) => Doubt::PaidRows { rows, hash },
-        None => Doubt::Repeat { hash, time },
-    }));
+    let mut doubts = Vec::from_iter(facts.paid.clone().map(|(hash, time)| Doubt::Repeat { hash, time }));
     doubts.extend(review.recipients().into_iter().filter_map(|recipient| of_recipient(recipient, facts)));
     doubts.extend(review.of_node("host").into_iter().filter_map(|host| of_host(host.as_str()?, facts)));
     if let Some((cost, max)) = review.raised_cost().zip(facts.max_reward)
@@ -133,7 +124,7 @@ pub(super) fn max_interval_reward(RewardingParams { interval, rewarded_set }: &R
 
 impl Doubt {
     pub(super) fn is_repeat(&self) -> bool {
-        matches!(self, Self::Repeat { .. } | Self::PaidRows { .. })
+        matches!(self, Self::Repeat { .. })
     }
 }
 

@@ -196,7 +196,8 @@ impl<'l> Columns<'l> {
         };
         let (key, amount) = (required(named[0], layout.key)?, required(named[1], "amount")?);
         let header_unit = layout.unit_of(header.cell(amount))?;
-        let unit = named[2].or_else(|| others.next().filter(|_| header_unit.is_none()));
+        let is_note = |index: &usize| header.cell(*index).eq_ignore_ascii_case("note");
+        let unit = named[2].or_else(|| others.next().filter(|index| header_unit.is_none() && !is_note(index)));
         let width = header.filled().last().map_or(0, |last| last + 1);
         Ok(Self { layout, has_header: true, key, amount, unit, header_unit, width, instructions })
     }

@@ -152,6 +152,7 @@ fn columns_that_change_nothing_are_notes() {
         "address,amount,denom,status\n@,1,nym,open",
         "address,amount,invoice,denom\n@,1,500,nym",
         "amount_nym,invoice,address\n1,500,@",
+        "address,amount,note\n@,1 nym,500",
     ] {
         assert_eq!(paid(text), Ok(vec!["1000000unym".to_owned()]), "{text}");
     }

@@ -1,6 +1,6 @@
 //! Finds out from the chain whether an account has made some transfers before (`docs/protocol/transactions.md` §3).
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
 use cosmrs::proto::cosmos::bank::v1beta1::{MsgMultiSend, MsgSend};
@@ -18,7 +18,7 @@ use crate::{AccountId, Any, ClientError, Hash, QueryClient, SigningClient, Trans
 const UNINDEXED_BLOCKS: u64 = 2;
 /// A transaction of 1,000 transfers takes about 1 MB in an answer.
 const PER_PAGE: u8 = 10;
-/// Pages of the latest transactions to one recipient that are read.
+/// Pages of the latest transactions that are read.
 const MAX_PAGES: u32 = 100;
 
 /// The transfers that an account makes with one memo.
@@ -35,7 +35,7 @@ pub struct Payment {
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Earlier {
-    /// If all transfers were made: the latest transaction with one of them, and its time in Unix seconds.
+    /// The latest transaction with one of its transfers, and its time in Unix seconds.
     pub paid: Option<(Hash, i64)>,
     /// Why the node's index could not be searched. Only the latest blocks were then read.
     pub unindexed: Option<ClientError>,
@@ -63,7 +63,7 @@ impl Payment {
 }
 
 impl SigningClient {
-    /// Whether the account has made all transfers of a payment, with its memo, at or after the Unix time `since`. It first waits
+    /// Whether the account has made any transfer of a payment, with its memo, at or after the Unix time `since`. It first waits
     /// for the account's transactions in the mempool that come before `sequence`. Nothing is found if that sequence is used.
     ///
     /// # Errors
@@ -97,13 +97,9 @@ impl SigningClient {
             memo: &payment.memo,
             since,
             earliest: (stored.earliest_block_height.value().max(1), stored.earliest_block_time.unix_timestamp()),
-            missing: BTreeMap::new(),
-            counted: HashSet::new(),
+            transfers: payment.transfers.iter().collect(),
             latest: None,
         };
-        for transfer in &payment.transfers {
-            *search.missing.entry(transfer.clone()).or_default() += 1;
-        }
         let indexed = height.saturating_sub(UNINDEXED_BLOCKS);
         search.read_blocks(indexed + 1..=height).await?;
         let unindexed = match search.read_index().await {
@@ -113,7 +109,7 @@ impl SigningClient {
         if unindexed.is_some() {
             search.read_blocks(height.saturating_sub(RECENT_BLOCKS as u64) + 1..=indexed).await?;
         }
-        Ok(Earlier { paid: search.latest.filter(|_| search.missing.is_empty()), unindexed })
+        Ok(Earlier { paid: search.latest, unindexed })
     }
 }
 
@@ -130,16 +126,14 @@ struct Search<'a> {
     since: i64,
     /// Height and time of the oldest block that the node has.
     earliest: (u64, i64),
-    /// How often each transfer is still to be found.
-    missing: BTreeMap<[String; 3], usize>,
-    counted: HashSet<Hash>,
+    transfers: HashSet<&'a [String; 3]>,
     latest: Option<(Hash, i64)>,
 }
 
 impl Search<'_> {
     async fn read_blocks(&mut self, heights: RangeInclusive<u64>) -> Result<(), ClientError> {
         for height in heights.rev() {
-            if self.missing.is_empty() || height < self.earliest.0 {
+            if self.latest.is_some() || height < self.earliest.0 {
                 break;
             }
             let block = self.queries.block(Some(height)).await?.block;
@@ -148,7 +142,7 @@ impl Search<'_> {
                 break;
             }
             for (index, raw) in (0..).zip(block.data) {
-                if !self.wanted_in(&raw).is_empty() {
+                if self.has_transfer(&raw) {
                     let found = self.queries.block_result(height, index, raw).await?;
                     self.count(&found, time);
                 }
@@ -157,19 +151,15 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Asks for one recipient at a time, and ends at the first who was not paid. So a new payment takes one search.
     async fn read_index(&mut self) -> Result<(), ClientError> {
-        while let Some(transfer) = self.missing.keys().next().cloned() {
-            self.read_transfers_to(&transfer[0]).await?;
-            if self.missing.contains_key(&transfer) {
-                break;
-            }
+        if self.latest.is_some() {
+            return Ok(());
         }
-        Ok(())
-    }
-
-    async fn read_transfers_to(&mut self, recipient: &str) -> Result<(), ClientError> {
-        let query = format!("transfer.recipient='{recipient}' AND transfer.sender='{}'", self.sender);
+        let mut query = format!("transfer.sender='{}'", self.sender);
+        if let [recipient] = Vec::from_iter(HashSet::<&String>::from_iter(self.transfers.iter().map(|one| &one[0])))[..]
+        {
+            query = format!("transfer.recipient='{recipient}' AND {query}");
+        }
         for page in 1..=MAX_PAGES {
             let request = tx_search::Request::new(&query, false, page, PER_PAGE, Order::Descending);
             let answer = self.queries.within("tx_search", self.queries.rpc().perform(request)).await?;
@@ -178,12 +168,12 @@ impl Search<'_> {
             for found in answer.txs {
                 let found = Transaction::from(found);
                 oldest = found.height;
-                if !self.wanted_in(&found.tx).is_empty() {
+                if self.has_transfer(&found.tx) {
                     let time = self.time_of(found.height).await?;
                     self.count(&found, time);
                 }
             }
-            if is_last || self.missing.is_empty() || self.time_of(oldest).await? < self.since {
+            if is_last || self.latest.is_some() || self.time_of(oldest).await? < self.since {
                 break;
             }
         }
@@ -198,24 +188,16 @@ impl Search<'_> {
         Ok(self.queries.block_time(Some(height)).await?.unix_timestamp())
     }
 
-    /// The missing transfers that an encoded transaction makes.
-    fn wanted_in(&self, raw: &[u8]) -> Vec<[String; 3]> {
+    /// Whether an encoded transaction makes one of the transfers.
+    fn has_transfer(&self, raw: &[u8]) -> bool {
         let body = Tx::decode(raw).ok().and_then(|tx| tx.body).filter(|body| body.memo == self.memo);
         let payment = body.and_then(|body| Payment::of(self.sender, &body.messages, &body.memo));
-        let mut transfers = payment.map(|payment| payment.transfers).unwrap_or_default();
-        transfers.retain(|transfer| self.missing.contains_key(transfer));
-        transfers
+        payment.is_some_and(|payment| payment.transfers.iter().any(|transfer| self.transfers.contains(transfer)))
     }
 
     fn count(&mut self, found: &Transaction, time: i64) {
-        if !found.is_ok() || time < self.since || !self.counted.insert(found.hash) {
-            return;
+        if found.is_ok() && time >= self.since {
+            self.latest.get_or_insert((found.hash, time));
         }
-        for transfer in self.wanted_in(&found.tx) {
-            if let Some(times @ 2..) = self.missing.remove(&transfer) {
-                self.missing.insert(transfer, times - 1);
-            }
-        }
-        self.latest = self.latest.filter(|(_, latest)| *latest >= time).or(Some((found.hash, time)));
     }
 }

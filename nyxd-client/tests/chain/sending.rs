@@ -46,8 +46,8 @@ async fn an_earlier_payment_is_found_in_the_index_or_in_the_latest_blocks() {
     for (index, is_off) in [(Fault::Pass, false), (NO_INDEX, true)] {
         proxy.always([("tx_search", index)]);
         assert_eq!(paid(&[2, 1], "rent", 0).await, (true, is_off));
-        assert_eq!(paid(&[1, 3], "rent", 0).await, (false, is_off));
-        assert_eq!(paid(&[1, 1], "rent", 0).await, (false, is_off));
+        assert_eq!(paid(&[1, 3], "rent", 0).await, (true, is_off));
+        assert_eq!(paid(&[3, 4], "rent", 0).await, (false, is_off));
         assert_eq!(paid(&[1], "food", 0).await, (false, is_off));
         assert_eq!(paid(&[1], "rent", i64::MAX).await, (false, is_off));
     }

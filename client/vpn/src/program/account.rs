@@ -322,7 +322,7 @@ async fn summary(context: &Context, account: &Account) -> Result<(String, Value)
     let interrupted = unfinished.iter().filter(|_| ready_by.is_none());
     lines.extend(interrupted.map(|kind| format!("{kind}: `obtain-ticketbooks` has a purchase to finish")));
     lines.extend(
-        (kept > 0).then(|| format!("ticketbooks paid ahead: {kept}; `auto-buy` or `obtain-ticketbooks` collects them")),
+        (kept > 0).then(|| format!("ticketbooks ordered ahead: {kept}. Each is paid within a day of its order, so keep its price in the account; `auto-buy` or `obtain-ticketbooks` collects them")),
     );
     for session in Sessions::load(&context.home)?.list().iter().filter(|session| session.tickets > 0) {
         let (kind, gateway, tickets) = (session.ticket_type, &session.gateway, session.tickets);

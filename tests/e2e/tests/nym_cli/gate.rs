@@ -61,10 +61,10 @@ async fn a_killed_payment_is_not_repeated_by_a_run_without_its_records() {
 }
 
 #[test]
-fn a_half_paid_table_without_records_names_its_paid_rows() {
+fn a_paid_table_with_a_further_row_is_refused_also_without_records() {
     let world = World::start();
-    let rows = |last| (1..=last).map(|units| format!("{},{units},unym\n", world.account(1))).collect::<String>();
-    for (last, code, words) in [(1000, 0, "in block"), (1001, 6, "the first 1000 rows were already paid")] {
+    let rows = |last| (1..=last).rev().map(|to| format!("{},5,unym\n", world.account(to))).collect::<String>();
+    for (last, code, words) in [(2, 0, "in block"), (3, 6, "part of this was already paid")] {
         fs::write(world.path("pay.csv"), rows(last)).unwrap();
         let mut pay = world.typed(0, "account send-multiple --yes --input pay.csv");
         answers(pay.env("NYM_CLI_FOLDER", last.to_string()), code, words);
