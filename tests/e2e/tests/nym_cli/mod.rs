@@ -457,7 +457,7 @@ fn accounts_sign_send_and_are_asked_about() {
 
     let bob = world.account(1);
     world.fails_as(0, 10, &["account", "pub-key"]);
-    let sent = world.ok_as(0, &["account", "send", &bob, "1500000"]);
+    let sent = world.ok_as(0, &["account", "send", &bob, "1400000"]);
     assert_eq!(world.ok_as(0, &["tx", "get", sent["transaction_hash"].as_str().unwrap()])["code"], 0);
     assert_eq!(world.ok_as(0, &["account", "pub-key"]), world.ok_as(0, &["account", "pub-key", "--from-mnemonic"]));
 

@@ -64,6 +64,12 @@ async fn payouts_wait_behind_the_limit_for_longer_than_tickets_live_and_count_as
         month
             .until("the queue advances", async || pool(month).await.tickets_paid >= backlog.min(before + 20_000))
             .await;
+        // Only an overdraft extends the life of the waiting payouts, so the next days must not begin before it.
+        month
+            .until("the limit is overdrawn", async || {
+                month.is_limit_overdrawn().await || pool(month).await.tickets_paid >= backlog
+            })
+            .await;
     }
     month.skip_days(2).await;
     assert!(month.day() > i64::from(PAYABLE_DAYS) + 3);

@@ -191,6 +191,12 @@ impl Month {
         100_000
     }
 
+    pub async fn is_limit_overdrawn(&self) -> bool {
+        let (ecash, query) = (self.network.quorum.ecash.address(), serde_json::json!({"get_payout_limit": {}}));
+        let limit: serde_json::Value = self.network.queries().smart_query(ecash, &query).await.unwrap();
+        limit["payable_from"].as_i64().unwrap() > self.now().await
+    }
+
     pub async fn payee_balance(&self) -> u128 {
         self.balance(&self.payee).await
     }

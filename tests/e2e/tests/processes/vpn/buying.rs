@@ -14,12 +14,10 @@ use super::{PRICE, with_wallet};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_purchase_that_is_killed_at_each_step_pays_once_and_the_client_or_the_daemon_finishes_one() {
-    let setup = Setup { nodes: Some(0), signers: 2, epoch: Some(Duration::from_secs(30)), ..Setup::default() };
+    // Only a network with nodes has a mixnet contract, from whose epoch the window follows. None of them runs.
+    let epoch = Some(Duration::from_secs(30));
+    let setup = Setup { nodes: Some(5), signers: 2, no_monitors: true, epoch, ..Setup::default() };
     let network = Localnet::start(setup).await.unwrap();
-    // A network without nodes does not name its mixnet contract, from whose epoch the window follows.
-    let mut description = nym_network::Network::read_env_file(&network.env_file()).unwrap();
-    description.details.contracts.mixnet_contract_address = Some(network.mixnet.address().to_string());
-    description.write_env_file(&network.env_file()).unwrap();
     let deposits = async || network.quorum.ecash.latest_deposit().await.unwrap().map_or(0, |latest| latest.id + 1);
     let coins =
         async || network.queries().balance(&network.accounts.users[0].address, "unym").await.unwrap().amount.u128();
