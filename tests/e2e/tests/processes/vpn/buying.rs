@@ -14,10 +14,13 @@ use super::{PRICE, with_wallet};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_purchase_that_is_killed_at_each_step_pays_once_and_the_client_or_the_daemon_finishes_one() {
-    // Only a network with nodes has a mixnet contract, from whose epoch the window follows. None of them runs.
+    // Only a network with nodes has a mixnet contract, from whose epoch the window follows.
     let epoch = Some(Duration::from_secs(30));
     let setup = Setup { nodes: Some(5), signers: 2, no_monitors: true, epoch, ..Setup::default() };
-    let network = Localnet::start(setup).await.unwrap();
+    let mut network = Localnet::start(setup).await.unwrap();
+    for node in std::mem::take(&mut network.nodes) {
+        node.stop().await;
+    }
     let deposits = async || network.quorum.ecash.latest_deposit().await.unwrap().map_or(0, |latest| latest.id + 1);
     let coins =
         async || network.queries().balance(&network.accounts.users[0].address, "unym").await.unwrap().amount.u128();
