@@ -129,7 +129,8 @@ async fn a_monitor_buys_one_ticketbook_and_only_within_its_limit() {
     let (home, url) = (network.signers[0].home.clone(), network.signers[0].url().clone());
     let config = Config::load(&home.join("config/config.toml")).unwrap();
     let counted = async |name: &str| {
-        let metrics = get(format!("{url}metrics")).await;
+        let request = reqwest::Client::new().get(format!("{url}metrics")).bearer_auth("localnet");
+        let metrics = request.send().await.unwrap().error_for_status().unwrap().text().await.unwrap();
         metrics.lines().any(|line| line.strip_prefix(name).is_some_and(|value| value != " 0"))
     };
     let doctor = || {
