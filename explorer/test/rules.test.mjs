@@ -184,6 +184,10 @@ test("a message has the effect and the reach that nym-cli gives it, and one with
   const others = [{ wasm: { migrate: {} } }, { wasm: { update_admin: {} } }, { custom: 1 }, execute("dkg", { trigger_reset: {}, other: {} }), { bank: { send: {} } }];
   assert.deepEqual(others.map((message) => reachesStakes(message, nameOf)), [true, true, true, true, false]);
   assert.equal(inWords(execute("multisig", { update_rules: { delay_secs: 259_261, voting_period_secs: 0 } }), nameOf), "multisig: change the rules of voting (delay: 3 days 1 min 1 s, voting period: 0 s)");
+  assert.equal(inWords(execute("group", { update_members: { add: [{ addr: "n1a", weight: 1 }, { addr: "n1b", weight: 2 }], remove: [] } }), nameOf),
+    "group: change the members (add: [n1a, (addr: n1b, weight: 2)])");
+  assert.equal(inWords(execute("mixnet", { update_rewarding_params: { updated_params: { reward_pool: "1500000", staking_supply: "2.5", standby: null } } }), nameOf),
+    "mixnet: change the rewards or places (updated params: (reward pool: 1.5 NYM, staking supply: 2.5 unym))");
 });
 
 test("a move is described only for the mixnet contract, and only if it has one reading", () => {
@@ -215,7 +219,7 @@ test("a call is put into a sentence only for the network's contracts, and the se
 
 test("new floors are described with their unit", () => {
   assert.match(meaning("mixnet", btoa('{"update_stake_floors":{"layer":"5000000","entry":"7","exit":"0"}}')),
-    /^set the least stake .* in base units \(layer: 5000000, entry: 7, exit: 0\)$/);
+    /^set the least stake .* \(layer: 5 NYM, entry: 0\.000007 NYM, exit: 0 NYM\)$/);
 });
 
 test("only a rise of costs counts, within the contract's limits; moves are asked for from version 1.7.0", async () => {

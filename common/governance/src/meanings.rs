@@ -64,7 +64,7 @@ fn of_mixnet(message: &mixnet::ExecuteMsg) -> Meaning {
         M::OfferAdmin { .. } => reaching("offer its administration to an account"),
         M::AcceptAdmin { .. } => ordinary("accept its administration"),
         M::UpdateAdmin { .. } => reaching("give its administration to an account"),
-        M::UpdateRewardingParams { .. } => reaching("change the rewards or places; amounts are in base units"),
+        M::UpdateRewardingParams { .. } => reaching("change the rewards or places"),
         M::UpdateActiveSetDistribution { .. } => reaching("change how many nodes get each role"),
         M::UpdateIntervalConfig { .. } => reaching("change the length of epochs"),
         M::UpdateKeyValidity { .. } => ordinary("change how long Sphinx keys are valid"),
@@ -80,7 +80,7 @@ fn of_mixnet(message: &mixnet::ExecuteMsg) -> Meaning {
         | M::AdminBatchMigrateVestedDelegations { .. } => reaching("turn vested stake into ordinary stake"),
         M::RequireEpochApprovals { .. } => reaching("set whether each epoch's rewards need the signers' approval"),
         M::UpdateStakeFloors { .. } => {
-            ordinary("set the least stake that clients demand of each hop; amounts are in base units")
+            ordinary("set the least stake that clients demand of each hop")
         }
         M::BondNymNode { .. }
         | M::UnbondNymNode { .. }

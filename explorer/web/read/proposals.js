@@ -16,13 +16,13 @@ const MEANINGS = new Map(Object.entries({
   "mixnet update_contract_state_params": "change the limits for operators and delegators",
   "mixnet update_current_nym_node_semver": "set the release that nodes are scored against",
   "mixnet update_active_set_distribution": "change how many nodes get each role",
-  "mixnet update_rewarding_params": "change the rewards or places; amounts are in base units",
+  "mixnet update_rewarding_params": "change the rewards or places",
   "mixnet update_interval_config": "change the length of epochs",
   "mixnet admin_migrate_vested_mix_node": "turn vested stake into ordinary stake",
   "mixnet admin_migrate_vested_delegation": "turn vested stake into ordinary stake",
   "mixnet admin_batch_migrate_vested_delegations": "turn vested stake into ordinary stake",
   "mixnet require_epoch_approvals": "set whether each epoch's rewards need the signers' approval",
-  "mixnet update_stake_floors": "set the least stake that clients demand of each hop; amounts are in base units",
+  "mixnet update_stake_floors": "set the least stake that clients demand of each hop",
   "vesting create_account": "create a vesting account",
   "vesting update_locked_pledge_cap": "change how much locked coin an account may stake",
   "vesting update_mixnet_address": "change the contract that receives vested stake",
@@ -85,6 +85,10 @@ const HARMLESS = new Map(Object.entries({
     authorise_network_monitor revoke_network_monitor`,
 }).map(([contract, names]) => [contract, ["accept_admin", ...names.split(/\s+/)]]));
 const DEEPEST = 12;
+/** These fields hold base units without a denom. */
+const AMOUNTS = ["reward_pool", "staking_supply", "layer", "entry", "exit"];
+/** These messages leave alone what they do not give. */
+const PARTIAL_UPDATES = ["update_members", "update_rules", "update_rewarding_params", "update_contract_state_params"];
 
 /**
  * @param {any} message a `CosmosMsg`
@@ -126,7 +130,18 @@ export const meaning = (contract, encoded) => (request(contract, encoded)?.text 
 /** @param {string | undefined} contract @param {string} encoded */
 function execution(contract, encoded) {
   const found = request(contract, encoded);
-  return found ? `${found.text ?? label(found.name)}${fields(found.given)}` : `execute ${JSON.stringify(parsed(encoded).source)}`;
+  if (!found) return `execute ${JSON.stringify(parsed(encoded).source)}`;
+  return `${found.text ?? label(found.name)}${fields(found.text && PARTIAL_UPDATES.includes(found.name) ? changesOf(found.given) : found.given)}`;
+}
+
+/** An update without what it leaves alone. A member with one vote is its address. @param {any} value @returns {unknown} */
+function changesOf(value, depth = 0) {
+  if (!value || typeof value !== "object" || depth > DEEPEST) return value;
+  if (Array.isArray(value)) return value.map((item) => changesOf(item, depth + 1));
+  const entries = Object.entries(value);
+  if (entries.length === 2 && value.weight === 1 && typeof value.addr === "string") return value.addr;
+  const given = entries.filter(([, member]) => member !== null && !(Array.isArray(member) && !member.length));
+  return given.length ? Object.fromEntries(given.map(([name, member]) => [name, changesOf(member, depth + 1)])) : value;
 }
 
 /** The one request of a message, if it has exactly one. An admin's action counts as the message that it carries. @param {string | undefined} contract @param {string} encoded */
@@ -178,8 +193,10 @@ function shown(value, depth = 0) {
   if (entries.length === 2 && value.denom === "unym" && typeof value.amount === "string" && /^\d{1,40}$/.test(value.amount)) {
     return `${value.amount.padStart(7, "0").replace(/\d{6}$/, ".$&").replace(/\.?0+$/, "")} NYM`;
   }
-  const listed = entries.map(([name, member]) => (name.endsWith("_secs") && Number.isSafeInteger(member) && member >= 0
-    ? `${label(name.slice(0, -"_secs".length))}: ${period(member)}`
-    : `${label(name)}: ${shown(member, depth + 1)}`)).join(", ");
+  const listed = entries.map(([name, member]) => {
+    if (name.endsWith("_secs") && Number.isSafeInteger(member) && member >= 0) return `${label(name.slice(0, -"_secs".length))}: ${period(member)}`;
+    if (!AMOUNTS.includes(name) || typeof member !== "string") return `${label(name)}: ${shown(member, depth + 1)}`;
+    return `${label(name)}: ${/^\d{1,38}$/.test(member) ? shown({ amount: member, denom: "unym" }) : `${shown(member)} unym`}`;
+  }).join(", ");
   return depth ? `(${listed})` : listed;
 }
