@@ -1,6 +1,6 @@
 //! The multisig contract: proposals and votes of the quorum (`docs/protocol/quorum-contracts.md §6`).
 //!
-//! [`Multisig`] asks and tells it. Messages and answers are those of cw3.
+//! [`Multisig`] asks and tells it. Messages and answers are those of cw3, and those of governance.
 
 use cosmwasm_std::{Addr, CosmosMsg, Empty};
 use cw_utils::ThresholdResponse;
@@ -10,9 +10,10 @@ use cw3::{
 };
 use futures::stream::BoxStream;
 pub use nym_multisig_contract as contract;
+use nym_multisig_contract::details::{PendingProposalsResponse, ProposalDetails};
 use nym_multisig_contract::msg::{AnyExecuteMsg, ExecuteMsg, QueryMsg};
 use nym_multisig_contract::state::{
-    Config, GOVERNANCE_KEYS, KEY_OWNERS, LAST_SCHEDULED, RULES, Rules, SCHEDULES, Schedule,
+    CANCELLED, Config, GOVERNANCE_KEYS, KEY_OWNERS, LAST_SCHEDULED, PROPOSALS, Place, RULES, Rules, SCHEDULES, Schedule,
 };
 
 use crate::contract::{Sent, number};
@@ -40,6 +41,32 @@ impl<L: Ledger> Multisig<L> {
     /// A proposal; one that does not exist is refused.
     pub async fn proposal(&self, proposal_id: u64) -> Result<Proposal, ClientError> {
         self.ask(&QueryMsg::Proposal { proposal_id }).await
+    }
+
+    /// A proposal with its state and times. The multisig of release 0.4.0 and upstream's lack this query.
+    pub async fn proposal_details(&self, proposal_id: u64, with_votes: bool) -> Result<ProposalDetails, ClientError> {
+        self.ask(&QueryMsg::ProposalDetails { proposal_id, with_votes: Some(with_votes) }).await
+    }
+
+    /// A page of the governance proposals that can still take effect. Those multisigs lack this query too.
+    pub async fn pending_proposals(
+        &self,
+        start_after: Option<Place>,
+        with_votes: bool,
+    ) -> Result<PendingProposalsResponse, ClientError> {
+        self.ask(&QueryMsg::PendingProposals { start_after, limit: None, with_votes: Some(with_votes) }).await
+    }
+
+    /// A proposal as it is stored, with its votes and the height at which it was made.
+    #[doc(hidden)]
+    pub async fn stored_proposal(&self, proposal_id: u64) -> Result<Option<cw3::Proposal>, ClientError> {
+        self.stored_value(&PROPOSALS.key(proposal_id), "a stored proposal").await
+    }
+
+    /// Whether a proposal was cancelled, if the multisig has recorded that.
+    #[doc(hidden)]
+    pub async fn stored_cancellation(&self, proposal_id: u64) -> Result<Option<bool>, ClientError> {
+        self.stored_value(&CANCELLED.key(proposal_id), "a proposal's cancellation").await
     }
 
     /// Proposals after one, oldest first; all when there is none given.

@@ -17,6 +17,7 @@ mod meanings;
 mod members;
 mod pending;
 mod quorum;
+mod stored;
 mod units;
 mod validators;
 
@@ -26,6 +27,7 @@ pub use json::check_unique_keys;
 pub use members::{Member, Members, Tally, host_name};
 use nym_network::{ChainDetails, Network, variable};
 use nyxd_client::multisig::Multisig;
+pub use nyxd_client::multisig::contract::details::{ProposalDetails, ProposalState, VoteCount, votes_needed};
 use nyxd_client::{AccountId, ClientError, Contract, QueryClient};
 pub use pending::{Pending, PendingProposal, State, Voters, one_line};
 pub use units::{relative, with_dates};

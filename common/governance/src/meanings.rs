@@ -79,9 +79,7 @@ fn of_mixnet(message: &mixnet::ExecuteMsg) -> Meaning {
         | M::AdminMigrateVestedDelegation(_)
         | M::AdminBatchMigrateVestedDelegations { .. } => reaching("turn vested stake into ordinary stake"),
         M::RequireEpochApprovals { .. } => reaching("set whether each epoch's rewards need the signers' approval"),
-        M::UpdateStakeFloors { .. } => {
-            ordinary("set the least stake that clients demand of each hop")
-        }
+        M::UpdateStakeFloors { .. } => ordinary("set the least stake that clients demand of each hop"),
         M::BondNymNode { .. }
         | M::UnbondNymNode { .. }
         | M::UpdateNodeConfig { .. }
@@ -234,9 +232,11 @@ fn of_multisig(message: &multisig::AnyExecuteMsg) -> Option<Meaning> {
         M::SetGovernanceKey { .. } => ordinary("give a member's manual votes to this key"),
         M::SetRpcEndpoints { .. } => ordinary("publish the RPC endpoints for newcomers"),
         M::Propose { .. } | M::ProposeGovernance { .. } | M::Vote { .. } | M::Execute { .. } => REACHING_BY_NAME,
-        M::Close { .. } | M::MemberChangedHook(_) | M::EnsureGovernable { .. } | M::AdvancePayouts { .. } => {
-            ORDINARY_BY_NAME
-        }
+        M::Close { .. }
+        | M::MemberChangedHook(_)
+        | M::EnsureGovernable { .. }
+        | M::AdvancePayouts { .. }
+        | M::IndexProposals { .. } => ORDINARY_BY_NAME,
         _ => return None,
     })
 }

@@ -1,13 +1,16 @@
 //! The proposals that can still take effect, most urgent first.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use cosmwasm_std::CosmosMsg;
 use futures::future::BoxFuture;
 use nym_files::{escape, format_duration, format_time};
+use nyxd_client::multisig::contract::constants::MAX_LEADING_PER_PROPOSER;
 use serde::{Deserialize, Serialize};
 
-use crate::Governance;
+use crate::{Governance, VoteCount};
 
 /// For each of the two steps that read the quorum's proposals. The validators' are read meanwhile.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -79,6 +82,12 @@ pub struct PendingProposal {
     pub proposer: String,
     /// The proposer's text, unescaped. It is no evidence of what the proposal does.
     pub description: String,
+    /// Today's count, for the quorum's proposals in [`Governance::pending_with_votes`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub votes: Option<VoteCount>,
+    /// What a proposal of the quorum sends.
+    #[serde(skip)]
+    pub messages: Vec<CosmosMsg>,
 }
 
 impl PendingProposal {
@@ -110,8 +119,10 @@ impl PendingProposal {
         }
     }
 
-    fn rank(&self) -> impl Ord + use<> {
-        (!self.reaches_stakes, self.state == State::Open, self.earliest, self.id)
+    /// `turn` is the number of its proposer's open proposals that come before it.
+    fn rank(&self, turn: usize) -> impl Ord + use<> {
+        let is_open = self.state == State::Open;
+        (turn >= MAX_LEADING_PER_PROPOSER, !self.reaches_stakes, is_open, turn, self.earliest, self.id)
     }
 }
 
@@ -156,7 +167,7 @@ impl fmt::Display for PendingProposal {
 pub struct Pending {
     /// The chain's time when it was read, in Unix seconds; 0 if the chain did not answer.
     pub time: u64,
-    /// Those that reach stakes come first, and among equals the passed ones, and then the earliest.
+    /// In the order of [`Self::sort`].
     pub proposals: Vec<PendingProposal>,
     /// What could not be read, was left out or is out of date. The list is complete only if this is empty.
     pub gaps: Vec<String>,
@@ -164,29 +175,58 @@ pub struct Pending {
 
 impl Governance {
     /// Lists the open proposals, and the passed ones that have been neither executed nor cancelled and are not too old. The work
-    /// is bounded, does not grow with the number of payouts, and ends within 20 seconds.
+    /// is bounded, does not grow with the number of payouts or finished proposals, and ends within 20 seconds.
     pub fn pending(&self) -> BoxFuture<'_, Pending> {
-        self.read_pending(STEP_TIMEOUT, 2 * STEP_TIMEOUT)
+        self.read_pending(STEP_TIMEOUT, 2 * STEP_TIMEOUT, false)
     }
 
-    /// The same, giving up on a silent chain after `timeout`, and on a slow one after twice that. What was read by then is kept.
+    /// The same, with the votes on the quorum's proposals.
+    pub fn pending_with_votes(&self) -> BoxFuture<'_, Pending> {
+        self.read_pending(STEP_TIMEOUT, 2 * STEP_TIMEOUT, true)
+    }
+
+    /// As [`Self::pending`], giving up on a silent chain after `timeout`, and on a slow one after twice that. What was read by then is kept.
     pub fn pending_within(&self, timeout: Duration) -> BoxFuture<'_, Pending> {
-        self.read_pending(timeout, timeout)
+        self.read_pending(timeout, timeout, false)
     }
 
-    fn read_pending(&self, step_timeout: Duration, validators_timeout: Duration) -> BoxFuture<'_, Pending> {
+    fn read_pending(
+        &self,
+        step_timeout: Duration,
+        validators_timeout: Duration,
+        with_votes: bool,
+    ) -> BoxFuture<'_, Pending> {
         Box::pin(async move {
-            let (mut pending, of_validators) =
-                futures::join!(self.pending_in_quorum(step_timeout), self.pending_on_chain(validators_timeout));
+            let (mut pending, of_validators) = futures::join!(
+                self.pending_in_quorum(step_timeout, with_votes),
+                self.pending_on_chain(validators_timeout)
+            );
             pending.proposals.extend(of_validators.proposals);
             pending.gaps.extend(of_validators.gaps);
-            pending.proposals.sort_by_key(PendingProposal::rank);
+            pending.sort();
             pending
         })
     }
 }
 
 impl Pending {
+    /// Puts those that reach stakes first, and among equals the passed ones, and then the earliest. With open ones the proposers take
+    /// turns, and what one has beyond its first few comes last, so that a flood pushes no other proposal out of a short list.
+    pub fn sort(&mut self) {
+        self.proposals.sort_by_key(|proposal| proposal.rank(0));
+        let mut counts = BTreeMap::<String, usize>::new();
+        let with_turn = |proposal: PendingProposal| {
+            if proposal.state == State::Passed {
+                return (0, proposal);
+            }
+            let turn = counts.entry(proposal.proposer.clone()).and_modify(|turn| *turn += 1).or_default();
+            (*turn, proposal)
+        };
+        let mut ranked = Vec::from_iter(self.proposals.drain(..).map(with_turn));
+        ranked.sort_by_key(|(turn, proposal)| proposal.rank(*turn));
+        self.proposals.extend(ranked.into_iter().map(|(_, proposal)| proposal));
+    }
+
     /// Those that concern stakers.
     pub fn reaching_stakes(&self) -> impl Iterator<Item = &PendingProposal> {
         self.proposals.iter().filter(|proposal| proposal.reaches_stakes)

@@ -1,81 +1,115 @@
-//! Finds the quorum's governance proposals through their schedules, which payouts do not have.
+//! Reads the quorum's proposals. The multisig answers for them, and where it refuses to, [`crate::stored`] derives the same.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cosmrs::proto::cosmos::base::query::v1beta1::PageRequest;
-use cosmrs::proto::cosmwasm::wasm::v1::{QueryAllContractStateRequest, QueryAllContractStateResponse};
 use cw_utils::Expiration;
 use cw3::Status;
-use futures::{StreamExt, stream};
-use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
-use nym_contracts_common::quorum::is_alive;
+use futures::{StreamExt, TryStreamExt, stream};
 use nym_files::format_span;
 use nyxd_client::MAX_CLOCK_SKEW;
-use nyxd_client::multisig::contract::state::{Rules, SCHEDULES, Schedule};
+use nyxd_client::multisig::contract::state::Schedule;
 use nyxd_client::multisig::{Multisig, Proposal};
 use tokio::time::timeout;
 
-use crate::{Governance, Pending, PendingProposal, Result, State, Voters, malformed};
+use crate::stored::{candidates, find_schedules};
+use crate::{Governance, Pending, PendingProposal, ProposalDetails, ProposalState, Result, State, Voters, malformed};
 
-/// The IDs whose schedules one query reads.
-const PAGE: u64 = 100;
-const MAX_PAGES: usize = 500;
-/// Proposals whose status and messages are read.
+/// The proposals that a list of what is pending reads.
 const MAX_PROPOSALS: usize = 300;
-const PARALLEL_QUERIES: usize = 8;
+pub(crate) const PARALLEL_QUERIES: usize = 8;
 const REMEDY: &str = "`nym-cli quorum proposals --governance` reads all";
 
-/// The schedules that were found, and the proposals that were read on the way.
+/// What a search has found so far.
 #[derive(Default)]
 struct Found {
+    /// The pending proposals that the multisig has listed.
+    listed: Vec<ProposalDetails>,
+    /// Or else the schedules in its storage.
     schedules: BTreeMap<u64, Schedule>,
-    proposals: BTreeMap<u64, Proposal>,
 }
 
 impl Governance {
-    /// `limit` is for the schedules, and again for the proposals, so that a long list of the first leaves time for the second.
-    pub(crate) async fn pending_in_quorum(&self, limit: Duration) -> Pending {
-        let (mut pending, mut found) = (Pending::default(), Found::default());
-        let multisig = self.multisig().ok();
-        let search = async {
-            pending.time = self.chain.latest_block().await?.time;
-            let age = nym_io::clock::unix_seconds().saturating_sub(pending.time);
-            // The development chain may make blocks only for transactions.
-            if age > MAX_CLOCK_SKEW && !self.chain.is_nyxlet().await.unwrap_or(false) {
-                pending.gaps.push(format!(
-                    "the RPC node's latest block is {} old, so later proposals may be missing",
-                    format_span(age)
-                ));
+    /// Any proposal of the multisig, with its state and times.
+    pub async fn details(&self, id: u64, with_votes: bool) -> Result<ProposalDetails> {
+        match self.multisig()?.proposal_details(id, with_votes).await {
+            Err(error) if error.is_unknown_message() || error.is_too_large() => {
+                self.stored_details(id, with_votes).await
             }
-            match &multisig {
-                Some(multisig) => find(multisig, pending.time, &mut found).await,
-                None => Ok(true),
+            answer => answer,
+        }
+    }
+
+    /// Every governance proposal that is pending, and the latest `finished` others, newest first. Unlike [`Self::pending`], this
+    /// takes as long as it needs.
+    pub async fn recent(&self, mut finished: usize) -> Result<Vec<ProposalDetails>> {
+        let multisig = self.multisig()?;
+        let mut found = Found::default();
+        find(&multisig, false, usize::MAX, &mut found).await?;
+        if !found.schedules.is_empty() {
+            let block = self.chain.latest_block().await?;
+            let reads =
+                candidates(&found.schedules, block.time).into_iter().map(|id| self.stored_if_pending(id, block, false));
+            let reads = stream::iter(Vec::from_iter(reads)).buffered(PARALLEL_QUERIES);
+            found.listed.extend(reads.try_collect::<Vec<_>>().await?.into_iter().flatten());
+        }
+        let mut recent = BTreeMap::from_iter(found.listed.into_iter().map(|details| (details.proposal.id, details)));
+        let mut next = if finished > 0 { multisig.last_governance_proposal().await? } else { None };
+        while let Some(id) = next.filter(|_| finished > 0) {
+            let details = match recent.remove(&id) {
+                Some(details) => details,
+                None => self.details(id, false).await?,
+            };
+            finished -= usize::from(!details.state.is_pending());
+            next = details.schedule.and_then(|schedule| schedule.previous).filter(|previous| *previous < id);
+            recent.insert(id, details);
+        }
+        Ok(recent.into_values().rev().collect())
+    }
+
+    /// `limit` is for the search, and again for the proposals, so that a long search leaves time for what it has found.
+    pub(crate) async fn pending_in_quorum(&self, limit: Duration, with_votes: bool) -> Pending {
+        let mut pending = Pending::default();
+        let mut found = Found::default();
+        let search = async {
+            let Ok(multisig) = self.multisig() else { return Ok(true) };
+            find(&multisig, with_votes, MAX_PROPOSALS, &mut found).await
+        };
+        let latest = async {
+            let block = self.chain.latest_block().await?;
+            let age = nym_io::clock::unix_seconds().saturating_sub(block.time);
+            // The development chain may make blocks only for transactions.
+            let is_stale = age > MAX_CLOCK_SKEW && !self.chain.is_nyxlet().await.unwrap_or(false);
+            Ok((block, is_stale.then_some(age)))
+        };
+        let (search, latest) = futures::join!(within(limit, search), within(limit, latest));
+        let (block, age) = match latest {
+            Ok(latest) => latest,
+            Err(reason) => {
+                pending.unreadable("the quorum's proposals", reason);
+                return pending;
             }
         };
-        match timeout(limit, search).await {
-            Ok(Ok(true)) => {}
-            Ok(Ok(false)) => {
-                pending.gaps.push(format!("the quorum has too many proposals to search them all: {REMEDY}"))
-            }
-            Ok(Err(error)) => pending.unreadable("the quorum's proposals", error),
-            Err(_) => pending.unreadable("the quorum's proposals", "the chain did not answer in time"),
+        pending.time = block.time;
+        pending.gaps.extend(age.map(|age| {
+            format!("the RPC node's latest block is {} old, so later proposals may be missing", format_span(age))
+        }));
+        match search {
+            Ok(true) => {}
+            Ok(false) => pending.gaps.push(format!("the quorum has too many proposals to search them all: {REMEDY}")),
+            Err(reason) => pending.unreadable("the quorum's proposals", reason),
         }
-        let Some(multisig) = multisig else { return pending };
 
-        let (now, candidates) = (pending.time, candidates(&found.schedules, pending.time));
-        let mut unread = candidates.len();
-        let reads = candidates.into_iter().take(MAX_PROPOSALS).map(|(id, schedule)| {
-            let (known, multisig) = (found.proposals.remove(&id), &multisig);
-            async move {
-                let proposal = match known {
-                    Some(proposal) => proposal,
-                    None => multisig.proposal(id).await?,
-                };
-                self.entry(proposal, schedule, now).await
-            }
+        let listed = found.listed.into_iter().map(|details| (details.proposal.id, Some(details)));
+        let stored = candidates(&found.schedules, block.time).into_iter().map(|id| (id, None));
+        let all = Vec::from_iter(listed.chain(stored));
+        let mut unread = all.len();
+        let reads = all.into_iter().take(MAX_PROPOSALS).map(|(id, listed)| async move {
+            let details = if listed.is_some() { listed } else { self.stored_if_pending(id, block, with_votes).await? };
+            let Some(details) = details else { return Ok(None) };
+            self.entry(details, block.time).await.map(Some)
         });
-        let mut reads = stream::iter(reads.collect::<Vec<_>>()).buffer_unordered(PARALLEL_QUERIES);
+        let mut reads = stream::iter(Vec::from_iter(reads)).buffer_unordered(PARALLEL_QUERIES);
         let _unread_ones_are_counted = timeout(limit, async {
             while let Some(read) = reads.next().await {
                 unread -= usize::from(read.is_ok());
@@ -91,122 +125,77 @@ impl Governance {
         pending
     }
 
-    async fn entry(&self, proposal: Proposal, mut schedule: Schedule, now: u64) -> Result<Option<PendingProposal>> {
-        if !is_pending(&proposal, &schedule, now) {
-            return Ok(None);
-        }
-        // The deciding vote may have come after the schedule was read.
-        if proposal.status == Status::Passed && schedule.passed_at.is_none() {
-            schedule = self.multisig()?.schedule(proposal.id).await?.unwrap_or(schedule);
-        }
+    async fn entry(&self, details: ProposalDetails, now: u64) -> Result<PendingProposal> {
+        let ProposalDetails { proposal, state, schedule, voting_ends, earliest, latest, votes, .. } = details;
         let (actions, reaches_stakes) = self.described(&proposal.msgs).await?;
-        let (window, delay_secs) = (window(&proposal, &schedule), schedule.delay_secs);
-        Ok(Some(PendingProposal {
+        let delay_secs = schedule.map_or(0, |schedule| schedule.delay_secs);
+        Ok(PendingProposal {
             voters: Voters::Quorum,
             id: Some(proposal.id),
             name: format!("proposal {}", proposal.id),
-            state: if proposal.status == Status::Passed { State::Passed } else { State::Open },
+            state: if state == ProposalState::Passed { State::Passed } else { State::Open },
             actions,
             reaches_stakes,
-            voting_ends: end_of_vote(&proposal),
-            passed_at: window.map(|(from, _)| from.saturating_sub(delay_secs)),
+            voting_ends,
+            passed_at: earliest.map(|earliest| earliest.saturating_sub(delay_secs)),
             delay_secs,
-            earliest: Some(window.map_or(now.saturating_add(delay_secs), |(from, _)| from)),
-            latest: window.map(|(_, until)| until),
+            earliest: Some(earliest.unwrap_or(now.saturating_add(delay_secs))),
+            latest,
             proposer: proposal.proposer.into_string(),
             description: proposal.description,
-        }))
+            votes,
+            messages: proposal.msgs,
+        })
     }
 
-    /// Every governance proposal that is pending at the chain's time `now`, and the latest `finished` others, newest first and
-    /// each with whether it is pending. Unlike [`Self::pending`], this takes as long as it needs.
-    pub async fn proposals(&self, now: u64, mut finished: usize) -> Result<Vec<(Proposal, Schedule, bool)>> {
-        let (multisig, mut found) = (self.multisig()?, Vec::new());
-        let mut next = multisig.last_governance_proposal().await?;
-        while let Some(id) = next {
-            let (proposal, Some(schedule)) = (multisig.proposal(id).await?, multisig.schedule(id).await?) else {
-                break;
-            };
-            let is_pending = is_pending(&proposal, &schedule, now);
-            next = schedule.previous.filter(|previous| *previous < id && (finished > 0 || !is_old(&proposal, now)));
-            if is_pending || finished > 0 {
-                finished -= usize::from(!is_pending);
-                found.push((proposal, schedule, is_pending));
-            }
+    /// As [`Self::recent`], each with its schedule and whether it is pending.
+    pub async fn proposals(&self, _now: u64, finished: usize) -> Result<Vec<(Proposal, Schedule, bool)>> {
+        let parts = |found: ProposalDetails| Some((found.proposal, found.schedule?, found.state.is_pending()));
+        Ok(self.recent(finished).await?.into_iter().filter_map(parts).collect())
+    }
+}
+
+/// Stops after about `max` proposals, and returns whether it has found all. A refusal never means that nothing is pending: the
+/// multisig may be older than the query, its index incomplete, or the node's gas too little.
+async fn find(multisig: &Multisig, with_votes: bool, max: usize, found: &mut Found) -> Result<bool> {
+    match list(multisig.clone(), with_votes, max, &mut found.listed).await {
+        Err(error) if error.chain_failure().is_some() => {
+            let search = find_schedules(multisig, max, &mut found.schedules).await;
+            found.listed.iter().for_each(|listed| _ = found.schedules.remove(&listed.proposal.id));
+            search
         }
-        Ok(found)
+        outcome => outcome,
     }
 }
 
-/// Reads the schedules from the latest backwards, until no earlier proposal can be pending. Returns whether it got that far.
-/// Upstream's multisig has none, because its members cannot propose.
-async fn find(multisig: &Multisig, now: u64, found: &mut Found) -> Result<bool> {
-    let mut next = multisig.last_governance_proposal().await?;
-    for _ in 0..MAX_PAGES {
-        let Some(last) = next else { break };
-        let page = schedules_up_to(multisig, last).await?;
-        let Some(&(first, Schedule { previous, .. })) = page.first() else {
-            return Err(malformed("the multisig's schedules", format!("that of proposal {last} is missing")));
-        };
-        found.schedules.extend(page);
-        let proposal = multisig.proposal(first).await?;
-        next = previous.filter(|previous| *previous < first && !is_old(&proposal, now));
-        found.proposals.insert(first, proposal);
+async fn list(mut multisig: Multisig, with_votes: bool, max: usize, listed: &mut Vec<ProposalDetails>) -> Result<bool> {
+    let mut start_after = None;
+    while listed.len() < max {
+        let page = multisig.pending_proposals(start_after, with_votes).await?;
+        listed.extend(page.proposals);
+        if page.start_next_after.is_none() {
+            return Ok(true);
+        }
+        if page.start_next_after <= start_after {
+            return Err(malformed("the multisig's pending proposals", "a page is repeated"));
+        }
+        start_after = page.start_next_after;
+        multisig = Multisig::new(multisig.ledger().at(page.height)?, multisig.address().clone());
     }
-    Ok(next.is_none())
+    Ok(false)
 }
 
-/// The schedules of the [`PAGE`] IDs that end with `last`, in ascending order.
-async fn schedules_up_to(multisig: &Multisig, last: u64) -> Result<Vec<(u64, Schedule)>> {
-    const PATH: &str = "/cosmwasm.wasm.v1.Query/AllContractState";
-    let key = SCHEDULES.key(last.saturating_sub(PAGE - 1)).to_vec();
-    let pagination = Some(PageRequest { key, limit: PAGE, ..PageRequest::default() });
-    let request = QueryAllContractStateRequest { address: multisig.address().to_string(), pagination };
-    let page: QueryAllContractStateResponse = multisig.ledger().service(PATH, &request).await?;
-    let mut schedules = Vec::new();
-    for entry in &page.models {
-        let id = entry.key.last_chunk().copied().map(u64::from_be_bytes);
-        // The page goes on into whatever is stored next.
-        let Some(id) = id.filter(|id| *id <= last && *SCHEDULES.key(*id) == *entry.key) else { break };
-        schedules.push((id, serde_json::from_slice(&entry.value).map_err(|reason| malformed(PATH, reason))?));
-    }
-    Ok(schedules)
-}
-
-/// The proposals that may be pending, in the order in which they are read. Those that a vote has passed come first, the oldest
-/// leading, so that no number of later proposals hides one. Only delayed ones can reach stakes, so they precede their equals.
-fn candidates(schedules: &BTreeMap<u64, Schedule>, now: u64) -> Vec<(u64, Schedule)> {
-    let alive = schedules.iter().filter(|(_, schedule)| schedule.window().is_none_or(|(_, until)| now <= until));
-    let mut candidates: Vec<_> = alive.map(|(id, schedule)| (*id, *schedule)).collect();
-    candidates.sort_by_key(|(id, schedule)| {
-        let has_passed = schedule.passed_at.is_some();
-        // Of the others, the older ones have mostly expired.
-        (!has_passed, schedule.delay_secs == 0, if has_passed { *id } else { u64::MAX - id })
-    });
-    candidates
-}
-
-/// A passed proposal whose voters have left the group counts too, because they can be put back without a delay.
-fn is_pending(proposal: &Proposal, schedule: &Schedule, now: u64) -> bool {
-    is_alive(proposal.status) && window(proposal, schedule).is_none_or(|(_, until)| now <= until)
+/// The error is the reason for a gap.
+async fn within<T>(limit: Duration, read: impl Future<Output = Result<T>>) -> Result<T, String> {
+    let answer = timeout(limit, read).await.map_err(|_| "the chain did not answer in time".to_owned())?;
+    answer.map_err(|error| error.to_string())
 }
 
 /// The first and the last second in which it can be executed. With a quorum threshold, it can pass by the end of its vote.
 pub(crate) fn window(proposal: &Proposal, schedule: &Schedule) -> Option<(u64, u64)> {
     let mut schedule = *schedule;
-    let by_expiry = end_of_vote(proposal).filter(|_| proposal.status == Status::Passed);
-    schedule.passed_at = schedule.passed_at.or(by_expiry);
-    schedule.window()
-}
-
-/// Whether no earlier proposal can be pending, even with the longest voting period and the longest delay after it.
-fn is_old(proposal: &Proposal, now: u64) -> bool {
-    end_of_vote(proposal).is_some_and(|end| end + 2 * Rules::LONGEST_SECS + ADMIN_ACTION_SECS < now)
-}
-
-fn end_of_vote(proposal: &Proposal) -> Option<u64> {
-    match proposal.expires {
-        Expiration::AtTime(end) => Some(end.seconds()),
-        _ => None,
+    if let (Expiration::AtTime(end), Status::Passed) = (proposal.expires, proposal.status) {
+        schedule.passed_at = schedule.passed_at.or(Some(end.seconds()));
     }
+    schedule.window()
 }

@@ -5,7 +5,7 @@ use cosmwasm_std::entry_point;
 use cosmwasm_std::{Binary, Deps, DepsMut, Env, MessageInfo, Reply, Response, StdResult, to_json_binary};
 use cw_utils::nonpayable;
 use cw3::Vote;
-use cw3_flex_multisig::msg::InstantiateMsg as StockInstantiateMsg;
+use cw3_flex_multisig::msg::{InstantiateMsg as StockInstantiateMsg, QueryMsg as StockQueryMsg};
 use cw3_flex_multisig::state::CONFIG as STOCK_CONFIG;
 use cw3_flex_multisig::{ContractError as StockError, contract as stock};
 use nym_contracts_common::{check_and_bump_contract_version, store_build_information};
@@ -14,8 +14,8 @@ use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
 use crate::error::{GovernanceError, MultisigError};
 use crate::msg::{AnyExecuteMsg, ExecuteMsg, InstantiateMsg, MigrateMsg, QueryMsg, SudoMsg};
 use crate::propose::{calls_only, propose};
-use crate::state::{CONFIG, Config, EXPIRY_SINCE, MIXNET, PROPOSALS};
-use crate::{execution, governance, keys, payouts};
+use crate::state::{CONFIG, Config, EXPIRY_SINCE, INDEXED_FROM, MIXNET, PROPOSALS};
+use crate::{execution, governance, keys, payouts, pending};
 
 /// Sets the group, the contracts that may propose, and the voting rules.
 ///
@@ -42,6 +42,7 @@ pub fn instantiate(
     let config = Config::new(STOCK_CONFIG.load(deps.storage)?, ecash, dkg);
     CONFIG.save(deps.storage, &config)?;
     EXPIRY_SINCE.save(deps.storage, &0)?;
+    INDEXED_FROM.save(deps.storage, &0)?;
     store_build_information(deps.storage, env!("CARGO_PKG_NAME"), env!("CARGO_PKG_VERSION"))?;
     admit_mixnet(deps, msg.mixnet_contract_address.as_deref())?;
     Ok(response)
@@ -77,19 +78,23 @@ pub fn execute_any(
             let info = MessageInfo { sender: keys::voter(deps.as_ref(), info.sender, proposal_id)?, ..info };
             let response = cast(deps.branch(), &env, info, proposal_id, vote)?;
             payouts::enqueue_if_passed(deps.storage, &env, proposal_id)?;
-            governance::note_if_passed(deps, &env, proposal_id)?;
+            governance::note_vote(deps, &env, proposal_id)?;
             Ok(response)
         }
         AnyExecuteMsg::Execute { proposal_id } => {
             let last = execution::before_execution(deps.as_ref(), &env, proposal_id)?;
             payouts::take_turn(deps.branch(), &env, proposal_id)?;
-            Ok(execute(deps, env, info, ExecuteMsg::Execute { proposal_id })?.add_messages(last))
+            let response = execute(deps.branch(), env.clone(), info, ExecuteMsg::Execute { proposal_id })?;
+            pending::update(deps.storage, &env.block, proposal_id)?;
+            Ok(response.add_messages(last))
         }
         AnyExecuteMsg::Close { proposal_id } => {
-            match execution::close_if_lapsed(deps.branch(), &env, &info.sender, proposal_id)? {
-                Some(closed) => Ok(closed),
-                None => Ok(execute(deps, env, info, ExecuteMsg::Close { proposal_id })?),
-            }
+            let response = match execution::close_if_lapsed(deps.branch(), &env, &info.sender, proposal_id)? {
+                Some(closed) => closed,
+                None => execute(deps.branch(), env.clone(), info, ExecuteMsg::Close { proposal_id })?,
+            };
+            governance::note_closing(deps.storage, &env, proposal_id)?;
+            Ok(response)
         }
         AnyExecuteMsg::MemberChangedHook(hook) => Ok(execute(deps, env, info, ExecuteMsg::MemberChangedHook(hook))?),
         AnyExecuteMsg::ProposeGovernance { description, msgs } => {
@@ -104,6 +109,10 @@ pub fn execute_any(
         AnyExecuteMsg::SetGovernanceKey { member, key } => keys::set(deps, &env, info.sender, &member, key.as_deref()),
         AnyExecuteMsg::SetRpcEndpoints { urls } => governance::set_rpc_endpoints(deps, &env, &info.sender, &urls),
         AnyExecuteMsg::AdvancePayouts {} => payouts::advance(deps, env, info),
+        AnyExecuteMsg::IndexProposals {} => {
+            pending::index_earlier(deps.storage, &env.block)?;
+            Ok(Response::new().add_attribute("action", "index_proposals"))
+        }
     }
 }
 
@@ -183,13 +192,29 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
 /// When what is asked for does not exist.
 #[cfg_attr(feature = "entry-points", entry_point)]
 pub fn query(deps: Deps, env: Env, msg: QueryMsg) -> StdResult<Binary> {
-    match msg {
-        QueryMsg::Config {} => to_json_binary(&CONFIG.load(deps.storage)?),
-        published => stock::query(deps, env, published),
-    }
+    let published = match msg {
+        QueryMsg::Config {} => return to_json_binary(&CONFIG.load(deps.storage)?),
+        QueryMsg::PendingProposals { start_after, limit, with_votes } => {
+            return to_json_binary(&pending::page(deps, &env.block, start_after, limit, with_votes == Some(true))?);
+        }
+        QueryMsg::ProposalDetails { proposal_id, with_votes } => {
+            return to_json_binary(&pending::details(deps, &env.block, proposal_id, with_votes == Some(true))?);
+        }
+        QueryMsg::Threshold {} => StockQueryMsg::Threshold {},
+        QueryMsg::Proposal { proposal_id } => StockQueryMsg::Proposal { proposal_id },
+        QueryMsg::ListProposals { start_after, limit } => StockQueryMsg::ListProposals { start_after, limit },
+        QueryMsg::ReverseProposals { start_before, limit } => StockQueryMsg::ReverseProposals { start_before, limit },
+        QueryMsg::Vote { proposal_id, voter } => StockQueryMsg::Vote { proposal_id, voter },
+        QueryMsg::ListVotes { proposal_id, start_after, limit } => {
+            StockQueryMsg::ListVotes { proposal_id, start_after, limit }
+        }
+        QueryMsg::Voter { address } => StockQueryMsg::Voter { address },
+        QueryMsg::ListVoters { start_after, limit } => StockQueryMsg::ListVoters { start_after, limit },
+    };
+    stock::query(deps, env, published)
 }
 
-/// Replaces the contracts that may propose and refreshes the build information, after checking
+/// Replaces the contracts that may propose, indexes the pending proposals and refreshes the build information, after checking
 /// that the stored contract is this one and not newer.
 ///
 /// # Errors
@@ -201,6 +226,7 @@ pub fn migrate(deps: DepsMut, env: Env, msg: MigrateMsg) -> Result<Response, Mul
     if !EXPIRY_SINCE.exists(deps.storage) {
         EXPIRY_SINCE.save(deps.storage, &env.block.time.seconds())?;
     }
+    pending::index_earlier(deps.storage, &env.block)?;
     let mut config = CONFIG.load(deps.storage)?;
     config.coconut_bandwidth_addr = deps.api.addr_validate(&msg.coconut_bandwidth_address)?;
     config.coconut_dkg_addr = deps.api.addr_validate(&msg.coconut_dkg_address)?;

@@ -60,7 +60,9 @@ pub enum GovernanceError {
         until: u64,
     },
     /// Members or threshold have changed since the vote.
-    #[error("the votes of today's members do not reach today's threshold: propose it again if it is still wanted")]
+    #[error(
+        "the votes of today's members do not reach today's threshold: those who were members when it was made and have not voted can complete them until its vote ends"
+    )]
     VotesOutdated,
     /// The sender is neither the multisig nor, where that is enough, its wasm admin.
     #[error("this needs a vote of the group")]

@@ -8,6 +8,7 @@ use cw3_flex_multisig::ContractError as StockError;
 use nym_contracts_common::admin_actions::ADMIN_ACTION_SECS;
 use nym_contracts_common::quorum::to_itself;
 
+use crate::details::passes;
 use crate::error::{GovernanceError, MultisigError};
 use crate::msg::AnyExecuteMsg;
 use crate::payouts;
@@ -122,7 +123,7 @@ fn passes_today(deps: Deps, env: &Env, id: u64, proposal: &Proposal) -> StdResul
         }
     }
     let total_weight = group.total_weight(&deps.querier)?;
-    Ok(votes.yes > 0 && Proposal { votes, threshold, total_weight, ..proposal.clone() }.is_passed(&env.block))
+    Ok(passes(proposal, votes, threshold, total_weight, &env.block))
 }
 
 /// Stakers cannot leave while the chain is halted, so it must have run for half of the delay. Either epochs or blocks show that:

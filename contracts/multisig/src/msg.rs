@@ -1,12 +1,14 @@
 //! The messages: the published ones with the addresses of who may propose.
 
-use cosmwasm_schema::cw_serde;
+use cosmwasm_schema::{QueryResponses, cw_serde};
 use cosmwasm_std::CosmosMsg;
 use cw_utils::{Duration, Expiration, Threshold};
 use cw3::{UncheckedDepositInfo, Vote};
-pub use cw3_flex_multisig::msg::{ExecuteMsg, QueryMsg};
+pub use cw3_flex_multisig::msg::ExecuteMsg;
 use cw3_flex_multisig::state::Executor;
 use cw4::MemberChangedHookMsg;
+
+use crate::state::Place;
 
 /// Sets up the multisig (`docs/protocol/quorum-contracts.md` §6.2).
 #[cw_serde]
@@ -75,6 +77,49 @@ pub enum AnyExecuteMsg {
     SetRpcEndpoints { urls: Vec<String> },
     /// Execute the payout that passed first. One that has lapsed or fails leaves the queue of payouts. Voting members only.
     AdvancePayouts {},
+    /// Index further governance proposals of earlier code, if the migration has met too many. Anybody may send it.
+    IndexProposals {},
+}
+
+/// The queries of the stock contract, and those of governance (`docs/protocol/governance.md` §6).
+#[cw_serde]
+#[derive(QueryResponses)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the fields are cw3's, or explained with their message")]
+pub enum QueryMsg {
+    /// When a proposal passes.
+    #[returns(cw_utils::ThresholdResponse)]
+    Threshold {},
+    /// One proposal.
+    #[returns(cw3::ProposalResponse)]
+    Proposal { proposal_id: u64 },
+    /// Proposals of every kind, the oldest first.
+    #[returns(cw3::ProposalListResponse)]
+    ListProposals { start_after: Option<u64>, limit: Option<u32> },
+    /// Proposals of every kind, the latest first.
+    #[returns(cw3::ProposalListResponse)]
+    ReverseProposals { start_before: Option<u64>, limit: Option<u32> },
+    /// One ballot.
+    #[returns(cw3::VoteResponse)]
+    Vote { proposal_id: u64, voter: String },
+    /// The ballots on a proposal.
+    #[returns(cw3::VoteListResponse)]
+    ListVotes { proposal_id: u64, start_after: Option<String>, limit: Option<u32> },
+    /// The weight of an account.
+    #[returns(cw3::VoterResponse)]
+    Voter { address: String },
+    /// The members.
+    #[returns(cw3::VoterListResponse)]
+    ListVoters { start_after: Option<String>, limit: Option<u32> },
+    /// The configuration.
+    #[returns(crate::state::Config)]
+    Config {},
+    /// The governance proposals that can still take effect, at most 20 to a page. It fails if it might miss one.
+    #[returns(crate::details::PendingProposalsResponse)]
+    PendingProposals { start_after: Option<Place>, limit: Option<u32>, with_votes: Option<bool> },
+    /// Any proposal with its state and times.
+    #[returns(crate::details::ProposalDetails)]
+    ProposalDetails { proposal_id: u64, with_votes: Option<bool> },
 }
 
 /// What the validators can do through the chain's governance (`docs/protocol/governance.md` §5).

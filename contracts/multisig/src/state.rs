@@ -67,12 +67,23 @@ pub(crate) const PASSED_AT: Map<u64, (u64, Option<u64>)> = Map::new("governance_
 pub(crate) const EXPIRY_SINCE: Item<u64> = Item::new("expiry_since");
 /// The latest governance proposal. Each [`Schedule`] names the one before.
 pub const LAST_SCHEDULED: Item<u64> = Item::new("governance_last");
+/// The proposer of each governance proposal that may be pending. The entry of one that expires stays.
+pub(crate) const PENDING: Map<Place, Addr> = Map::new("governance_pending");
+/// By proposal, its key in [`PENDING`].
+pub(crate) const PLACES: Map<u64, Place> = Map::new("governance_places");
+/// The governance proposals from this number on are indexed. Absent if none of earlier code is.
+pub const INDEXED_FROM: Item<u64> = Item::new("governance_indexed_from");
+/// True for a proposal that was cancelled, and false for a governance proposal that was closed. cw3 stores both as rejected.
+pub const CANCELLED: Map<u64, bool> = Map::new("cancelled");
 /// By member, the account that casts its manual votes. An entry outlasts the membership.
 pub const GOVERNANCE_KEYS: Map<&Addr, Addr> = Map::new("governance_keys");
 /// By governance key, its member.
 pub const KEY_OWNERS: Map<&Addr, Addr> = Map::new("governance_key_owners");
 /// The chain's RPC endpoints; absent until the quorum replaces those of the genesis.
 pub const RPC_ENDPOINTS: Item<Vec<String>> = Item::new("rpc_endpoints");
+
+/// A place in the list of pending proposals: its section, the last Unix second in which it is pending, and its number.
+pub type Place = (u8, u64, u64);
 
 /// The periods of governance proposals.
 #[cw_serde]

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { base64 } from "../../web/read/bytes.js";
+import { base64, hex, utf8 } from "../../web/read/bytes.js";
 import { encode } from "../../web/read/protobuf.js";
 import { requestPayouts } from "../silent-nodes.mjs";
 import { Multisig, addresses, chain, contracts, endpoints, fitsWindow, go, isAccessible, member, part, sender, shows, tamper, unym, visit } from "./world.mjs";
@@ -32,7 +32,7 @@ test("governance: the validators' votes and upgrade are in the banner, and what 
   await banner(page).getByRole("link", { name: "Chain proposal 4" }).click();
   await shows(part(page, "Of the chain"), "Chain proposal 4Open", "at block 2000");
 
-  const refusing = (page) => tamper(page, "abci_query", (ask, { path }) => (/gov|Raw/.test(path) ? { response: { code: 11, log: "out of gas" } } : ask()));
+  const refusing = (page) => tamper(page, "abci_query", (ask, { path }) => (/gov|Raw|Smart/.test(path) ? { response: { code: 11, log: "out of gas" } } : ask()));
   const blind = await visit(t, "#/blocks", { settings, before: refusing });
   await shows(banner(blind), "The quorum's proposals could not be read", "The validators' proposals could not be read");
   assert.ok(await banner(blind).isVisible());
@@ -66,6 +66,13 @@ test("governance: a passed migration leads the banner of every page after 500 pa
   assert.equal(feed, new URL("v1/governance/feed.atom", endpoints.nym_api).href);
   assert.match(await (await fetch(feed)).text(), /<feed/);
 
+  // The multisig of release 0.4.0 lacks these queries.
+  const rename = (data) => ["pending_proposals", "proposal_details"].reduce((data, name) => data.replace(new RegExp(hex(utf8(name)), "i"), hex(utf8(name.toUpperCase()))), data);
+  const earlier = await visit(t, `#/governance/${id}`, { settings, before: (page) => tamper(page, "abci_query", (ask, params) => ask({ ...params, data: rename(params.data) })) });
+  await shows(banner(earlier), `Proposal ${id}PassedCan reach stakes`, effect, "10 more, of which 0");
+  assert.doesNotMatch(await banner(earlier).textContent(), /could not be read/);
+  await shows(part(earlier, "Of the signers"), "Passedcan be executed on");
+
   await lead.getByRole("link", { name: `Proposal ${id}` }).click();
   const host = new URL(endpoints.nym_api).host;
   await shows(part(page, "Of the signers"), effect, "set the price of a ticketbook (new deposit: 60 NYM)", "The proposer says<img src=x> Routine upkeep",
@@ -84,5 +91,9 @@ test("governance: a passed migration leads the banner of every page after 500 pa
   await shows(part(page, "Of the signers"), "none with this number");
 
   await fetch(endpoints.rpc, { method: "POST", body: JSON.stringify({ id: 1, method: "nyxlet_warp", params: [10 * 86_400 + 60] }) });
-  await banner(page).waitFor({ state: "hidden" });
+  await Promise.all([page, earlier].map((one) => banner(one).waitFor({ state: "hidden" })));
+  await go(page, `#/governance/${id}`);
+  await shows(part(page, "Of the signers"), "Expiredit passed, but was not executed in time");
+  await go(page, "#/governance");
+  await shows(part(page, "Proposals of the signers"), "Expiredthe vote ended undecided");
 });

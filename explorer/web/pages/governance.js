@@ -1,5 +1,5 @@
 // `#/governance`: what the signers are about to change in the contracts, and what validators vote on. `#/governance/NUMBER`: the proposals with that number.
-import { chainNow, head } from "../read/blocks.js";
+import { head } from "../read/blocks.js";
 import { VOTING, actionsOf, chainActionsOf, governanceProposals, quorumProposal, withoutModule } from "../read/governance.js";
 import { Refusal } from "../read/http.js";
 import { reachesStakes } from "../read/proposals.js";
@@ -77,20 +77,20 @@ async function proposal(ask, found) {
   };
   return h("article.stack",
     h("div.row", h("h3", link("governance", id, `Proposal ${id}`)), standing(found),
-      schedule && ["open", "passed"].includes(found.status) && msgs.some((message) => reachesStakes(message, nameOf)) && badge("Can reach stakes", "bad")),
+      schedule && ["open", "passed"].includes(found.state) && msgs.some((message) => reachesStakes(message, nameOf)) && badge("Can reach stakes", "bad")),
     actionList(actions),
     facts([["Proposed by", namedAccount(proposer)], ["The proposer says", clip(schedule ? description : title, 1024)], ["Yes", voters("yes")], ["No", voters("no", "veto")]]));
 }
 
 /** @param {Proposal} proposal @returns {Content} */
-function standing({ status, schedule, votingEnds, from, until }) {
-  if (status === "open") {
+function standing({ state, schedule, votingEnds, from, until }) {
+  if (state === "open") {
     const waits = schedule?.delay_secs ? `; waits at least ${duration(schedule.delay_secs * 1000)} after it passes` : "; has no delay";
     return [badge("Open", "info"), h("span", votingEnds ? ["voting ends ", ago(votingEnds)] : "voting goes on", waits)];
   }
-  if (status === "rejected") return badge(schedule?.passed_at == null ? "Rejected" : "Cancelled", "bad");
-  if (!from || !until) return badge(words(status), status === "executed" ? "good" : "info");
-  if (until < chainNow()) return badge("Passed, but not executed in time", "quiet");
+  if (state === "expired") return [badge("Expired", "quiet"), h("span", from ? "it passed, but was not executed in time" : "the vote ended undecided")];
+  if (state !== "passed") return badge(words(state), state === "executed" ? "good" : "bad");
+  if (!from || !until) return badge("Passed", "info");
   return [badge("Passed", "warn"), h("span", `can be executed on ${date(from)} at the earliest, and expires on ${date(until)}`)];
 }
 

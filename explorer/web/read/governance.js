@@ -1,5 +1,5 @@
 // The proposals of the quorum and of the validators, and which of them are pending. `common/governance` has the same rules.
-import { head } from "./blocks.js";
+import { chainNow, head } from "./blocks.js";
 import { base64, fromHex, hex, utf8 } from "./bytes.js";
 import { Refusal, reason } from "./http.js";
 import { inWords, reachesStakes } from "./proposals.js";
@@ -13,6 +13,8 @@ const MAX_LIFE_MS = 60 * DAY_MS + EXECUTABLE_MS;
 const MAX_PROPOSALS = 300;
 const MAX_PAGES = 500;
 const PAGE = 100;
+/** The proposals on a page of the multisig's list. */
+const LISTED = 20;
 /** So many are read at once, and the page's own requests pass between them. */
 const BATCH = 6;
 const SCHEDULES = utf8("governance_schedules");
@@ -20,13 +22,14 @@ const SCHEDULES = utf8("governance_schedules");
 export const VOTING = 2;
 
 /** @typedef {{ delay_secs: number, passed_at: number | null, previous: number | null }} Schedule */
-/** @typedef {Awaited<ReturnType<typeof quorumProposal>>} Proposal */
+/** @typedef {Awaited<ReturnType<Clients["multisig"]["query"]["proposalDetails"]>>} Details */
+/** @typedef {ReturnType<typeof flat>} Proposal */
 /**
  * `actions` are derived from the messages alone. Times are in milliseconds, and an upgrade that waits for its height has neither an `id` nor an `earliest`.
  * @typedef {{ name: string, id?: number, passed: boolean, reachesStakes: boolean, actions: string[], earliest?: number, votingEnds?: number, delay?: number }} Pending
  */
 
-/** Executed and rejected ones, by number. They never change, so they are read once. @type {Map<number, any>} */
+/** Executed and rejected ones, by number. They never change, so they are read once. @type {Map<number, Proposal>} */
 const finished = new Map();
 
 /** What can still take effect, the most urgent first. `gaps` say what could not be read. @param {Reading} ask */
@@ -60,15 +63,37 @@ export async function* governanceProposals(ask, first) {
   }
 }
 
-/** Only a governance proposal has a schedule. It can be executed `from` one time `until` another once it has passed. @param {Reading} ask @param {number} id */
+/** @param {Reading} ask @param {number} id @returns {Promise<Proposal>} */
 export async function quorumProposal(ask, id) {
-  const [proposal, found] = await Promise.all([proposalOf(ask, id), stored(ask, scheduleKey(id))]);
-  const schedule = /** @type {Schedule | null} */ (found);
-  const votingEnds = endOfVote(proposal);
+  const proposal = finished.get(id) ?? flat((await ask.query("multisig").proposalDetails({ proposal_id: id }).catch(ifRefused)) ?? (await derivedDetails(ask, id)));
+  if (["executed", "rejected"].includes(proposal.status)) finished.set(id, proposal);
+  return proposal;
+}
+
+/** Only a governance proposal has a schedule. It can be executed `from` one time `until` another once it has passed. @param {Details} details */
+function flat({ proposal, state, schedule, voting_ends, earliest, latest }) {
+  const [votingEnds, from, until] = [voting_ends, earliest, latest].map((seconds) => (seconds == null ? undefined : seconds * 1000));
+  return { ...proposal, state, schedule, votingEnds, from, until };
+}
+
+/** For `catch`. A multisig of release 0.4.0 lacks the queries, and its migration must be shown. @param {unknown} error */
+function ifRefused(error) {
+  if (error instanceof Refusal) return undefined;
+  throw error;
+}
+
+/** For such a multisig. Of the rejected proposals, only those that had passed are known to be cancelled. @param {Reading} ask @param {number} id @returns {Promise<Details>} */
+async function derivedDetails(ask, id) {
+  const [proposal, schedule] = await Promise.all([ask.query("multisig").proposal({ proposal_id: id }), stored(ask, scheduleKey(id))]);
+  const { status, expires } = proposal;
+  const voting_ends = "at_time" in expires ? Number(BigInt(expires.at_time) / 1_000_000_000n) : undefined;
   // One that passes by expiring has no deciding vote.
-  const passed = schedule?.passed_at == null ? votingEnds : schedule.passed_at * 1000;
-  const from = schedule && proposal.status === "passed" && passed !== undefined ? passed + schedule.delay_secs * 1000 : undefined;
-  return { ...proposal, schedule, votingEnds, from, until: from && from + EXECUTABLE_MS };
+  const passed = schedule?.passed_at ?? (status === "passed" ? voting_ends : undefined);
+  const earliest = schedule && passed !== undefined ? passed + schedule.delay_secs : undefined;
+  const latest = earliest && earliest + EXECUTABLE_MS / 1000;
+  const isLate = status === "passed" && latest * 1000 < chainNow();
+  const state = isLate ? "expired" : status === "rejected" && earliest ? "cancelled" : status === "pending" ? "open" : status;
+  return { proposal, state, schedule, voting_ends, earliest, latest };
 }
 
 /** One line for each `CosmosMsg`. @param {Reading} ask @param {any[]} messages */
@@ -95,22 +120,35 @@ export function withoutModule(error) {
 
 /** @param {Reading} ask @param {number} now @returns {AsyncGenerator<Pending>} */
 async function* ofQuorum(ask, now) {
+  let page = await ask.query("multisig").pendingProposals().catch(ifRefused);
+  if (!page) return yield* fromStorage(ask, now);
+  for (let pages = 1; ; pages++) {
+    yield* (await Promise.all(page.proposals.map((details) => ifPending(ask, flat(details), now)))).flat();
+    if (!page.start_next_after) return;
+    if (pages * LISTED >= MAX_PROPOSALS) throw tooMany();
+    page = await ask.query("multisig").pendingProposals({ start_after: page.start_next_after });
+  }
+}
+
+const tooMany = () => new Error("There are too many. Run nym-cli quorum proposals --governance.");
+
+/** A refusal never means that nothing is pending. @param {Reading} ask @param {number} now @returns {AsyncGenerator<Pending>} */
+async function* fromStorage(ask, now) {
   const { found, isAll } = await recentSchedules(ask, now);
   // Those that a vote has passed are read first, the oldest leading, so that no number of later proposals hides one.
   const rank = (/** @type {Schedule} */ { passed_at, delay_secs }) => (passed_at == null ? 2 : 0) + (delay_secs ? 0 : 1);
   const candidates = found.filter(({ id, passed_at, delay_secs }) => !finished.has(id) && (passed_at == null || now <= (passed_at + delay_secs) * 1000 + EXECUTABLE_MS))
     .sort((a, b) => rank(a) - rank(b) || (a.passed_at == null ? b.id - a.id : a.id - b.id));
   for (let at = 0; at < Math.min(candidates.length, MAX_PROPOSALS); at += BATCH) {
-    yield* (await Promise.all(candidates.slice(at, at + BATCH).map(({ id }) => ifPending(ask, id, now)))).flat();
+    yield* (await Promise.all(candidates.slice(at, at + BATCH).map(async ({ id }) => ifPending(ask, await quorumProposal(ask, id), now)))).flat();
   }
-  if (!isAll || candidates.length > MAX_PROPOSALS) throw new Error("There are too many. Run nym-cli quorum proposals --governance.");
+  if (!isAll || candidates.length > MAX_PROPOSALS) throw tooMany();
 }
 
-/** @param {Reading} ask @param {number} id @param {number} now @returns {Promise<Pending[]>} */
-async function ifPending(ask, id, now) {
-  const { status, msgs, schedule, votingEnds, from, until } = await quorumProposal(ask, id);
-  const [passed, delay] = [status === "passed", (schedule?.delay_secs ?? 0) * 1000];
-  if (passed ? (until ?? now) < now : status !== "open") return [];
+/** @param {Reading} ask @param {Proposal} proposal @param {number} now @returns {Promise<Pending[]>} */
+async function ifPending(ask, { id, state, msgs, schedule, votingEnds, from }, now) {
+  const [passed, delay] = [state === "passed", (schedule?.delay_secs ?? 0) * 1000];
+  if (!passed && state !== "open") return [];
   const reaching = msgs.filter((message) => reachesStakes(message, nameOf));
   const actions = await actionsOf(ask, [...new Set([...reaching, ...msgs])]);
   return [{ name: `Proposal ${id}`, id, passed, reachesStakes: reaching.length > 0, actions, earliest: passed ? from : now + delay, votingEnds, delay }];
@@ -131,7 +169,7 @@ async function recentSchedules(ask, now) {
     if (page.at(-1)?.id !== last) throw noSchedule(last);
     found.push(...page);
     // Earlier proposals were made before this vote ended.
-    const isOld = !page[0].previous || (endOfVote(await proposalOf(ask, page[0].id)) ?? now) + MAX_LIFE_MS < now;
+    const isOld = !page[0].previous || ((await quorumProposal(ask, page[0].id)).votingEnds ?? now) + MAX_LIFE_MS < now;
     last = isOld ? null : Math.min(Number(page[0].previous), page[0].id - 1);
   }
   return { found, isAll: !last };
@@ -185,16 +223,6 @@ async function describedCode(ask, id) {
   const [code] = (await ask.wasm("Codes", { 1: { 1: bigEndian(id), 3: 1 } })).all(1);
   return code?.number(1) === String(id) ? `SHA-256 ${hex(code.bytes(3)).toLowerCase()}, uploaded by ${code.text(2)}` : "which DOES NOT EXIST YET, so it could become anything";
 }
-
-/** @param {Reading} ask @param {number} proposal_id @returns {ReturnType<Clients["multisig"]["query"]["proposal"]>} */
-async function proposalOf(ask, proposal_id) {
-  const proposal = finished.get(proposal_id) ?? (await ask.query("multisig").proposal({ proposal_id }));
-  if (["executed", "rejected"].includes(proposal.status)) finished.set(proposal_id, proposal);
-  return proposal;
-}
-
-/** @param {{ expires: object }} proposal */
-const endOfVote = ({ expires }) => ("at_time" in expires ? Number(BigInt(String(expires.at_time)) / 1_000_000n) : undefined);
 
 /** @param {number | bigint} number */
 const bigEndian = (number) => fromHex(number.toString(16).padStart(16, "0"));

@@ -70,7 +70,7 @@ const HARMLESS = new Map(Object.entries({
   mixnet: `update_key_validity update_stake_floors`,
   vesting: "accept_admin",
   group: `update_members remove_hook`,
-  multisig: `close member_changed_hook cancel ensure_governable set_governance_key set_rpc_endpoints advance_payouts`,
+  multisig: `close member_changed_hook cancel ensure_governable set_governance_key set_rpc_endpoints advance_payouts index_proposals`,
   ecash: `deposit_ticket_book_funds request_redemption redeem_tickets update_admin update_default_deposit_value set_reduced_deposit_price
     remove_reduced_deposit_price propose_to_blacklist add_to_blacklist top_up_deposit pay_subsidy propose_blacklisting
     drop_rejected_blacklisting propose_forfeit forfeit_deposit propose_pardon remove_from_blacklist release_deposit request_payout

@@ -1,6 +1,6 @@
 //! What a server knows of the pending proposals after a series of reads, some of which may have failed.
 
-use nym_governance::{Pending, PendingProposal, State};
+use nym_governance::{Pending, PendingProposal};
 
 /// Bounds the feed and the metric. Those that can reach stakes are kept first.
 const MAX_ENTRIES: usize = 100;
@@ -23,19 +23,20 @@ pub(super) struct Entry {
 
 impl Listing {
     /// The listing after a read. Only a complete read ends a proposal, so that a failure never looks like good news.
-    pub(super) fn next(&self, pending: Pending, now: u64) -> Self {
+    pub(super) fn next(&self, mut pending: Pending, now: u64) -> Self {
+        if !pending.gaps.is_empty() {
+            let known = self.entries.iter().map(|entry| &entry.proposal);
+            let missing = known.filter(|known| pending.proposals.iter().all(|read| read.name != known.name));
+            let missing = Vec::from_iter(missing.cloned());
+            pending.proposals.extend(missing);
+            pending.sort();
+        }
         let Pending { proposals, mut gaps, .. } = pending;
         let entry = |proposal: PendingProposal| {
             let since = proposal.passed_at.or(self.find(&proposal).map(|known| known.since)).unwrap_or(now);
             Entry { proposal, since }
         };
         let mut entries = Vec::from_iter(proposals.into_iter().map(entry));
-        if !gaps.is_empty() {
-            let is_missing = |known: &&Entry| entries.iter().all(|entry| entry.proposal.name != known.proposal.name);
-            let missing = Vec::from_iter(self.entries.iter().filter(is_missing).cloned());
-            entries.extend(missing);
-            entries.sort_by_key(|entry| (!entry.proposal.reaches_stakes, entry.proposal.state != State::Passed));
-        }
         if entries.len() > MAX_ENTRIES {
             gaps.push(format!("{} more proposals are pending", entries.len() - MAX_ENTRIES));
             entries.truncate(MAX_ENTRIES);
@@ -57,6 +58,8 @@ impl Listing {
 
 #[cfg(test)]
 mod tests {
+    use nym_governance::State;
+
     use super::*;
 
     const NOW: u64 = 1_800_000_000;
@@ -101,11 +104,12 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_proposals_does_not_displace_one_that_was_seen_to_pass() {
+    fn a_flood_displaces_neither_a_proposal_that_was_seen_to_pass_nor_another_members() {
         let first = Listing::default().next(read(NOW, &[proposal(1, State::Passed, true)], &[]), NOW);
-        let flood = Vec::from_iter((2..152).map(|id| proposal(id, State::Open, true)));
+        let mut flood = Vec::from_iter((2..151).map(|id| proposal(id, State::Open, true)));
+        flood.push(PendingProposal { proposer: "another".to_owned(), ..proposal(151, State::Open, false) });
         let flooded = first.next(read(NOW, &flood, &["older proposals were not read"]), NOW);
-        assert_eq!((ids(&flooded)[0], flooded.entries.len()), (1, 100));
+        assert_eq!((ids(&flooded)[0], ids(&flooded)[11], flooded.entries.len()), (1, 151, 100));
         assert_eq!(flooded.gaps[1], "51 more proposals are pending");
     }
 }

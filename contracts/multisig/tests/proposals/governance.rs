@@ -1,5 +1,8 @@
 //! Members' own proposals: the delay, and what must not lock the contracts.
 
+#[path = "pending.rs"]
+mod pending;
+
 use cosmwasm_std::{BankMsg, WasmMsg, coins, to_json_binary};
 use nym_multisig_contract::GovernanceError;
 use nym_multisig_contract::msg::AnyExecuteMsg;

@@ -5,6 +5,7 @@
 mod gas;
 mod insolvency;
 mod live_state;
+mod pending;
 mod planting;
 mod record;
 mod releases;

@@ -19,6 +19,7 @@ use serde_json::{Map, Value, json};
 
 use crate::contract_scenarios::insolvency::assert_recovers;
 use crate::contract_scenarios::on_nyxlet;
+use crate::contract_scenarios::pending::pending;
 use crate::contract_scenarios::planting::{blank, plant, stored};
 
 /// Folders of schemas and artefacts, in the order of deployment, which decides the addresses. The first release ends
@@ -259,6 +260,7 @@ fn migrated(release: &Value) -> OnChain<Local> {
             assert!(extends(&now, &before), "{name}: {question}\nbefore: {before}\nnow:    {now}");
         }
     }
+    assert_eq!(pending(&mut engine, &address_of(release, "multisig"), true), Ok(vec![]));
     engine
 }
 

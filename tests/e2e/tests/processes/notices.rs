@@ -9,6 +9,8 @@ use cosmwasm_std::{Binary, WasmMsg, wasm_execute};
 use cw3::{Status, Vote};
 use localnet::{Localnet, Process, Setup, beside, command, free_port};
 use nym_api::Config;
+use nym_ecash::TicketType::V1MixnetEntry;
+use nym_governance::{Governance, ProposalState};
 use nyxd_client::execute_contract;
 use serde_json::{Value, json};
 
@@ -39,7 +41,7 @@ async fn a_passed_migration_comes_first_everywhere_after_500_payouts() {
 }
 
 async fn a_passed_migration_comes_first_everywhere(payouts: u64) {
-    let mut network = governed_network().await;
+    let mut network = governed_network(Setup::default(), 72 * HOUR).await;
     let (light, heavy) = (network.governance_key(1), network.governance_key(2));
     let server = Server::start(&network, "server", None).await;
     eventually("a complete list", async || server.metrics().await.contains("nym_api_pending_proposals_complete 1"))
@@ -142,19 +144,89 @@ async fn a_passed_migration_comes_first_everywhere(payouts: u64) {
     network.discard().await.unwrap();
 }
 
-/// The second of its two members decides alone, so that one transaction can hold many payouts.
-async fn governed_network() -> Localnet {
-    let setup = Setup {
-        nodes: Some(5),
-        signers: 2,
-        epoch: Some(HOUR),
-        processes: true,
-        nodes_in_process: true,
-        ..Setup::default()
+/// `NYM_RELEASE_BUILD` names a folder with the last release's `contracts`. Without it, the earlier multisig is this one with other
+/// names for the queries that the release lacks.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_multisig_without_the_list_is_shown_pays_and_is_migrated_by_these_programs() {
+    const FILE: &str = "cw3_flex_multisig.wasm";
+    let (built, folder) = (Setup::default().contracts, tempfile::tempdir().unwrap());
+    for file in std::fs::read_dir(&built).unwrap().map(Result::unwrap).filter(|file| file.path().is_file()) {
+        std::fs::copy(file.path(), folder.path().join(file.file_name())).unwrap();
+    }
+    let current = std::fs::read(built.join(FILE)).unwrap();
+    let mut earlier = current.clone();
+    for name in ["pending_proposals", "proposal_details"] {
+        for start in (0..current.len()).filter(|start| current[*start..].starts_with(name.as_bytes())) {
+            earlier[start] = b'x';
+        }
+    }
+    if let Some(release) = std::env::var_os("NYM_RELEASE_BUILD") {
+        earlier = std::fs::read(Path::new(&release).join("contracts").join(FILE)).unwrap();
+    }
+    std::fs::write(folder.path().join(FILE), earlier).unwrap();
+    let network = governed_network(Setup { contracts: folder.path().to_owned(), ..Setup::default() }, 2 * HOUR).await;
+    let multisig = &network.quorum.multisig;
+    assert!(multisig.pending_proposals(None, false).await.unwrap_err().is_unknown_message());
+
+    let (light, heavy) = (network.governance_key(1), network.governance_key(2));
+    let (code, _) = network.client(&light).upload(&current, "").await.unwrap();
+    let propose = async |change: &str| {
+        cli(&network, &format!("quorum propose {change}"), Some(&light));
+        multisig.last_governance_proposal().await.unwrap().unwrap()
     };
+    let id = propose(&format!("migrate multisig --code-id {code}")).await;
+    let withdrawn = propose("price 50nym").await;
+    let cancellation = propose(&format!("cancel {withdrawn}")).await;
+    cli(&network, &format!("quorum vote {cancellation} yes"), Some(&heavy));
+    cli(&network, &format!("quorum execute {cancellation}"), Some(&heavy));
+
+    let signer = Server { url: network.signers[1].url().to_string(), ..Server::at(&network.signers[1].home) };
+    let user = network.user(&network.accounts.users[0], "buyer").await.unwrap();
+    let is_shown_and_pays = async |state: &str, gateway: usize| {
+        let series = format!(r#"{{proposal="proposal {id}",reaches_stakes="true",state="{state}",voters="quorum"}} 1"#);
+        let is_listed = |metrics: String| metrics.contains(&series) && metrics.contains("proposals_complete 1");
+        eventually("the signer's list", async || is_listed(signer.metrics().await)).await;
+        assert!(text(&signer.feed()["entries"][0]["title"]).starts_with(&format!("proposal {id} ")));
+        let notice = words(&cli(&network, "mixnet delegators list", Some(&network.accounts.delegators[0])));
+        assert!(notice.contains(&format!("warning: proposal {id} ")) && !notice.contains("not all"), "{notice}");
+        assert!(words(&cli(&network, &format!("quorum show {id}"), None)).contains(&format!(": {state}")));
+
+        let payee = &network.accounts.operators[gateway];
+        let mut provider = network.provider(payee).unwrap();
+        user.buy(V1MixnetEntry).await.unwrap();
+        provider.take(user.pay(V1MixnetEntry, &provider.key()).await.unwrap()).await.unwrap().unwrap();
+        let (_, before) = provider.redeem().await.unwrap();
+        let balance = async || network.queries().balance(&payee.address, "unym").await.unwrap().amount.u128();
+        eventually("the payout", async || balance().await > before).await;
+    };
+    is_shown_and_pays("open", 0).await;
+    cli(&network, &format!("quorum vote {id} yes"), Some(&heavy));
+    is_shown_and_pays("passed", 1).await;
+    network.skip_delay(id).await.unwrap();
+    is_shown_and_pays("passed", 2).await;
+
+    // What was derived from the storage is what the contract then answers.
+    let open = propose("price 60nym").await;
+    let described = nym_network::Network::read_env_file(&network.env_file()).unwrap();
+    let governance = Governance::new(network.queries().clone(), &described).unwrap();
+    let read =
+        async || futures::try_join!(governance.details(open, true), governance.details(withdrawn, true)).unwrap();
+    let before = read().await;
+    assert_eq!((before.0.state, before.1.state), (ProposalState::Open, ProposalState::Cancelled));
+    cli(&network, &format!("quorum execute {id}"), Some(&light));
+    assert_eq!(read().await, before);
+    assert_eq!(multisig.pending_proposals(None, true).await.unwrap().proposals, [before.0]);
+    eventually("the end of the notice", async || !signer.metrics().await.contains("stakes=\"true\"")).await;
+    network.discard().await.unwrap();
+}
+
+/// The second of its two members decides alone, so that one transaction can hold many payouts.
+async fn governed_network(setup: Setup, delay: Duration) -> Localnet {
+    let setup =
+        Setup { nodes: Some(5), signers: 2, epoch: Some(HOUR), processes: true, nodes_in_process: true, ..setup };
     let network = Localnet::start(setup).await.unwrap();
     localnet::next_epoch(&network).await.unwrap();
-    network.hand_over(72 * HOUR).await.unwrap();
+    network.hand_over(delay).await.unwrap();
     let change =
         json!({"update_members": {"add": [{"addr": network.signers[1].account.address, "weight": 5}], "remove": []}});
     let change = wasm_execute(network.quorum.group.address().to_string(), &change, vec![]).unwrap();

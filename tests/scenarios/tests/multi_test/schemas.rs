@@ -47,8 +47,6 @@ fn render(version: &str, mut api: Api) -> String {
     api.contract_version = version.to_owned();
     let answers = api.responses.as_mut().unwrap();
     if api.contract_name == "nym-multisig-contract" {
-        // The queries are the stock contract's, but this answer has two members more.
-        answers.insert("config".to_owned(), schema_for!(nym_multisig_contract::state::Config));
         let mut messages = schema_for!(nym_multisig_contract::msg::AnyExecuteMsg);
         messages.schema.metadata().title = Some("ExecuteMsg".to_owned());
         api.execute = Some(messages);

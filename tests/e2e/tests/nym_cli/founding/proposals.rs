@@ -1,6 +1,10 @@
 //! What proposals contain, how they are listed, and what their refusals say.
 
-use cosmwasm_std::{BankMsg, CosmosMsg, WasmMsg, coins};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use cosmwasm_std::{BankMsg, CosmosMsg, WasmMsg, coins, to_json_binary, wasm_execute};
+use nyxd_client::multisig::Multisig;
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
 use nyxd_client::{AccountKey, Execution, Ledger, QueryClient, SigningClient, Terms};
 
@@ -37,16 +41,24 @@ impl Founders {
         (ids.collect(), serde_json::from_value(pending["gaps"].clone()).unwrap())
     }
 
+    fn multisig_of(&self, index: u32) -> Multisig<SigningClient> {
+        let key = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, index, "n").unwrap();
+        let client = SigningClient::new(QueryClient::from_network(&self.network()).unwrap(), key);
+        Multisig::new(client, self.contract("multisig").parse().unwrap())
+    }
+
+    async fn repeat(&self, index: u32, message: &AnyExecuteMsg, count: usize) {
+        let multisig = self.multisig_of(index);
+        let message = Execution::new(multisig.address(), message, vec![]).unwrap();
+        for batch in vec![message; count].chunks(50) {
+            Ledger::execute(multisig.ledger(), batch.to_vec(), "", Terms::default()).await.unwrap();
+        }
+    }
+
     /// One member makes many proposals.
     async fn flood(&self, count: usize) {
-        let key = AccountKey::from_mnemonic(PUBLIC_MNEMONIC, COLD[2], "n").unwrap();
-        let client = SigningClient::new(QueryClient::from_network(&self.network()).unwrap(), key);
         let msgs = vec![BankMsg::Send { to_address: self.address(STRANGER), amount: coins(1, "unym") }.into()];
-        let message = AnyExecuteMsg::ProposeGovernance { description: String::new(), msgs };
-        let message = Execution::new(&self.contract("multisig").parse().unwrap(), &message, vec![]).unwrap();
-        for batch in vec![message; count].chunks(50) {
-            Ledger::execute(&client, batch.to_vec(), "", Terms::default()).await.unwrap();
-        }
+        self.repeat(COLD[2], &AnyExecuteMsg::ProposeGovernance { description: String::new(), msgs }, count).await;
     }
 }
 
@@ -162,12 +174,12 @@ async fn what_is_pending_leads_the_list_and_no_later_proposals_hide_it() {
     let row = latest.lines().find(|line| line.starts_with(" 5 ")).unwrap();
     assert!(row.contains("mixnet: offer its administration") && row.contains("the proposer says \"Routine"), "{row}");
 
-    // More than are read, and more than a page of schedules.
+    // More than are read.
     founders.flood(310).await;
     let (ids, gaps) = founders.pending();
-    assert_eq!(ids[..2], [5, 3]);
-    assert!(matches!(&gaps[..], [gap] if gap.contains(" of the quorum's proposals were not read")), "{gaps:?}");
-    let listed = founders.on_chain(STRANGER, "quorum proposals", 0, "proposals were not read");
+    assert!(ids[..3] == [5, 4, 3] && ids[3..5].contains(&2), "{ids:?}");
+    assert!(matches!(&gaps[..], [gap] if gap.contains("too many proposals")), "{gaps:?}");
+    let listed = founders.on_chain(STRANGER, "quorum proposals", 0, "too many proposals");
     let lines: Vec<_> = listed.lines().collect();
     assert!(lines[0].starts_with("proposal 5: passed, can be executed from 2") && lines[0].ends_with("REACH STAKES"));
     assert!(lines[1].starts_with("  mixnet: offer its administration to an account (admin: n1"), "{listed}");
@@ -181,11 +193,8 @@ async fn what_is_pending_leads_the_list_and_no_later_proposals_hide_it() {
 
     // Votes end after seven days, and a passed proposal lapses seven days after its delay.
     warp(9).await;
-    assert_eq!(founders.pending().0, [5, 3]);
+    assert_eq!(founders.pending(), (vec![5, 3], vec![]));
     warp(2).await;
-    assert_eq!(founders.pending().0, [0; 0]);
-    // The search ends at proposals that are too old to matter.
-    warp(70).await;
     assert_eq!(founders.pending(), (vec![], vec![]));
 
     let (env, multisig) = (founders.read("network.env"), founders.contract("multisig"));
@@ -196,19 +205,72 @@ async fn what_is_pending_leads_the_list_and_no_later_proposals_hide_it() {
     assert!(founders.pending().1[0].starts_with("the quorum's proposals cannot be read: "));
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn what_is_pending_takes_three_requests_in_a_row_after_20_proposals_and_2000_payouts() {
+    let founders = Founders::with_delay("2h");
+    let chain = founders.start_chain();
+    founders.on_chain(DEPLOYER, "network deploy", 0, "in block");
+    let [first, second] = [COLD[0], COLD[1]].map(|index| founders.multisig_of(index));
+    let pass = async |message: WasmMsg| {
+        let (id, _) = first.propose_governance(String::new(), vec![message.into()]).await.unwrap();
+        second.vote(id, cw3::Vote::Yes).await.unwrap();
+        id
+    };
+    // An account takes the ecash contract's place, so that one transaction can make many of its proposals.
+    let (multisig, payer) = (founders.contract("multisig"), founders.address(STRANGER));
+    let links = json!({"coconut_bandwidth_address": payer, "coconut_dkg_address": founders.contract("dkg")});
+    let new_code_id = first.ledger().queries().contract_info(first.address()).await.unwrap().code_id;
+    let msg = to_json_binary(&links).unwrap();
+    let mut id = pass(WasmMsg::Migrate { contract_addr: multisig.clone(), new_code_id, msg }).await;
+    chain.chain().mine(720, None).await.unwrap();
+    chain.chain().warp(Moment::By(Duration::from_secs(7200))).await.unwrap();
+    first.execute_proposal(id).await.unwrap();
+    let msgs = vec![wasm_execute(payer, &json!({"pay_for_tickets": {"n": 1}}), vec![]).unwrap().into()];
+    let payout = AnyExecuteMsg::Propose { title: String::new(), description: String::new(), msgs, latest: None };
+    for _ in 0..20 {
+        founders.repeat(STRANGER, &payout, 100).await;
+        id = pass(wasm_execute(&multisig, &AnyExecuteMsg::Cancel { proposal_id: id + 1 }, vec![]).unwrap()).await;
+        first.execute_proposal(id).await.unwrap();
+    }
+    assert!(id > 2020);
+    founders.on_chain(COLD[0], "quorum propose price 60nym", 0, "");
+
+    // A request is one further in its row than the furthest that was answered before it came.
+    let (longest, url) = (Arc::new(AtomicU32::new(0)), chain.rpc_url());
+    let answered = longest.clone();
+    let relay = axum::Router::new().fallback(async move |body: String| {
+        let place = answered.load(Ordering::SeqCst) + 1;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let answer = forward(url, body).await;
+        answered.fetch_max(place, Ordering::SeqCst);
+        answer
+    });
+    let pending = founders.json(&format!("quorum proposals --pending --nyxd-url {}", serve(relay).await));
+    assert_eq!((&pending["proposals"][0]["id"], &pending["gaps"]), (&json!(id + 1), &json!([])));
+    assert!((1..=3).contains(&longest.load(Ordering::SeqCst)), "{longest:?} requests in a row");
+}
+
+async fn forward(chain: String, body: String) -> String {
+    let request = reqwest::Client::new().post(chain).header("content-type", "application/json").body(body);
+    request.send().await.unwrap().text().await.unwrap()
+}
+
+async fn serve(relay: axum::Router) -> String {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    tokio::spawn(async move { axum::serve(listener, relay).await });
+    url
+}
+
 /// An RPC endpoint that does not look like nyxlet. If `is_slow`, it never answers about the validators' proposals.
 async fn endpoint(chain: String, is_slow: bool) -> String {
     let relay = axum::Router::new().fallback(async move |body: String| {
         if is_slow && body.contains("/store/gov/") {
             std::future::pending::<()>().await;
         }
-        let request = reqwest::Client::new().post(chain).header("content-type", "application/json").body(body);
-        request.send().await.unwrap().text().await.unwrap().replace("\"data\":\"nyxlet\"", "\"data\":\"nyxd\"")
+        forward(chain, body).await.replace("\"data\":\"nyxlet\"", "\"data\":\"nyxd\"")
     });
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}/", listener.local_addr().unwrap());
-    tokio::spawn(async move { axum::serve(listener, relay).await });
-    url
+    serve(relay).await
 }
 
 #[tokio::test(flavor = "multi_thread")]

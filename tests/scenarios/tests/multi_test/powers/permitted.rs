@@ -23,6 +23,7 @@ const ANY_ACCOUNT: &[&str] = &[
     "ecash.top_up_deposit",
     "mixnet.delegate",
     "multisig.ensure_governable",
+    "multisig.index_proposals",
     "names.sweep",
     "services.sweep",
 ];
