@@ -3,8 +3,10 @@
 
 mod mixnet;
 
+use std::io::ErrorKind;
+
 use nym_io::net::TcpStream;
-use nym_vpn_requests::lp::{Carrier, Client, PublicKeys, Role};
+use nym_vpn_requests::lp::{Carrier, Client, PublicKeys, Role, Version};
 use nym_vpn_requests::{Addresses, Claim, Registered};
 use nym_wireguard::{Hop, StaticSecret};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -33,7 +35,11 @@ pub(crate) async fn register(
     bridge: Option<&nym_wireguard::bridge::Client>,
 ) -> Result<[Hop; 2]> {
     let may_fall_back = entry.client.settings.borrow().legacy;
-    let outer = soon(dial(entry, bridge)).await;
+    // Most clients use version 2, and the size of the first message shows the version to anyone on the way.
+    let outer = match soon(dial(entry, bridge, Version::V2)).await {
+        Err(error) if is_closed(&error) => soon(dial(entry, bridge, Version::V1)).await,
+        outer => outer,
+    };
     if outer.is_ok() {
         entry.client.note_answer(entry.gateway, exit.gateway)?;
     }
@@ -57,17 +63,32 @@ pub(crate) async fn register(
                 .fault(format_args!("is unreachable on port {} ({error}); {advice}", entry.gateway.vpn.control_port)));
         }
     };
-    let exit = {
-        let inner =
-            soon(outer.nested(exit.gateway.at(Kind::Exit, exit.gateway.vpn.control_port), &keys(exit), &secret(exit)))
-                .await;
-        let mut inner = inner.map_err(|error| exit.fault(format_args!("is unreachable through the entry: {error}")))?;
-        enrol(&mut inner, exit).await?
+    let address = exit.gateway.at(Kind::Exit, exit.gateway.vpn.control_port);
+    let exit = loop {
+        let version = outer.version();
+        match soon(outer.nested(address, &keys(exit), &secret(exit))).await {
+            Ok(mut inner) => break enrol(&mut inner, exit).await?,
+            // An exit that lacks the version also ends the session with the entry.
+            Err(error) if version == Version::V2 && is_closed(&error) => {}
+            Err(error) => return Err(exit.fault(format_args!("is unreachable through the entry: {error}"))),
+        }
+        let again = soon(dial(entry, bridge, Version::V1)).await;
+        outer = again.map_err(|error| entry.fault(format_args!("failed the registration: {error}")))?;
     };
     Ok([enrol(&mut outer, entry).await?, exit])
 }
 
-async fn dial(entry: &Tab<'_>, bridge: Option<&nym_wireguard::bridge::Client>) -> Answer<Client<Box<dyn Stream>>> {
+/// Whether the gateway has taken the connection and closed it, as it does for a version that it lacks.
+fn is_closed(error: &nym_vpn_requests::Error) -> bool {
+    let kinds = [ErrorKind::UnexpectedEof, ErrorKind::ConnectionReset, ErrorKind::BrokenPipe];
+    matches!(error, nym_vpn_requests::Error::Io(error) if kinds.contains(&error.kind()))
+}
+
+async fn dial(
+    entry: &Tab<'_>,
+    bridge: Option<&nym_wireguard::bridge::Client>,
+    version: Version,
+) -> Answer<Client<Box<dyn Stream>>> {
     let stream: Box<dyn Stream> = match bridge {
         Some(bridge) => Box::new(bridge.registration().await?),
         None => {
@@ -76,7 +97,7 @@ async fn dial(entry: &Tab<'_>, bridge: Option<&nym_wireguard::bridge::Client>) -
             Box::new(stream)
         }
     };
-    Client::connect(stream, &keys(entry), Role::Entry, &secret(entry)).await
+    Client::connect_in(version, stream, &keys(entry), Role::Entry, &secret(entry)).await
 }
 
 async fn enrol(gateway: &mut Client<impl Carrier>, tab: &mut Tab<'_>) -> Result<Hop> {

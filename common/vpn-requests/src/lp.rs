@@ -18,7 +18,14 @@ pub use keys::{Digests, Keys, PublicKeys};
 pub use registration::{Answer, Request};
 pub use server::Server;
 
-const VERSION: u8 = 1;
+/// The client chooses it, and its first message says which. Both use the same cryptography.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Version {
+    /// Every gateway accepts it.
+    V1 = 1,
+    /// Upstream's clients use it with every gateway that announces 1.44 or later.
+    V2 = 2,
+}
 
 /// What a client wants a gateway to be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -143,7 +143,7 @@ async fn an_entry_that_reaches_no_exit_is_told_of_two_however_often_it_is_tried(
         person.types("connect").await;
         let is_limited =
             |status: &Status| matches!(&status.state, State::Waiting { reason } if reason.contains("two exits"));
-        person.sees(|status| is_limited(status) && taps[ENTRY].connections_seen() >= 3).await;
+        person.sees(|status| is_limited(status) && taps[ENTRY].connections_seen() >= 5).await;
         person.types("disconnect").await;
         assert_eq!(tried(), 2);
     }

@@ -246,3 +246,22 @@ async fn a_blocked_port_is_gone_around_through_the_mixnet_if_that_is_allowed() {
     }
     assert_eq!(person.left().await, [49, 48], "one has paid for the mixnet");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hop_that_lacks_version_2_is_paid_once_in_version_1() {
+    let mut configs = vec![paid("CH", None), paid("JP", None)];
+    let taps = [Tap::before(&mut configs[ENTRY]).await, Tap::before(&mut configs[EXIT]).await];
+    let (_gateways, person) = world(configs, None).await;
+    give(&person, [50, 50]).await;
+    for (cuts, connections) in [
+        ([Cut::Nowhere, Cut::Version2], [2, 2]),
+        ([Cut::Version2, Cut::Nowhere], [2, 1]),
+        ([Cut::Nowhere, Cut::Nowhere], [1, 1]),
+    ] {
+        taps.iter().zip(cuts).for_each(|(tap, cut)| tap.cut(cut));
+        person.connects().await;
+        person.types("disconnect").await;
+        assert_eq!(taps.each_ref().map(Tap::connections_seen), connections, "{cuts:?}");
+        assert_eq!(person.left().await, [49, 49]);
+    }
+}

@@ -13,7 +13,8 @@ const OTHER: usize = 2;
 async fn keeps_failing(person: &Person, dead: &Tap) -> String {
     dead.cut(Cut::Port);
     person.types("connect").await;
-    let status = person.sees(|now| dead.connections_seen() >= 4 || matches!(now.state, State::Connected { .. })).await;
+    // Four attempts, each in two versions.
+    let status = person.sees(|now| dead.connections_seen() >= 8 || matches!(now.state, State::Connected { .. })).await;
     assert_eq!(status.exit, None);
     let status = person.sees(|now| matches!(now.state, State::Waiting { .. })).await;
     person.types("disconnect").await;

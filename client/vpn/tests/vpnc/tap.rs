@@ -18,6 +18,7 @@ const LONG: usize = 1000;
 const PAYMENT_DATAGRAMS: usize = 3;
 /// One with an answer of HTTP is longer; acknowledgements are not.
 const SHORT: usize = 190;
+const OPENER_OF_VERSION_2: usize = 95;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Cut {
@@ -25,6 +26,8 @@ pub enum Cut {
     Nowhere,
     /// Connections for registration are closed.
     Port,
+    /// Those that begin in version 2 of the Lewes protocol are, as by an older gateway.
+    Version2,
     /// This message of a registration does not arrive; the client's are the odd ones.
     Message(u32),
     /// No datagram does.
@@ -99,7 +102,8 @@ impl Tap {
                 length = gateway.read(&mut answer) => (&answer[..length?], &mut client, 0),
             };
             number += u32::from(number % 2 != parity);
-            if bytes.is_empty() {
+            let opens_version_2 = number == 1 && bytes.len() == OPENER_OF_VERSION_2;
+            if bytes.is_empty() || self.loses(|wire| wire.cut == Cut::Version2 && opens_version_2) {
                 return Ok(());
             }
             if self.loses(|wire| wire.cut == Cut::Message(number)) {

@@ -6,7 +6,7 @@ use nym_ecash::BandwidthCredential;
 
 use super::registration::WireRequest;
 use super::session::{Kind, Session};
-use super::{Answer, Carrier, Forward, PublicKeys, Role, kkt, psq};
+use super::{Answer, Carrier, Forward, PublicKeys, Role, Version, kkt, psq};
 use crate::{Claim, Error, PublicKey, Registered, Result, StaticSecret, in_time};
 
 /// A session with a gateway, for one WireGuard key.
@@ -23,33 +23,57 @@ pub struct Through<'a, C> {
 }
 
 impl<C: Carrier> Client<C> {
+    /// Shakes hands in version 1, which every gateway accepts.
+    ///
+    /// # Errors
+    /// As [`Self::connect_in`].
+    pub async fn connect(carrier: C, gateway: &PublicKeys, role: Role, wireguard: &StaticSecret) -> Result<Self> {
+        Self::connect_in(Version::V1, carrier, gateway, role, wireguard).await
+    }
+
     /// Shakes hands. The WireGuard key is the client's key of the handshake as well, which proves it to the gateway.
     ///
     /// # Errors
-    /// If the other side is not the owner of these keys, or does not answer.
-    pub async fn connect(mut carrier: C, gateway: &PublicKeys, role: Role, wireguard: &StaticSecret) -> Result<Self> {
+    /// If the other side is not the owner of these keys, or does not answer. If it lacks the version, it closes the connection.
+    pub async fn connect_in(
+        version: Version,
+        mut carrier: C,
+        gateway: &PublicKeys,
+        role: Role,
+        wireguard: &StaticSecret,
+    ) -> Result<Self> {
         let seed = rand::random();
         // The keys make it too large to be part of every caller's future.
         let session = in_time(Box::pin(async {
-            let (asked, request) = kkt::ask(gateway, kkt::Wish { role, seed })?;
+            let (asked, request) = kkt::ask(version, gateway, kkt::Wish { role, seed })?;
             let kem = asked.key(&carrier.exchange(&request, Some(kkt::RESPONSE_LEN)).await?)?;
-            psq::initiate(&mut carrier, wireguard, gateway, &kem, &seed).await
+            psq::initiate(version, &mut carrier, wireguard, gateway, &kem, &seed).await
         }))
         .await?;
         Ok(Self { carrier, session, key: wireguard.into() })
     }
 
-    /// Shakes hands with the exit whose control port is `address`. An entry serves one address in a session.
+    /// Shakes hands with the exit whose control port is `address`, in this session's version.
     ///
     /// # Errors
-    /// As [`Self::connect`]. An entry that cannot or will not reach the exit closes the connection.
+    /// As [`Self::connect_in`]. An entry that cannot or will not reach the exit closes the connection.
     pub async fn nested(
         &mut self,
         address: SocketAddr,
         exit: &PublicKeys,
         wireguard: &StaticSecret,
     ) -> Result<Client<Through<'_, C>>> {
-        Client::connect(Through { entry: self, exit: address }, exit, Role::Exit, wireguard).await
+        Client::connect_in(self.version(), self.through(address), exit, Role::Exit, wireguard).await
+    }
+
+    /// The way to the exit whose control port is `exit`. An entry serves one address in a session.
+    pub fn through(&mut self, exit: SocketAddr) -> Through<'_, C> {
+        Through { entry: self, exit }
+    }
+
+    /// The version of this session.
+    pub fn version(&self) -> Version {
+        self.session.version
     }
 
     /// Asks to be a peer with this pre-shared key. `None`: the gateway wants a ticket, by [`Self::finish`].

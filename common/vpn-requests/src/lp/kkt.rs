@@ -6,13 +6,16 @@ use libcrux_ml_kem::mlkem768::{self, MlKem768PublicKey};
 use x25519_dalek::SharedSecret;
 use zeroize::Zeroizing;
 
-use super::{Keys, PublicKeys, Role, VERSION};
+use super::{Keys, PublicKeys, Role, Version};
 use crate::{Error, PublicKey, Result, StaticSecret};
 
-pub(super) const REQUEST_LEN: usize = 91;
+/// The start of a request: the ephemeral key and the masked version.
+pub(super) const HEAD_LEN: usize = 48;
+/// The sealed frame that ends it.
+const FRAME_LEN: u8 = 43;
 pub(super) const RESPONSE_LEN: usize = 1207;
 
-/// Version 1 and the message's number; one-way and the sender's role.
+/// The frame's own version, always 1, and the message's number; one-way and the sender's role.
 const ASKING: [u8; 2] = [0x10, 0];
 const ANSWERING: [u8; 2] = [0x11, 1];
 const ML_KEM: u8 = 1;
@@ -36,27 +39,43 @@ pub(super) struct Asked {
     digest: [u8; 32],
 }
 
-pub(super) fn ask(gateway: &PublicKeys, wish: Wish) -> Result<(Asked, Vec<u8>)> {
+pub(super) fn request_len(version: Version) -> usize {
+    HEAD_LEN + length_field(version).len() + usize::from(FRAME_LEN)
+}
+
+/// The version of the request that starts with `head`. Hashes tell a scanner from a client, before any multiplication.
+pub(super) fn version_of(keys: &Keys, head: &[u8]) -> Result<Version> {
+    let own = keys.public().x25519;
+    let is_masked = |version: &Version| {
+        head.split_first_chunk().is_some_and(|(ephemeral, masked)| masked == masked_version(*version, ephemeral, &own))
+    };
+    let found = [Version::V2, Version::V1].into_iter().find(is_masked);
+    found.ok_or(Error::Handshake("it is meant for another gateway, or of another version"))
+}
+
+pub(super) fn ask(version: Version, gateway: &PublicKeys, wish: Wish) -> Result<(Asked, Vec<u8>)> {
     let secret = StaticSecret::from(rand::random::<[u8; 32]>());
     let ephemeral = PublicKey::from(&secret).to_bytes();
-    let [to_gateway, to_client] = seals(&secret.diffie_hellman(&gateway.x25519.into()), &ephemeral, &gateway.x25519)?;
+    let shared = secret.diffie_hellman(&gateway.x25519.into());
+    let [to_gateway, to_client] = seals(version, &shared, &ephemeral, &gateway.x25519)?;
     let flags = match wish.role {
         Role::Entry => 0,
         Role::Exit => EXIT | 1,
     };
     let frame = [&ASKING[..], &SUITE, &[flags], &rand::random::<[u8; 3]>(), &wish.seed].concat();
-    let request = [&ephemeral[..], &masked_version(&ephemeral, &gateway.x25519), &to_gateway.close(&frame)].concat();
+    let masked = masked_version(version, &ephemeral, &gateway.x25519);
+    let request = [&ephemeral[..], &masked, length_field(version), &to_gateway.close(&frame)].concat();
     Ok((Asked { to_client, digest: gateway.kem_digest }, request))
 }
 
-pub(super) fn answer(keys: &Keys, request: &[u8]) -> Result<(Wish, Vec<u8>)> {
-    let own = keys.public().x25519;
-    // One hash tells a scanner from a client, before any multiplication.
-    let (ephemeral, sealed) = request
-        .split_first_chunk()
-        .and_then(|(ephemeral, rest)| Some((ephemeral, rest.strip_prefix(&masked_version(ephemeral, &own))?)))
-        .ok_or(Error::Handshake("it is meant for another gateway, or of another version"))?;
-    let [to_gateway, to_client] = seals(&keys.secret.diffie_hellman(&(*ephemeral).into()), ephemeral, &own)?;
+/// `rest` follows a `head` of this version.
+pub(super) fn answer(version: Version, keys: &Keys, head: &[u8], rest: &[u8]) -> Result<(Wish, Vec<u8>)> {
+    // Only the request of a node, which brings its own KEM key, has another length.
+    let Some((ephemeral, sealed)) = head.first_chunk::<32>().zip(rest.strip_prefix(length_field(version))) else {
+        return Err(Error::Handshake("it is not a client's key request"));
+    };
+    let shared = keys.secret.diffie_hellman(&(*ephemeral).into());
+    let [to_gateway, to_client] = seals(version, &shared, ephemeral, &keys.public().x25519)?;
     let frame = to_gateway.open(sealed)?;
     let rest = frame.strip_prefix(&ASKING).and_then(|rest| <[u8; 25]>::try_from(rest).ok());
     let Some([kem, hash @ 0..=3, hash_length @ (0 | 16..), 0, _, flags, _, _, _, seed @ ..]) = rest else {
@@ -87,19 +106,27 @@ impl Asked {
     }
 }
 
-fn masked_version(ephemeral: &[u8; 32], gateway: &[u8; 32]) -> [u8; 16] {
+/// What stands between a request's head and its frame.
+fn length_field(version: Version) -> &'static [u8] {
+    match version {
+        Version::V1 => &[],
+        Version::V2 => &[FRAME_LEN, 0, 0, 0],
+    }
+}
+
+fn masked_version(version: Version, ephemeral: &[u8; 32], gateway: &[u8; 32]) -> [u8; 16] {
     let mut masked = [0; 16];
-    let input = [&b"NYM_MASKED_BYTE_V1"[..], ephemeral, gateway, &[0xff, VERSION]].concat();
+    let input = [&b"NYM_MASKED_BYTE_V1"[..], ephemeral, gateway, &[0xff, version as u8]].concat();
     blake3::Hasher::new().update(&input).finalize_xof().fill(&mut masked);
     masked
 }
 
 /// Towards the gateway, and towards the client.
-fn seals(shared: &SharedSecret, ephemeral: &[u8; 32], gateway: &[u8; 32]) -> Result<[Seal; 2]> {
+fn seals(version: Version, shared: &SharedSecret, ephemeral: &[u8; 32], gateway: &[u8; 32]) -> Result<[Seal; 2]> {
     if !shared.was_contributory() {
         return Err(Error::Handshake("a key is of small order"));
     }
-    let masked = masked_version(ephemeral, gateway);
+    let masked = masked_version(version, ephemeral, gateway);
     let material =
         Zeroizing::new([&shared.as_bytes()[..], &masked, b"CARRIER_V1_KKT_V1_KDF", ephemeral, gateway].concat());
     Ok(["CARRIER_V1_KDF_TX", "CARRIER_V1_KDF_RX"]

@@ -5,7 +5,7 @@ use std::time::UNIX_EPOCH;
 use nym_ecash::{BandwidthCredential, TicketType};
 use serde::{Deserialize, Serialize};
 
-use super::Forward;
+use super::{Forward, Version};
 use crate::encoding::{Base64, decode, encode, ticket_of};
 use crate::{Addresses, Claim, Error, PublicKey, Refusal, Registered, Result};
 
@@ -109,7 +109,11 @@ impl Answer {
     }
 }
 
-pub(super) fn refusal_for_mixnet(reason: &str) -> Vec<u8> {
-    const FAILURE: u8 = 1;
-    encode(&(Status::Failed, FOR_MIXNET, FAILURE, reason))
+pub(super) fn refusal_for_mixnet(version: Version, reason: &str) -> Vec<u8> {
+    // The release that brought version 2 also put a new variant before the failure.
+    let failure: u8 = match version {
+        Version::V1 => 1,
+        Version::V2 => 2,
+    };
+    encode(&(Status::Failed, FOR_MIXNET, failure, reason))
 }

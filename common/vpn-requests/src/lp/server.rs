@@ -6,7 +6,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use super::carrier::{read, write};
 use super::registration::{FOR_MIXNET, refusal_for_mixnet};
 use super::session::{Kind, Session};
-use super::{Answer, Carrier, Forward, Keys, Request, Role, kkt, psq};
+use super::{Answer, Carrier, Forward, Keys, Request, Role, Version, kkt, psq};
 use crate::{Error, PublicKey, Refusal, Result, in_time};
 
 /// A session with a client.
@@ -26,9 +26,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Server<S> {
     /// For anything but a client's handshake with ML-KEM-768 in time.
     pub async fn accept(mut stream: S, keys: &Keys) -> Result<Self> {
         in_time(async move {
-            let (wish, response) = kkt::answer(keys, &read(&mut stream, Some(kkt::REQUEST_LEN)).await?)?;
+            let head = read(&mut stream, Some(kkt::HEAD_LEN)).await?;
+            let version = kkt::version_of(keys, &head)?;
+            let rest = read(&mut stream, Some(kkt::request_len(version) - kkt::HEAD_LEN)).await?;
+            let (wish, response) = kkt::answer(version, keys, &head, &rest)?;
             let request = stream.exchange(&response, Some(psq::REQUEST_LEN)).await?;
-            let (session, client, response) = psq::respond(keys, &request, &wish.seed)?;
+            let (session, client, response) = psq::respond(version, keys, &request, &wish.seed)?;
             write(&mut stream, &response).await?;
             Ok(Self { stream, session, role: wish.role, client, relayed: 0 })
         })
@@ -57,7 +60,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Server<S> {
         }
         if content.first() == Some(&FOR_MIXNET) {
             let reason = "clients of the mixnet register on the websocket";
-            self.send(kind, &refusal_for_mixnet(reason)).await?;
+            self.send(kind, &refusal_for_mixnet(self.session.version, reason)).await?;
             return Err(Error::Unsupported(reason.into()));
         }
         let request = Request::from_bytes(&content);
@@ -81,8 +84,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Server<S> {
     /// If either of the two is gone, or the exit's answer is late or too long. If it has not the form of a registration's
     /// next step: any node can list an address, and an entry is no free proxy to that.
     pub async fn relay(&mut self, forward: &Forward, exit: &mut impl Carrier) -> Result<()> {
-        let handshake = [(kkt::REQUEST_LEN, kkt::RESPONSE_LEN), (psq::REQUEST_LEN, psq::RESPONSE_LEN)];
-        if forward.answer_size.map(|size| (forward.bytes.len(), size)) != handshake.get(self.relayed).copied() {
+        let sizes = forward.answer_size.map(|size| (forward.bytes.len(), size));
+        // The exit's version need not be this session's.
+        let is_next_step = |version: Version| {
+            let handshake = [(kkt::request_len(version), kkt::RESPONSE_LEN), (psq::REQUEST_LEN, psq::RESPONSE_LEN)];
+            sizes == handshake.get(self.relayed).copied()
+        };
+        if !is_next_step(Version::V1) && !is_next_step(Version::V2) {
             return Err(Error::malformed("it is not a registration message"));
         }
         self.relayed += 1;

@@ -4,7 +4,7 @@ use libcrux_psq::Channel;
 use libcrux_psq::session::Transport;
 use zeroize::Zeroizing;
 
-use super::VERSION;
+use super::Version;
 use crate::{Error, Result};
 
 /// Version, three reserved bytes, kind, and the attributes of streams.
@@ -20,6 +20,7 @@ pub(super) enum Kind {
 }
 
 pub(super) struct Session {
+    pub(super) version: Version,
     index: [u8; 4],
     transport: Transport,
     sent: u64,
@@ -27,13 +28,14 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(index: [u8; 4], transport: Transport) -> Self {
-        Self { index, transport, sent: 0, received: 0 }
+    pub(super) fn new(version: Version, index: [u8; 4], transport: Transport) -> Self {
+        Self { version, index, transport, sent: 0, received: 0 }
     }
 
     /// The packet with its length in front.
     pub(super) fn seal(&mut self, kind: Kind, content: &[u8]) -> Result<Vec<u8>> {
-        let plain = Zeroizing::new([&[VERSION, 0, 0, 0, kind as u8][..], &[0; INNER_HEADER - 5], content].concat());
+        let plain =
+            Zeroizing::new([&[self.version as u8, 0, 0, 0, kind as u8][..], &[0; INNER_HEADER - 5], content].concat());
         let mut sealed = vec![0; plain.len() + SEALING];
         let length =
             self.transport.write_message(&plain, &mut sealed).map_err(|_| Error::malformed("it is too long"))?;
@@ -53,10 +55,11 @@ impl Session {
             _ => return Err(Error::malformed("it is not authentic")),
         };
         self.received += 1;
-        match plain[..length].split_first_chunk::<INNER_HEADER>() {
-            Some(([VERSION, _, _, _, 1, 0, ..], content)) => Ok((Kind::Registration, content.to_vec())),
-            Some(([VERSION, _, _, _, 2, 0, ..], content)) => Ok((Kind::Forward, content.to_vec())),
-            _ => Err(Error::malformed("it is of an unknown version or kind")),
+        let parts = plain[..length].split_first_chunk::<INNER_HEADER>();
+        match parts.filter(|(header, _)| header[0] == self.version as u8) {
+            Some(([_, _, _, _, 1, 0, ..], content)) => Ok((Kind::Registration, content.to_vec())),
+            Some(([_, _, _, _, 2, 0, ..], content)) => Ok((Kind::Forward, content.to_vec())),
+            _ => Err(Error::malformed("it is of another version, or of an unknown kind")),
         }
     }
 

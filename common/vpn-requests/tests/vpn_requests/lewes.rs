@@ -1,7 +1,7 @@
 //! Sessions.
 
 use nym_ecash::TicketType;
-use nym_vpn_requests::lp::{Answer, Carrier, Client, Keys, PublicKeys, Request, Role, Server};
+use nym_vpn_requests::lp::{Answer, Carrier, Client, Keys, PublicKeys, Request, Role, Server, Version};
 use nym_vpn_requests::{Claim, Error, Refusal, Result};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
@@ -11,13 +11,20 @@ const PSK: [u8; 32] = [9; 32];
 
 #[tokio::test]
 async fn an_exit_is_paid_through_an_entry() -> Result<()> {
-    for address in ["192.0.2.1:41264", "[2001:db8::1]:1"].map(|address| address.parse().unwrap()) {
+    for (address, outer, inner) in [
+        ("192.0.2.1:41264", Version::V1, Version::V1),
+        ("192.0.2.1:41264", Version::V1, Version::V2),
+        ("[2001:db8::1]:1", Version::V2, Version::V1),
+        ("[2001:db8::1]:1", Version::V2, Version::V2),
+    ] {
+        let address = address.parse().unwrap();
         // Narrow, so that everything arrives in pieces.
         let ((to_entry, at_entry), (mut to_exit, at_exit)) = (duplex(7), duplex(7));
         let claim = Claim { ticket: ticket(), kind: TicketType::V1WireguardExit };
         let user = async {
-            let mut entry = Client::connect(to_entry, &keys(1).public(), Role::Entry, &gateway()).await?;
-            let mut exit = entry.nested(address, &keys(2).public(), &client()).await?;
+            let mut entry = Client::connect_in(outer, to_entry, &keys(1).public(), Role::Entry, &gateway()).await?;
+            let mut exit =
+                Client::connect_in(inner, entry.through(address), &keys(2).public(), Role::Exit, &client()).await?;
             assert_eq!(exit.begin(PSK).await?, None);
             assert!(matches!(exit.finish(claim.clone()).await, Err(Error::Refused(Refusal::Spent))));
             assert_eq!(exit.finish(claim.clone()).await?, registered());
@@ -69,7 +76,7 @@ async fn strangers_and_mceliece_get_no_byte() -> Result<()> {
     for (request, seed, expected) in [
         (vector("lp_client"), 2, "another gateway"),
         (vector("lp_mceliece"), 1, "ML-KEM"),
-        (vec![0; 90], 1, "has ended"),
+        (vector("lp_client")[..90].to_vec(), 1, "has ended"),
     ] {
         let (mut near, far) = duplex(4096);
         near.write_all(&request).await?;
@@ -84,26 +91,28 @@ async fn strangers_and_mceliece_get_no_byte() -> Result<()> {
 #[tokio::test]
 async fn a_kem_key_that_is_not_listed_is_refused() {
     let listed = PublicKeys { kem_digest: keys(2).public().kem_digest, ..keys(1).public() };
-    assert!(matches!(converse(listed, |_, _| ()).await, Err(Error::Handshake(reason)) if reason.contains("directory")));
+    assert!(
+        matches!(converse(Version::V2, listed, |_, _| ()).await, Err(Error::Handshake(reason)) if reason.contains("directory"))
+    );
 }
 
 #[tokio::test]
 async fn no_changed_message_is_accepted() {
     let (public, mut lengths) = (keys(1).public(), Vec::new());
-    converse(public, |_, bytes| lengths.push(bytes.len())).await.unwrap();
-    assert_eq!(lengths[..4], [91, 1207, 1247, 70]);
+    converse(Version::V2, public, |_, bytes| lengths.push(bytes.len())).await.unwrap();
+    assert_eq!(lengths[..4], [95, 1207, 1247, 70]);
     for (message, &length) in lengths[..6].iter().enumerate() {
         // The very last byte of PSQ names the suite, which both sides know without it.
         let length = length - usize::from(matches!(message, 2 | 3));
         // With another length in front, the gateway would wait for more.
         let first = if message == 4 { 4 } else { 0 };
-        for place in (first..length).filter(|place| *place < 36 || place % 29 == 0 || place + 1 == length) {
+        for place in (first..length).filter(|place| *place < 52 || place % 29 == 0 || place + 1 == length) {
             let change = |number, bytes: &mut Vec<u8>| {
                 if number == message {
                     bytes[place] ^= 1 << (place % 8);
                 }
             };
-            assert!(converse(public, change).await.is_err(), "byte {place} of message {message}");
+            assert!(converse(Version::V2, public, change).await.is_err(), "byte {place} of message {message}");
         }
     }
 }
@@ -118,14 +127,14 @@ async fn a_packet_counts_once_and_has_a_limit() {
             6 => bytes[kept..].copy_from_slice(&first[kept..]),
             _ => (),
         };
-        assert!(matches!(converse(keys(1).public(), repeat).await, Err(Error::Malformed(_))));
+        assert!(matches!(converse(Version::V1, keys(1).public(), repeat).await, Err(Error::Malformed(_))));
     }
     let inflate = |number, bytes: &mut Vec<u8>| {
         if number == 4 {
             bytes[..4].fill(0xff);
         }
     };
-    assert!(matches!(converse(keys(1).public(), inflate).await, Err(Error::Malformed(_))));
+    assert!(matches!(converse(Version::V1, keys(1).public(), inflate).await, Err(Error::Malformed(_))));
 }
 
 fn keys(seed: u8) -> Keys {
@@ -133,10 +142,11 @@ fn keys(seed: u8) -> Keys {
 }
 
 /// A handshake and two requests, with somebody in between who sees the eight messages. Returns the first error.
-async fn converse(listed: PublicKeys, meddle: impl FnMut(usize, &mut Vec<u8>) + Send) -> Result<()> {
+async fn converse(version: Version, listed: PublicKeys, meddle: impl FnMut(usize, &mut Vec<u8>) + Send) -> Result<()> {
     let (stream, far) = duplex(4096);
     let user = async {
-        let mut session = Client::connect(Meddler { stream, meddle, seen: 0 }, &listed, Role::Entry, &client()).await?;
+        let mut session =
+            Client::connect_in(version, Meddler { stream, meddle, seen: 0 }, &listed, Role::Entry, &client()).await?;
         session.begin(PSK).await?;
         session.begin(PSK).await
     };
