@@ -17,6 +17,9 @@ use crate::mixing::processor::Wish;
 /// The longest delay that a sender can ask for (2.4).
 const LONGEST_DELAY: Duration = Duration::from_secs(10);
 
+/// The client to which upstream's clients address cover packets that are to be dropped.
+const NOBODY: [u8; 32] = [0; 32];
+
 /// Decides about packets, and counts them.
 #[derive(Debug)]
 pub struct Router {
@@ -73,7 +76,9 @@ impl Router {
                     return self.drop(DropReason::NoClients);
                 }
                 let delivered = self.clients.deliver(client, message, arrived);
-                if let Err(reason) = delivered {
+                if let Err(reason) = delivered
+                    && client != NOBODY
+                {
                     self.counters.drop_packets(reason, 1);
                 }
                 // Whoever sends to nobody shall not find out by the ack.

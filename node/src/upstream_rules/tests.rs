@@ -61,7 +61,7 @@ impl Rig {
             mode: Mode::Auto,
             next_hops: next_hops.clone(),
             clients: clients.clone(),
-            loops: Loops::new([0; 32], counters.clone()),
+            loops: Loops::new([9; 32], counters.clone()),
             counters: counters.clone(),
         };
         let egress = Egress::new(Some(key.clone()), next_hops.clone(), counters.clone());
@@ -167,6 +167,16 @@ async fn repeated_headers_reach_an_agents_session_and_no_user() {
     assert!(rig.clients.register(identity(2), key, 0));
     rig.list_agent(rig.agent.local_addr().unwrap(), identity(2));
     assert_eq!(rig.repeat(&rig.agent_key, None, identity(2)).await, u64::from(PACKETS - 1));
+}
+
+#[tokio::test]
+async fn cover_packets_to_the_null_address_count_as_no_loss() {
+    let rig = Rig::start().await;
+    for (client, lost) in [(Identity::from_bytes([0; 32]).unwrap(), 0), (identity(3), 1)] {
+        rig.repeat(&rig.agent_key, None, client).await;
+        until(|| rig.counters.dropped(DropReason::UnknownClient) >= lost).await;
+        assert_eq!(rig.counters.dropped(DropReason::UnknownClient), lost);
+    }
 }
 
 #[test]
