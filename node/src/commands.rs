@@ -13,6 +13,7 @@ mod files;
 mod help;
 mod identity;
 mod ignored;
+mod later;
 mod maintenance;
 mod naming;
 mod network;
@@ -28,7 +29,7 @@ use std::process::ExitCode;
 use std::sync::LazyLock;
 
 use anyhow::{Context, ensure};
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory, Parser, Subcommand};
 use exits::{Alone, Kind};
 use identity::{Sign, node_details};
 use network::NetworkArguments;
@@ -146,6 +147,23 @@ struct Instance {
 }
 
 impl Cli {
+    /// The arguments of this process. In upstream's folder, `run` also takes harmless flags of that program's later releases.
+    pub(crate) fn of_process() -> Self {
+        let mut program = Self::command();
+        program.build();
+        let mut words: Vec<_> = std::env::args_os().collect();
+        let flags = later::take_flags(&program, &mut words);
+        if let Ok(mut cli) = Self::try_parse_from(words)
+            && let Command::Run(run) = &mut cli.command
+            && run.instance.config_file().is_ok_and(|file| upstream::has_written(&file))
+        {
+            let variables = later::unknown_variables(&program, std::env::vars_os().map(|(name, _)| name));
+            run.unknown = [flags, variables].concat();
+            return cli;
+        }
+        nym_program::parse()
+    }
+
     pub(crate) async fn run(self) -> anyhow::Result<ExitCode> {
         match &self.command {
             Command::Run(run) if !run.init_only => self.common.start_service_log("info"),
@@ -297,7 +315,9 @@ mod tests {
         command.build();
         let run =
             || command.get_subcommands().filter(|run| run.get_name() == "run").flat_map(clap::Command::get_arguments);
-        for line in include_str!("../tests/upstream/1.31.0/flags.txt").lines() {
+        let lists =
+            [include_str!("../tests/upstream/1.31.0/flags.txt"), include_str!("../tests/upstream/later-flags.txt")];
+        for line in lists.into_iter().flat_map(str::lines) {
             let has_flag =
                 run().any(|option| option.get_long().is_some_and(|long| line.starts_with(&format!("--{long} "))));
             let has_variable = run()

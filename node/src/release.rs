@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use crate::COMPATIBLE_RELEASE;
 
 /// The newest release that is known to need no protocol that this node lacks. Its patch releases change none.
-const NEWEST_CHECKED: Version = Version::new(1, 39, 0);
+const NEWEST_CHECKED: Version = Version::new(1, 47, 0);
 const POLL_INTERVAL: Duration = Duration::from_secs(600);
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// How long a request waits for the first read of the contract. Directories keep an answer for over an hour.
@@ -88,10 +88,11 @@ mod tests {
             ("1.1.10", "1.31.0"),
             ("1.31.0", "1.31.0"),
             ("1.34.2", "1.34.2"),
-            ("1.39.1", "1.39.1"),
-            ("1.40.0", "1.39.0"),
-            ("1.35.0 2.0.0", "1.39.0"),
-            ("1.39.3 1.40.0", "1.39.3"),
+            ("1.39.0 1.46.0", "1.46.0"),
+            ("1.47.1", "1.47.1"),
+            ("1.48.0", "1.47.0"),
+            ("1.35.0 2.0.0", "1.47.0"),
+            ("1.47.3 1.48.0", "1.47.3"),
             ("1.36.0 1.35.0", "1.35.0"),
             ("new", "1.31.0"),
         ] {
@@ -101,7 +102,7 @@ mod tests {
 
     #[test]
     fn an_operator_can_follow_the_network_beyond_them() {
-        for (expected, announced) in [("1.39.0 1.45.1", "1.45.1"), ("2.0.0", "2.0.0"), ("1.1.10", "1.31.0")] {
+        for (expected, announced) in [("1.47.0 1.55.1", "1.55.1"), ("2.0.0", "2.0.0"), ("1.1.10", "1.31.0")] {
             assert_eq!(release_to_announce(expected.split(' '), true), announced, "{expected}");
         }
     }

@@ -115,6 +115,12 @@ pub fn read<T: DeserializeOwned>(path: &Path) -> Result<T, SettingsError> {
     parse(&Kind::Settings.read_text(path).map_err(failed("read", path))?, path)
 }
 
+/// Whether `written` is so close to the name `known` that this is likely meant.
+pub fn is_misspelling(written: &str, known: &str) -> bool {
+    let slips = strsim::levenshtein(&written.to_lowercase(), known);
+    slips <= SLIPS && 2 * slips < written.len()
+}
+
 /// Wipes the texts of settings that are needed no more.
 pub fn wipe(value: &mut Value) {
     match value {
@@ -155,10 +161,8 @@ fn look(written: &Table, known: &Table, earlier: &[(&str, &str)], path: &str, un
             (None, _) => {
                 // Who has written the right one as well has meant something else with this.
                 let candidates = known.keys().filter(|candidate| !written.contains_key(*candidate));
-                let closest =
-                    candidates.map(|candidate| (strsim::levenshtein(&key.to_lowercase(), candidate), candidate)).min();
-                let meant = closest.filter(|(slips, _)| *slips <= SLIPS && 2 * slips < key.len());
-                let meant = meant.map(|(_, meant)| format!("{path}{meant}"));
+                let closest = candidates.min_by_key(|candidate| strsim::levenshtein(&key.to_lowercase(), candidate));
+                let meant = closest.filter(|meant| is_misspelling(key, meant)).map(|meant| format!("{path}{meant}"));
                 unknown.push(Unknown { line: None, name: format!("{path}{key}"), meant });
             }
         }

@@ -32,12 +32,12 @@ pub(super) struct Arguments {
     #[arg(long, env = "NYMNODE_LOCATION", value_name = "COUNTRY")]
     location: Option<String>,
     /// Agree to the network's terms for operators; without this the node's score is 0
-    #[arg(long, alias = "accept-operator-terms", env = "NYMNODE_ACCEPT_OPERATOR_TERMS")]
+    #[arg(long, aliases = ["accept-operator-terms", "accept-t&c", "accept-operator-t&c"], env = "NYMNODE_ACCEPT_OPERATOR_TERMS")]
     accept_operator_terms_and_conditions: bool,
-    /// Release of upstream's node to announce, which decides the version score [default: the network's, from 1.31 to 1.39]
+    /// Release of upstream's node to announce, which decides the version score [default: the network's, from 1.31 to 1.47]
     #[arg(long, env = "NYMNODE_ANNOUNCED_VERSION", value_name = "VERSION")]
     announced_version: Option<String>,
-    /// Announce the network's release also beyond 1.39, although its clients may expect what this node lacks
+    /// Announce the network's release also beyond 1.47, although its clients may expect what this node lacks
     #[arg(long, env = "NYMNODE_FOLLOW_NETWORK_VERSION", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     follow_network_version: Option<bool>,
     /// nym-api endpoints that serve the node directory [default: from the env file]
@@ -46,6 +46,12 @@ pub(super) struct Arguments {
     /// Chain RPC endpoints for verifying the node list; two must agree if several are given [default: from the env file]
     #[arg(long, env = "NYMNODE_NYXD", value_delimiter = ',', value_name = "URL,…")]
     nyxd_urls: Vec<Url>,
+    /// Further chain RPC endpoints, which are asked last; --nyxd-urls alone discards the saved ones
+    #[arg(long, env = "NYMNODE_NYXD_FALLBACK", value_delimiter = ',', value_name = "URL,…")]
+    nyxd_fallback_urls: Vec<Url>,
+    /// Publish the node's entries if the network has upstream's directory contract, which costs fees [default: true]
+    #[arg(long, env = "NYMNODE_DIRECTORY_SUBMISSION_ENABLED", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
+    directory_submission_enabled: Option<bool>,
     /// Test network mode: allow forwarding packets to any private or loopback address
     #[arg(long, env = "NYMNODE_LOCAL")]
     local: bool,
@@ -179,6 +185,7 @@ impl Arguments {
             lp,
             bridge,
             verloc,
+            directory,
             debug,
             ..
         } = settings;
@@ -200,6 +207,11 @@ impl Arguments {
         set(&mut mixnet.bind_address, self.mixnet_bind_address);
         set(&mut mixnet.announce_port, self.mixnet_announce_port);
         set(&mut mixnet.nym_api_urls, Some(self.nym_api_urls).filter(|urls| !urls.is_empty()));
+        // The saved fallbacks may belong to another chain than the new endpoints.
+        if !self.nyxd_urls.is_empty() || !self.nyxd_fallback_urls.is_empty() {
+            mixnet.nyxd_fallback_urls = self.nyxd_fallback_urls;
+        }
+        set(&mut directory.enabled, self.directory_submission_enabled);
         set(&mut mixnet.nyxd_urls, Some(self.nyxd_urls).filter(|urls| !urls.is_empty()));
         mixnet.debug.unsafe_disable_noise |= self.unsafe_disable_noise || self.unsafe_disable_noise_upstream;
         set(&mut mixnet.loops_per_minute, self.loops_per_minute);

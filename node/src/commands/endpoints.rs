@@ -73,10 +73,16 @@ impl Endpoints {
         (!network.endpoints.is_empty()).then_some(network)
     }
 
-    /// Fills in the lists that the operator has not chosen.
+    /// Fills in the lists that the operator has not chosen, and appends the fallbacks.
     pub(super) fn apply(&self, mixnet: &mut Mixnet) {
         self.nym_apis.apply(&mut mixnet.nym_api_urls, "--nym-api-urls");
         self.nyxds.apply(&mut mixnet.nyxd_urls, "--nyxd-urls");
+        // A repeated endpoint would confirm its own answers.
+        for url in std::mem::take(&mut mixnet.nyxd_fallback_urls) {
+            if !mixnet.nyxd_urls.contains(&url) {
+                mixnet.nyxd_urls.push(url);
+            }
+        }
         if let Some(anchor) = self.trust_anchor.as_ref().and_then(|anchor| anchor.parse::<TrustAnchor>().ok()) {
             mixnet.nyxd_urls.iter_mut().for_each(|url| anchor.attach(url));
         }
@@ -170,6 +176,15 @@ mod tests {
         assert_eq!(used(true, Some(A), &[(Some(A), None), (Some(B), Some(A))]), A);
         assert_eq!(used(true, Some(A), &[(Some(A), None), (Some(B), Some(A)), (Some(B), None)]), A);
         assert_eq!(used(true, Some(A), &[(Some(A), None), (Some(B), Some(OWN)), (Some(B), None)]), B);
+    }
+
+    #[test]
+    fn fallbacks_come_last_and_once() {
+        let [a, b] = [A, B].map(|url| url.parse::<Url>().unwrap());
+        let nyxd_fallback_urls = vec![b.clone(), a.clone()];
+        let mut mixnet = Mixnet { nyxd_urls: vec![a.clone()], nyxd_fallback_urls, ..Mixnet::default() };
+        Endpoints::default().apply(&mut mixnet);
+        assert_eq!(mixnet.nyxd_urls, [a, b]);
     }
 
     #[test]

@@ -51,7 +51,7 @@ const RUN: [FlagGroup; 10] = [
     SETUP,
     ANNOUNCED,
     BONDING,
-    rare("Network", "nym-api-urls nyxd-urls local"),
+    rare("Network", "nym-api-urls nyxd-urls nyxd-fallback-urls directory-submission-enabled local"),
     rare(
         "Mixnet",
         "mixnet-bind-address mixnet-announce-port loops-per-minute unsafe-disable-noise verloc-bind-address \

@@ -77,7 +77,7 @@ impl NetworkArguments {
 
 /// The directory contract that the node publishes to. That costs fees, so only the network's description can name one.
 pub(super) fn directory_contract(settings: &Settings, network: Option<&Network>) -> anyhow::Result<Option<AccountId>> {
-    let Some(network) = network.filter(|_| !settings.review.skips_directory) else { return Ok(None) };
+    let Some(network) = network.filter(|_| settings.directory.enabled) else { return Ok(None) };
     let address = network.other_variables.get(CONTRACT_VARIABLE).filter(|address| !address.is_empty());
     let address = address.map(|address| parse_address(address, &network.details.chain_details.bech32_account_prefix));
     address.transpose().with_context(|| format!("correct the network's {CONTRACT_VARIABLE}"))
@@ -114,7 +114,7 @@ mod tests {
     fn a_node_publishes_only_where_the_network_names_a_directory_contract() {
         let (mut settings, mut network) = (Settings::default(), KnownNetwork::Mainnet.network());
         assert!(directory_contract(&settings, Some(&network)).unwrap().is_some());
-        settings.review.skips_directory = true;
+        settings.directory.enabled = false;
         assert!(directory_contract(&settings, Some(&network)).unwrap().is_none());
 
         let own = Network::local("http://127.0.0.1:1", "http://127.0.0.1:2/").unwrap();

@@ -40,6 +40,7 @@ pub(super) struct Settings {
     pub(super) lp: Lp,
     pub(super) bridge: Bridge,
     pub(super) verloc: Verloc,
+    pub(super) directory: Directory,
     pub(super) debug: Debugging,
     #[serde(skip)]
     pub(super) files: NodeFiles,
@@ -54,6 +55,13 @@ pub(super) struct Verloc {
     #[serde(with = "empty_is_none")]
     pub(super) bind_address: Option<SocketAddr>,
     pub(super) announce_port: u16,
+}
+
+/// Publishing to upstream's directory contract, on a network that has one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Directory {
+    pub(super) enabled: bool,
 }
 
 /// What it does with packets.
@@ -86,6 +94,8 @@ pub(super) struct Mixnet {
     pub(super) announce_port: u16,
     pub(super) nym_api_urls: Vec<Url>,
     pub(super) nyxd_urls: Vec<Url>,
+    /// They come after `nyxd_urls`, or after the env file's endpoints.
+    pub(super) nyxd_fallback_urls: Vec<Url>,
     /// The registry of nodes on the chain; published nodes have it in the program.
     #[serde(with = "empty_is_none")]
     pub(super) mixnet_contract_address: Option<String>,
@@ -146,6 +156,12 @@ pub(super) struct Debugging {
     pub(super) vpn_ticket_bytes: u64,
 }
 
+impl Default for Directory {
+    fn default() -> Self {
+        Self { enabled: true }
+    }
+}
+
 impl Default for Modes {
     fn default() -> Self {
         Self { mixnode: true, entry: true, exit: false }
@@ -159,6 +175,7 @@ impl Default for Mixnet {
             announce_port: 0,
             nym_api_urls: Vec::new(),
             nyxd_urls: Vec::new(),
+            nyxd_fallback_urls: Vec::new(),
             mixnet_contract_address: None,
             network_monitors_contract_address: None,
             loops_per_minute: 60,

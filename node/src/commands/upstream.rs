@@ -1,17 +1,22 @@
 //! The keys of upstream's `config.toml` that are none of our settings: where its files are, and what cannot be honoured (5.6).
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use nym_files::settings::Unknown;
 use nym_files::shorten;
 use nym_node::NodeFiles;
 use nym_server::Location;
+use serde::de::IgnoredAny;
 use toml::{Table, Value};
 
 use super::identity::IDENTITY_FILE;
+use super::later::{GUARDED, is_guarded};
 
+/// Only upstream's program writes this section.
+const OWN_SECTION: &str = "storage_paths";
 /// Keys that name a file which this node uses, with its usual name.
-const FILES: [(&str, &str); 18] = [
+const FILES: [(&str, &str); 19] = [
     ("storage_paths.description", "description.toml"),
     ("storage_paths.keys.private_ed25519_identity_key_file", "ed25519_identity"),
     ("storage_paths.keys.public_ed25519_identity_key_file", "ed25519_identity.pub"),
@@ -24,6 +29,7 @@ const FILES: [(&str, &str); 18] = [
     ("wireguard.storage_paths.private_diffie_hellman_key_file", "x25519_wg_dh"),
     ("gateway_tasks.storage_paths.clients_storage", "clients.sqlite"),
     ("gateway_tasks.storage_paths.cosmos_mnemonic", "cosmos_mnemonic"),
+    ("storage_paths.cosmos_mnemonic", "cosmos_mnemonic"),
     ("service_providers.storage_paths.network_requester.private_ed25519_identity_key_file", "ed25519_nr_identity"),
     ("service_providers.storage_paths.network_requester.private_x25519_diffie_hellman_key_file", "x25519_nr_dh"),
     ("service_providers.storage_paths.ip_packet_router.private_ed25519_identity_key_file", "ed25519_ipr_identity"),
@@ -31,6 +37,8 @@ const FILES: [(&str, &str); 18] = [
     ("service_providers.storage_paths.authenticator.private_ed25519_identity_key_file", "ed25519_auth_identity"),
     ("service_providers.storage_paths.authenticator.private_x25519_diffie_hellman_key_file", "x25519_auth_dh"),
 ];
+/// Those of the files that a configuration need not name. Release 1.47 has no authenticator.
+const OPTIONAL_FILES: [&str; 4] = ["description.toml", "clients.sqlite", "ed25519_auth_identity", "x25519_auth_dh"];
 const BRIDGE_KEY: &str = "gateway_tasks.storage_paths.bridge_client_params";
 /// Endings of keys that name a file which this node does not need and leaves alone.
 const UNNEEDED_FILES: [&str; 6] = [
@@ -61,8 +69,8 @@ const FIXED: [(&str, &str, bool, &str); 12] = [
     ("service_providers.network_requester.debug.enabled", "true", true, EXITS),
     ("service_providers.ip_packet_router.debug.enabled", "true", true, EXITS),
 ];
-/// The chain's endpoints: our key, and the one to which upstream's releases with monitors have moved it.
-pub(super) const CHAIN_KEYS: (&str, &str) = ("mixnet.nyxd_urls", "nyx.nyxd_urls");
+/// Keys of our section `mixnet` that upstream's later releases have in their section `nyx`.
+pub(super) const CHAIN_KEYS: [&str; 2] = ["nyxd_urls", "nyxd_fallback_urls"];
 const TUNNEL: &str = "tunnels always use 10.1.0.1/16, fc01::1/112 and port 51830";
 const EXITS: &str = "choose the exits with --exits";
 /// Characters of a key that are shown.
@@ -73,15 +81,15 @@ const LONGEST_KEY: usize = 300;
 pub(super) struct Review {
     /// Upstream's program has written it, and refuses keys that it does not know.
     pub(super) is_upstream: bool,
-    /// Settings about keys, money or exits that cannot be honoured.
+    /// Settings about exits, access, keys or money that cannot be honoured.
     pub(super) obstacles: Vec<String>,
     pub(super) warnings: Vec<String>,
     /// The attestation URL and the attester's key.
     pub(super) upgrade_mode: Option<(String, String)>,
     /// The parameters of the bridge in front of it.
     pub(super) bridge_file: Option<PathBuf>,
-    /// Its operator has turned off publishing to the directory contract.
-    pub(super) skips_directory: bool,
+    /// Unknown keys that seem to name a secret's file.
+    unknown_secrets: Vec<String>,
 }
 
 impl Review {
@@ -90,7 +98,7 @@ impl Review {
         let text = |key: &str| Some(lookup(written, key)?.as_str()?.to_owned());
         let attester = text("gateway_tasks.upgrade_mode.attester_public_key");
         let mut review = Self {
-            is_upstream: written.contains_key("storage_paths"),
+            is_upstream: written.contains_key(OWN_SECTION),
             upgrade_mode: text("gateway_tasks.upgrade_mode.attestation_url").zip(attester),
             ..Self::default()
         };
@@ -100,6 +108,19 @@ impl Review {
             match lookup(written, &key.name).filter(|_| review.is_upstream) {
                 Some(value) => leaves(&key.name, value, &mut |name, value| review.judge(name, value, &home, files)),
                 None => review.warnings.push(key.to_string()),
+            }
+        }
+        // A secret of something that this node lacks does no harm. But one that it needs may have moved there.
+        let is_named = |file: &str| FILES.iter().any(|(key, usual)| *usual == file && lookup(written, key).is_some());
+        let unnamed = usual_names().find(|file| !OPTIONAL_FILES.contains(file) && !is_named(file));
+        for key in std::mem::take(&mut review.unknown_secrets) {
+            match unnamed {
+                Some(file) => review.obstacles.push(format!(
+                    "{key} is unknown to this release, and no known key names the file {file}: upgrade this program, or \
+                     if the folder is older than upstream's nym-node {}, let that update it",
+                    nym_node::COMPATIBLE_RELEASE
+                )),
+                None => review.warnings.push(format!("{key} has no effect: this node needs no such file")),
             }
         }
         review
@@ -121,18 +142,16 @@ impl Review {
             }
         } else if key == BRIDGE_KEY {
             self.bridge_file = value.as_str().filter(|path| !path.is_empty()).map(PathBuf::from);
-        } else if key == "directory.enabled" {
-            self.skips_directory = value.as_bool() == Some(false);
-        } else if ["id", "lp.data_bind_address", CHAIN_KEYS.1, "nyx.nyxd_websocket_url"].contains(&key)
+        } else if ["id", "lp.data_bind_address", "nyx.nyxd_websocket_url"].contains(&key)
+            || key.strip_prefix("nyx.").is_some_and(|key| CHAIN_KEYS.contains(&key))
             || key.starts_with("gateway_tasks.upgrade_mode.attest")
             || is_path && (last.starts_with("public_") || UNNEEDED_FILES.iter().any(|end| last.ends_with(end)))
         {
             // Nothing is lost without these.
         } else if is_path && (last.contains("key") || last.contains("mnemonic")) {
-            self.obstacles.push(format!(
-                "{shown} names a key that this node cannot use: run upstream's nym-node {} once to update the folder",
-                nym_node::COMPATIBLE_RELEASE
-            ));
+            self.unknown_secrets.push(shown.into_owned());
+        } else if is_guarded(if is_path { last } else { key }) && !["", "[]"].contains(&plain(value).as_str()) {
+            self.obstacles.push(format!("{shown} {GUARDED}: upgrade this program, or comment it out"));
         } else if last == "current_bloomfilters_directory" {
             self.warnings.push(format!("{shown} has no effect: this node keeps its own replay filter"));
         } else {
@@ -162,9 +181,15 @@ impl Review {
     }
 }
 
+/// Whether this file is a configuration of upstream's program.
+pub(super) fn has_written(file: &Path) -> bool {
+    let sections = nym_files::settings::read::<BTreeMap<String, IgnoredAny>>(file);
+    sections.is_ok_and(|sections| sections.contains_key(OWN_SECTION))
+}
+
 /// The usual names of the files that a configuration can put elsewhere.
 pub(super) fn usual_names() -> impl Iterator<Item = &'static str> {
-    FILES.into_iter().map(|(_, name)| name)
+    BTreeSet::from(FILES.map(|(_, name)| name)).into_iter()
 }
 
 /// The keys that name a file which this node uses.

@@ -223,6 +223,49 @@ async fn after_saved_changes_and_two_rotations_upstreams_program_finds_all_that_
     assert!(!log.contains("--accept-operator-terms"), "what upstream's file cannot hold is saved beside it: {log}");
 }
 
+/// The keys that the templates of these releases add to that of 1.31, move or remove.
+#[tokio::test]
+async fn the_folders_of_later_releases_keep_their_account_and_their_keys() {
+    for release in [39, 46, 47] {
+        let home = Home::new();
+        let details = async || {
+            serde_json::from_slice::<Value>(&home.command(&["node-details"]).output().await.unwrap().stdout).unwrap()
+        };
+        let before = details().await;
+        let mnemonic = home.home.path().join("words");
+        fs::rename(home.folder.join("data/cosmos_mnemonic"), &mnemonic).unwrap();
+        home.edit(|text| {
+            let mut config: toml::Table = text.parse().unwrap();
+            let mut take = |path: &str| {
+                let (sections, key) = path.rsplit_once('.').unwrap();
+                let table = sections.split('.').fold(&mut config, |table, name| table[name].as_table_mut().unwrap());
+                table.remove(key).unwrap()
+            };
+            let urls = take("mixnet.nyxd_urls");
+            take("gateway_tasks.storage_paths.cosmos_mnemonic");
+            if release >= 47 {
+                take("service_providers.authenticator");
+                take("service_providers.storage_paths.authenticator");
+            }
+            let path = mnemonic.to_str().unwrap().into();
+            config["storage_paths"].as_table_mut().unwrap().insert("cosmos_mnemonic".to_owned(), path);
+            let fallbacks = if release >= 46 { "nyxd_fallback_urls = ['http://127.0.0.1:2/']\n" } else { "" };
+            let nyx = format!("nyxd_websocket_url = 'ws://127.0.0.1:1/'\nnyxd_urls = {urls}\n{fallbacks}");
+            format!("{config}[nyx]\n{nyx}[directory]\nenabled = true\n")
+        });
+        assert_eq!(details().await, before, "1.{release}");
+
+        let config = home.config();
+        let flags = "run --init-only -w --directory-submission-enabled false --nyxd-fallback-urls http://127.0.0.1:3/";
+        let (code, log) = home.output(&Vec::from_iter(flags.split(' '))).await;
+        assert!(code == Some(0) && !log.contains("no such"), "{log}");
+        let saved: toml::Table = home.config().parse().unwrap();
+        assert_eq!(keys(&saved), keys(&config.parse().unwrap()));
+        assert_eq!(saved["directory"]["enabled"].as_bool(), Some(false));
+        assert_eq!(home.config().contains("127.0.0.1:3/"), release >= 46);
+    }
+}
+
 #[tokio::test]
 async fn keys_are_taken_from_where_the_configuration_says_and_never_replaced() {
     let home = Home::new();
@@ -250,7 +293,11 @@ async fn a_setting_about_keys_money_or_exits_stops_the_start_and_any_other_gets_
         ("[service_providers.ip_packet_router.debug]\nenabled = false", true),
         ("[lp.debug]\nuse_mock_ecash = true", true),
         ("[gateway_tasks.debug.zk_nym_tickets]\nminimum_api_quorum = 0.5", true),
-        ("[verloc.storage_paths]\nprivate_key_file = 'a'", true),
+        ("[verloc.storage_paths]\nprivate_key_file = 'a'", false),
+        ("[service_providers.torrents]\nenabled = false", true),
+        ("[service_providers.torrents]\nports = []", false),
+        ("[lp.data]\nrequire_tickets = true", true),
+        ("[lp.data]\nworkers = 2", false),
         ("[gateway_tasks.debug.zk_nym_tickets]\nminimum_api_quorum = 0.7\npending_poller = '1m'", false),
     ] {
         home.edit(|_| format!("{config}\n{setting}\n"));
@@ -262,6 +309,22 @@ async fn a_setting_about_keys_money_or_exits_stops_the_start_and_any_other_gets_
             "{log}"
         );
     }
+    home.edit(|_| config.replace("cosmos_mnemonic = ", "account_mnemonic = "));
+    let (code, log) = home.output(&["run", "--init-only"]).await;
+    assert!(code == Some(9) && log.contains("no known key names the file cosmos_mnemonic"), "{log}");
+    home.edit(|_| config.clone());
+    for (flag, variable, expected, said) in [
+        ("--directory-submission-write-retry-count=5", "OTHER", 0, "-retry-count has no effect"),
+        ("--exit-profile=strict", "OTHER", 2, "unexpected argument"),
+        ("--local", "NYMNODE_WRITE_RETRY_COUNT", 0, "NYMNODE_WRITE_RETRY_COUNT has no effect"),
+        ("--local", "NYMNODE_EXIT_PROFILE", 1, "NYMNODE_EXIT_PROFILE is unknown"),
+    ] {
+        let output = home.command(&["run", "--init-only", flag]).env(variable, "5").output().await.unwrap();
+        let log = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(expected) && log.contains(said), "{log}");
+    }
+    let (code, log) = home.output(&["run", "--init-only", "--id", "ours", "--lp-workers", "2"]).await;
+    assert_eq!(code, Some(2), "our own folders take no unknown flag: {log}");
     for arguments in [
         &["--mode", "mixnode", "entry-gateway", "--accept-operator-terms"][..],
         &["--mode", "exit-providers-only"],

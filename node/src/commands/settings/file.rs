@@ -26,8 +26,9 @@ impl Settings {
     pub(in crate::commands) fn load(file: &Path, data: &Path) -> anyhow::Result<Self> {
         let (mut files, extra) = (NodeFiles::new(data), extra_file(file));
         let (mut written, mut review) = read(file, &mut files)?;
-        if let Some(urls) = lookup(&written, CHAIN_KEYS.1).filter(|_| review.is_upstream).cloned() {
-            let mixnet = Table::from_iter([("nyxd_urls".to_owned(), urls)]);
+        if review.is_upstream {
+            let moved = |key: &str| Some((key.to_owned(), written.get("nyx")?.get(key)?.clone()));
+            let mixnet = CHAIN_KEYS.into_iter().filter_map(moved).collect();
             add_missing(&mut written, Table::from_iter([("mixnet".to_owned(), Value::Table(mixnet))]));
         }
         if extra.exists() {
@@ -85,7 +86,9 @@ impl Settings {
             leaves(section, value, &mut |key, value| {
                 if lookup(&before, key) != Some(value) {
                     let fits = |key: &str| !self.review.is_upstream || lookup(&written, key).is_some();
-                    let key = if key == CHAIN_KEYS.0 && !fits(key) && fits(CHAIN_KEYS.1) { CHAIN_KEYS.1 } else { key };
+                    let moved = key.strip_prefix("mixnet.").filter(|key| CHAIN_KEYS.contains(key));
+                    let moved = moved.map(|key| format!("nyx.{key}")).filter(|moved| !fits(key) && fits(moved));
+                    let key = moved.as_deref().unwrap_or(key);
                     if fits(key) { &mut here } else { &mut beside }.push((key.to_owned(), value.clone()));
                 }
             });
@@ -195,16 +198,18 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let (file, data) = (root.path().join("config.toml"), root.path().join("data"));
         let text = "[storage_paths]\n[nyx]\nnyxd_websocket_url = 'wss://own.example/websocket'\n\
-                    nyxd_urls = ['https://own.example/']\n";
+                    nyxd_urls = ['https://own.example/']\nnyxd_fallback_urls = ['https://spare.example/']\n";
         write_private(&file, text.as_bytes()).unwrap();
         let stored = Settings::load(&file, &data).unwrap();
         assert_eq!(stored.mixnet.nyxd_urls[0].as_str(), "https://own.example/");
+        assert_eq!(stored.mixnet.nyxd_fallback_urls[0].as_str(), "https://spare.example/");
         assert_eq!(stored.review.warnings, [""; 0]);
 
         let mut changed = stored.clone();
         changed.mixnet.nyxd_urls = vec!["https://other.example/".parse().unwrap()];
+        changed.mixnet.nyxd_fallback_urls.clear();
         changed.store_changes(&stored, &file).unwrap();
-        assert_eq!(Settings::load(&file, &data).unwrap().mixnet.nyxd_urls, changed.mixnet.nyxd_urls);
+        assert_eq!(Settings::load(&file, &data).unwrap().mixnet, changed.mixnet);
         assert!(!extra_file(&file).exists() && !settings::read::<Table>(&file).unwrap().contains_key("mixnet"));
     }
 

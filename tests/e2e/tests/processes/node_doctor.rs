@@ -61,7 +61,7 @@ async fn the_doctor_names_closed_ports_an_old_version_little_stake_a_copy_a_stop
         ("ok       clients", &format!("reaches {clients}")),
         (
             "warning  version",
-            "announces 1.34.2; the network asks for 9.0.0, which multiplies the score by 0.00: unless --announced-version is set, it announces 1.39.0",
+            "announces 1.34.2; the network asks for 9.0.0, which multiplies the score by 0.00: unless --announced-version is set, it announces 1.47.0",
         ),
         ("ok       bond", "with 100 nym pledged by"),
         ("ok       contract", "is current"),
