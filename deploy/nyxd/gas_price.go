@@ -55,6 +55,7 @@ type chainLoad struct {
 func newApp(logger log.Logger, db dbm.DB, trace io.Writer, options servertypes.AppOptions) servertypes.Application {
 	priced := &pricedApp{WasmApp: newWasmdApp(logger, db, trace, options).(*app.WasmApp)}
 	requireTwoThirds(priced.WasmApp)
+	refuseAmbiguousMessages(priced.WasmApp)
 	// The base application has refused a malformed value already.
 	priced.minimum, _ = sdk.ParseDecCoins(cast.ToString(options.Get(server.FlagMinGasPrices)))
 	priced.load.Store(&chainLoad{})

@@ -86,6 +86,10 @@ impl Module for Wasm {
         amino::json(&Msg::decode(msg).ok()?)
     }
 
+    fn is_ambiguous(&self, msg: &Any) -> bool {
+        Msg::decode(msg).is_ok_and(|msg| msg.contract_message().is_some_and(go_json::is_ambiguous))
+    }
+
     fn signers(&self, msg: &Any) -> Result<Vec<Vec<u8>>, SdkError> {
         let msg = Msg::decode(msg)?;
         crate::address::decode(msg.signer()).map(|signer| vec![signer]).map_err(SdkError::unregistered)

@@ -33,6 +33,12 @@ pub trait Module: Send + Sync + 'static {
         None
     }
 
+    /// Whether the message's amino JSON also stands for another message, which a contract may read differently.
+    fn is_ambiguous(&self, msg: &Any) -> bool {
+        let _ = msg;
+        false
+    }
+
     /// The addresses that must sign a message, as raw bytes. Called when a transaction is decoded: undecodable bytes are
     /// an error here.
     ///

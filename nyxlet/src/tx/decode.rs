@@ -59,10 +59,18 @@ impl Tx {
     /// Decodes the bytes of a `TxRaw`.
     ///
     /// # Errors
-    /// `tx parse error` (code 2) with what is wrong: not minimal, unknown fields, unknown message types, no protobuf.
+    /// `tx parse error` (code 2) with what is wrong: not minimal, unknown fields, unknown message types, no protobuf,
+    /// an ambiguous contract message.
     pub fn decode(bytes: &[u8], router: &Router) -> Result<Self, SdkError> {
         // The node's decoder wraps the error, and whoever runs the transaction wraps it again.
-        Self::parse(bytes, router).map_err(|error| Root::TxDecode.wrap(Root::TxDecode.wrap(error)))
+        let tx = Self::parse(bytes, router).map_err(|error| Root::TxDecode.wrap(Root::TxDecode.wrap(error)))?;
+        let is_ambiguous = |msg: &Any| router.module_for(&msg.type_url).is_some_and(|module| module.is_ambiguous(msg));
+        if tx.body.messages.iter().any(is_ambiguous) {
+            return Err(
+                Root::TxDecode.wrap("a contract message has a repeated key, an unpaired surrogate or invalid UTF-8")
+            );
+        }
+        Ok(tx)
     }
 
     fn parse(bytes: &[u8], router: &Router) -> Result<Self, String> {

@@ -3,6 +3,7 @@
 //! A contract pays for every byte that it parses, so the text handed to it must be the one a Go node writes: members in
 //! declaration order, no spaces, and `<`, `>`, `&` and the two Unicode line separators escaped.
 
+use std::collections::HashSet;
 use std::io;
 
 use serde::Serialize;
@@ -29,6 +30,37 @@ pub(crate) fn try_to_vec<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, se
 /// True when Go's `json.Valid` accepts the bytes.
 pub fn is_valid(bytes: &[u8]) -> bool {
     depth(bytes) <= MAX_DEPTH && serde_json::from_slice::<serde::de::IgnoredAny>(bytes).is_ok()
+}
+
+/// True for valid JSON that Go reads as it reads another text: it has a repeated key, an unpaired surrogate or invalid UTF-8.
+/// `deploy/nyxd/contract_messages.go` has the same rule.
+pub(crate) fn is_ambiguous(bytes: &[u8]) -> bool {
+    is_valid(bytes) && has_ambiguous_string(bytes)
+}
+
+fn has_ambiguous_string(bytes: &[u8]) -> bool {
+    // An object is known by the position of its brace.
+    let mut objects = Vec::new();
+    let mut keys = HashSet::new();
+    let mut at = 0;
+    while let Some(byte) = bytes.get(at) {
+        match byte {
+            b'{' => objects.push(at),
+            b'}' => _ = objects.pop(),
+            b'"' => {
+                let mut texts = serde_json::Deserializer::from_slice(&bytes[at..]).into_iter::<String>();
+                let Some(Ok(text)) = texts.next() else { return true };
+                at += texts.byte_offset();
+                if bytes[at..].trim_ascii_start().starts_with(b":") && !keys.insert((objects.last().copied(), text)) {
+                    return true;
+                }
+                continue;
+            }
+            _ => {}
+        }
+        at += 1;
+    }
+    false
 }
 
 /// Greatest nesting of objects and arrays outside of strings; needs no valid document.

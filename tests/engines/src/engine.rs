@@ -133,11 +133,16 @@ impl<C: Chain> OnChain<C> {
 
     /// Sends a message as one transaction in one block.
     fn deliver<M: Message + Name>(&mut self, sender: &str, message: &M) -> Result<Taken, Refusal> {
+        let message = Any { type_url: M::type_url(), value: message.encode_to_vec() };
         self.try_deliver(sender, message).unwrap_or_else(|error| panic!("{error:#}"))
     }
 
-    fn try_deliver<M: Message + Name>(&mut self, sender: &str, message: &M) -> Result<Result<Taken, Refusal>> {
-        let message = Any { type_url: M::type_url(), value: message.encode_to_vec() };
+    /// The same for an encoded message; returns its refusal.
+    pub(crate) fn refusal_of(&mut self, sender: &Addr, message: Any) -> Option<Refusal> {
+        self.try_deliver(sender.as_str(), message).unwrap_or_else(|error| panic!("{error:#}")).err()
+    }
+
+    fn try_deliver(&mut self, sender: &str, message: Any) -> Result<Result<Taken, Refusal>> {
         let payer = self.payer.address.to_string();
         let mut addresses = vec![sender.to_owned()];
         if sender != payer {

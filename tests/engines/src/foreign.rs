@@ -1,6 +1,6 @@
 //! Scenarios of published contracts that nobody here wrote: `cw1-whitelist` and `cw1-subkeys` 2.0.0.
 
-use cosmwasm_std::{Addr, coin};
+use cosmwasm_std::{Addr, Binary, coin};
 use nym_contract_scenarios::{Engine, Scenario};
 use serde_json::{Value, json};
 
@@ -78,6 +78,9 @@ fn whitelist<C: Chain>(engine: &mut OnChain<C>) {
     proxy.refuses(&admin, &send(&other, 10_000), "insufficient funds");
     let address = proxy.address.clone();
     assert_eq!(proxy.engine.balance(&address, "unym"), 800);
+    // A signature covers these bytes exactly, so the repeated key reaches the contract.
+    let call = json!({ "contract_addr": address, "msg": Binary::from(br#"{"a":1,"a":1}"#), "funds": [] });
+    proxy.refuses(&admin, &json!({ "execute": { "msgs": [{ "wasm": { "execute": call } }] } }), "unknown variant");
 
     proxy.takes(&admin, &json!({ "update_admins": { "admins": [admin, other] } }));
     // Several messages in one: either all of them happen or none.

@@ -24,6 +24,7 @@
     reason = "a scenario fails by panicking: its engine has no other way to say that a node is gone"
 )]
 
+pub mod ambiguity;
 pub mod answers;
 pub mod chain;
 pub mod engine;

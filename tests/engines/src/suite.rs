@@ -8,8 +8,8 @@ use nym_contract_scenarios::{Scenario, leases, mixnet, quorum, vesting};
 
 use crate::chain::Chain;
 use crate::engine::OnChain;
-use crate::foreign;
 use crate::recording::Recorded;
+use crate::{ambiguity, foreign};
 
 /// Runs every scenario, those of `only` if it names any, each with accounts of its own; one that fails does not hide the
 /// others.
@@ -18,7 +18,7 @@ use crate::recording::Recorded;
 /// There is no such scenario.
 pub fn run<C: Chain>(engine: &mut OnChain<C>, only: &[String]) -> Result<Vec<Recorded>> {
     let ours = mixnet::scenarios().into_iter().chain(vesting::scenarios()).chain(quorum::scenarios());
-    let all = ours.chain(leases::scenarios()).chain(foreign::scenarios());
+    let all = ours.chain(leases::scenarios()).chain(foreign::scenarios()).chain([ambiguity::scenario()]);
     let wanted: Vec<_> = all.filter(|one| only.is_empty() || only.iter().any(|name| name == one.name)).collect();
     if wanted.is_empty() {
         bail!("no scenario is called {}", only.join(" or "));

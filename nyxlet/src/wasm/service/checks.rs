@@ -50,6 +50,20 @@ impl Msg {
         }
     }
 
+    /// The JSON that the message carries to a contract.
+    pub(crate) fn contract_message(&self) -> Option<&[u8]> {
+        match self {
+            Msg::Instantiate(msg) => Some(&msg.msg),
+            Msg::Instantiate2(msg) => Some(&msg.msg),
+            Msg::Execute(msg) => Some(&msg.msg),
+            Msg::Migrate(msg) => Some(&msg.msg),
+            Msg::Sudo(msg) => Some(&msg.msg),
+            Msg::StoreAndInstantiate(msg) => Some(&msg.msg),
+            Msg::StoreAndMigrate(msg) => Some(&msg.msg),
+            _ => None,
+        }
+    }
+
     /// The checks in the order of a Go node: the first failure is the one that clients see.
     /// The chain takes code of up to `max_wasm` bytes.
     pub(crate) fn validate(&self, max_wasm: usize) -> Check {

@@ -11,6 +11,8 @@ use super::{Checked, Checker, Report};
 const REMEDY: &str = "the validators must change the voting rules (docs/validator.md, \"Change the voting rules\")";
 /// The first `nyxd` on which only Yes counts, and is compared with all bonded stake.
 const TWO_THIRDS_SINCE: Version = Version::new(0, 1, 3);
+/// The first `nyxd` that cannot fork over a query, and refuses ambiguous contract messages.
+const PATCHED_SINCE: Version = Version::new(0, 1, 4);
 
 impl Checker<'_> {
     /// `None` on `nyxlet`, which has no validators' votes.
@@ -51,13 +53,18 @@ fn shortest_period(params: &gov::Params) -> u64 {
 fn judge(version: &str, params: &gov::Params, delay_secs: u64, powers: &[u64]) -> Checked {
     let (mut report, shortest) = (Report::default(), shortest_period(params));
     let [vote, delay] = [shortest, delay_secs].map(format_duration);
+    let is_before = |first: Version| !Version::parse(version).is_ok_and(|version| version >= first);
     report.fail_if(
-        !Version::parse(version).is_ok_and(|version| version >= TWO_THIRDS_SINCE),
+        is_before(TWO_THIRDS_SINCE),
         format!(
-            "on nyxd {} a No or an abstention helps a proposal, so half of the stake or less can replace the contracts: pass the \
-             upgrade v{TWO_THIRDS_SINCE} (docs/upgrade.md), and until then do not vote on what you oppose",
+            "on nyxd {} a No or an abstention helps a proposal, so half of the stake or less can replace the contracts: upgrade \
+             the chain (docs/upgrade.md), and until then do not vote on what you oppose",
             nym_files::quote(version)
         ),
+    );
+    report.warn_if(
+        is_before(PATCHED_SINCE),
+        format!("nyxd before {PATCHED_SINCE} has known security faults: upgrade the chain (docs/upgrade.md)"),
     );
     report.fail_if(
         shortest < delay_secs,
@@ -92,9 +99,11 @@ mod tests {
             let report = judge(version, &params, 3 * DAY, powers).unwrap();
             (report.failures.join("; "), report.warnings.join("; "))
         };
-        assert_eq!(judged("0.1.3", 3, &[10; 4]), (String::new(), String::new()));
+        assert_eq!(judged("0.1.4", 3, &[10; 4]), (String::new(), String::new()));
+        let (failures, warnings) = judged("0.1.3", 3, &[10; 4]);
+        assert!(failures.is_empty() && warnings.contains("known security faults"), "{failures}; {warnings}");
         for older in ["0.1.2", ""] {
-            assert!(judged(older, 3, &[10; 4]).0.contains("pass the upgrade v0.1.3"));
+            assert!(judged(older, 3, &[10; 4]).0.contains("upgrade the chain"));
         }
         assert!(judged("0.2.0", 1, &[10; 4]).0.contains("after 1day"));
         assert!(judged("0.1.3", 3, &[11, 10, 10]).1.contains("35%"));
