@@ -116,7 +116,7 @@ impl Drop for Waiter {
 async fn listen(inclusions: Arc<Inclusions>, url: Url, route: Route) {
     let mut backoff = Backoff::new(Duration::from_millis(200), LONGEST_PAUSE);
     loop {
-        match subscribed(&inclusions, &url, &route).await {
+        match subscribed(&inclusions, &url, &route, &mut backoff).await {
             Ok(()) => return,
             Err(reason) => {
                 tracing::debug!(url = redacted(&url), reason, "no subscription to transactions, blocks are polled")
@@ -143,7 +143,7 @@ struct IncludedTx {
 }
 
 /// Listens until nobody waits any more; an error says why nothing can be heard.
-async fn subscribed(inclusions: &Inclusions, url: &Url, route: &Route) -> Result<(), String> {
+async fn subscribed(inclusions: &Inclusions, url: &Url, route: &Route, backoff: &mut Backoff) -> Result<(), String> {
     let mut subscription = Subscription::open(url, "Tx", inclusions.connect_timeout, route).await?;
     inclusions.set_connected(true);
     let mut needed_at = Instant::now();
@@ -158,6 +158,7 @@ async fn subscribed(inclusions: &Inclusions, url: &Url, route: &Route) -> Result
         }
         if let Ok(event) = event {
             inclusions.report(&[event?.tx_result.tx]);
+            backoff.reset();
         }
     }
 }

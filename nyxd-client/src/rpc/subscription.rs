@@ -7,10 +7,17 @@ use nym_net::{Route, WebSocket};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tendermint_rpc::response_error::ResponseError;
+use tokio::time::Instant;
 use tokio_tungstenite::tungstenite::Message;
 use url::Url;
 
-pub(crate) struct Subscription(WebSocket);
+/// CometBFT 0.38 keeps memory for each event of a subscription until that ends.
+const LIFETIME: Duration = Duration::from_secs(3600);
+
+pub(crate) struct Subscription {
+    socket: WebSocket,
+    opened_at: Instant,
+}
 
 /// What the node sends: first its confirmation, which has no data, and then one event each time.
 #[derive(Deserialize)]
@@ -36,15 +43,20 @@ impl Subscription {
             "jsonrpc": "2.0", "id": 1, "method": "subscribe", "params": { "query": format!("tm.event='{kind}'") },
         });
         let open = async {
-            let mut subscription = Self(route.websocket(url).await?);
-            subscription.0.send(Message::text(request.to_string())).await.map_err(|error| error.to_string())?;
+            let mut subscription = Self { socket: route.websocket(url).await?, opened_at: Instant::now() };
+            subscription.socket.send(Message::text(request.to_string())).await.map_err(|error| error.to_string())?;
             subscription.receive::<IgnoredAny>().await.map(|_| subscription)
         };
         tokio::time::timeout(timeout, open).await.map_err(|_| "the node did not confirm the subscription")?
     }
 
     /// The next event. No event is lost if the future is dropped.
+    ///
+    /// After an hour this fails, so that the caller subscribes again and asks for what happened meanwhile, as after a lost connection.
     pub(crate) async fn next<T: DeserializeOwned>(&mut self) -> Result<T, String> {
+        if self.opened_at.elapsed() >= LIFETIME {
+            return Err("it is due for renewal".into());
+        }
         loop {
             if let Some(event) = self.receive().await? {
                 return Ok(event);
@@ -54,12 +66,13 @@ impl Subscription {
 
     /// Frees the place at the node.
     pub(crate) async fn close(mut self) {
-        let _already_closed = self.0.close(None).await;
+        let _already_closed = self.socket.close(None).await;
     }
 
     async fn receive<T: DeserializeOwned>(&mut self) -> Result<Option<T>, String> {
         loop {
-            let message = self.0.next().await.ok_or("the subscription ended")?.map_err(|error| error.to_string())?;
+            let message =
+                self.socket.next().await.ok_or("the subscription ended")?.map_err(|error| error.to_string())?;
             let Message::Text(text) = message else { continue };
             let Notification { error, result } = serde_json::from_str(&text).map_err(|error| error.to_string())?;
             return match error {

@@ -87,6 +87,28 @@ async fn a_change_is_noticed_when_the_subscription_is_cut_or_stalls() {
 }
 
 #[tokio::test]
+async fn a_subscription_is_renewed_every_hour_and_no_change_is_lost() {
+    let world = World::new(Subscriptions::Pass).await;
+    eventually("a subscription", async || world.is_subscribed().await).await;
+    for _hour in 0..2 {
+        let before = world.relay.websockets();
+        tokio::time::pause();
+        tokio::time::advance(Duration::from_secs(3600)).await;
+        tokio::time::resume();
+        // Payments before, between and after the two subscriptions.
+        eventually("the renewal", async || {
+            let is_renewed = world.relay.websockets() > before;
+            let mut changes = world.settled_changes(1).await;
+            world.pay(1).await;
+            within(TIMEOUT, "the payment", changes.wait(Duration::ZERO)).await;
+            is_renewed
+        })
+        .await;
+        eventually("a subscription", async || world.is_subscribed().await).await;
+    }
+}
+
+#[tokio::test]
 async fn a_deadline_wakes_its_task_at_the_block_that_reaches_it() {
     let world = World::new(Subscriptions::Pass).await;
     let mut changes = world.settled_changes(1).await;

@@ -26,6 +26,7 @@ pub struct RpcRelay {
     address: SocketAddr,
     subscriptions: watch::Sender<Subscriptions>,
     requests: Arc<AtomicU32>,
+    websockets: Arc<AtomicU32>,
 }
 
 impl RpcRelay {
@@ -38,7 +39,7 @@ impl RpcRelay {
             url.trim_start_matches("http://").trim_end_matches('/').parse().map_err(io::Error::other)?;
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let (address, subscriptions) = (listener.local_addr()?, watch::Sender::new(subscriptions));
-        let relay = Self { address, subscriptions, requests: Arc::default() };
+        let relay = Self { address, subscriptions, requests: Arc::default(), websockets: Arc::default() };
         let running = relay.clone();
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
@@ -63,11 +64,17 @@ impl RpcRelay {
         self.requests.load(Ordering::SeqCst)
     }
 
+    /// The WebSockets that were requested so far.
+    pub fn websockets(&self) -> u32 {
+        self.websockets.load(Ordering::SeqCst)
+    }
+
     async fn connect(self, mut client: TcpStream, server: SocketAddr) -> io::Result<()> {
         const WEBSOCKET: &[u8] = b"GET /websocket";
         let (mut server, mut buffer) = (TcpStream::connect(server).await?, vec![0; 1 << 16]);
         let length = client.peek(&mut buffer).await?;
         let is_websocket = buffer[..length].starts_with(WEBSOCKET);
+        self.websockets.fetch_add(is_websocket.into(), Ordering::SeqCst);
         let ((mut requests, mut to_client), (mut responses, mut to_server)) = (client.split(), server.split());
         let forward = async {
             // A client sends its next request only after the response, so each one begins a chunk.
