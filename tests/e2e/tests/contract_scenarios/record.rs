@@ -47,15 +47,16 @@ fn a_hundred_thousand_delegations_on_a_node_change_no_gas() {
     assert_recorded(&measure(100_000), 2);
 }
 
-/// Our `nyxd` takes 1,638,400 bytes, but above about 1,320 KiB the compressed code no longer fits into a request for a simulation.
+/// The limit is that of upstream's chain. Our `nyxd` takes more, but above about 1,320 KiB the compressed code no longer fits into a
+/// request for a simulation.
 #[test]
 fn contracts_keep_to_their_sizes() {
     let files = fs::read_dir(repository().join("target/contracts")).unwrap().map(|entry| entry.unwrap().path());
     let contracts: Vec<_> = files.filter(|file| file.extension().is_some_and(|ending| ending == "wasm")).collect();
     assert!(contracts.len() >= 7, "run scripts/contracts first");
     for file in contracts {
-        let (size, limit) = (file.metadata().unwrap().len(), 1280 * 1024);
-        assert!(size < limit, "{} has {size} bytes, and has to stay below {limit}", file.display());
+        let size = file.metadata().unwrap().len();
+        assert!(size <= 1_286_144, "{} has {size} bytes, which upstream's chain refuses", file.display());
     }
 }
 
