@@ -118,7 +118,7 @@ fn a_members_flood_comes_after_all_other_proposals() {
     assert_eq!(quorum.pending(), [&[flood[29], urgent], &flood[..10], &[removal], &flood[10..29]].concat());
 
     // Expired proposals take neither a place on a page nor one of their proposer's ten.
-    quorum.wait(6 * DAY);
+    quorum.wait(6 * DAY + 1);
     let (own, other) = (quorum.open(2), quorum.open(1));
     let page: PendingProposalsResponse =
         quorum.query(&QueryMsg::PendingProposals { start_after: None, limit: Some(5), with_votes: None });
