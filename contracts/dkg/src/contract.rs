@@ -1,10 +1,12 @@
 //! Entry points: what a chain calls.
 
+use cosmwasm_schema::cw_serde;
 #[cfg(feature = "entry-points")]
 use cosmwasm_std::entry_point;
 use cosmwasm_std::{
     Addr, Binary, Deps, DepsMut, Env, MessageInfo, Order, Reply, Response, StdResult, Storage, Timestamp,
 };
+use cw_storage_plus::Item;
 use cw4::Cw4Contract;
 use nym_contracts_common::{administration, check_and_bump_contract_version, store_build_information};
 
@@ -15,7 +17,9 @@ use crate::state::{
     ADMIN, DEALER_INDEX, ENCRYPTION_KEYS, EPOCH_DEALERS, EPOCH_THRESHOLDS, GENERATIONS, Generation, HISTORICAL_EPOCH,
     KEYS_IN_SERVICE, LAST_EPOCH_ID, MULTISIG, RULES, STATE, save_epoch, vk_shares,
 };
-use crate::types::{CeremonyRules, DealerRegistrationDetails, Epoch, EpochId, EpochState, State, StateProgress};
+use crate::types::{
+    CeremonyRules, DealerRegistrationDetails, Epoch, EpochId, EpochState, State, StateProgress, TimeConfiguration,
+};
 use crate::{ceremony, dealers, dealings, queries, settings, shares};
 
 /// Begins a contract (`docs/protocol/quorum-contracts.md` §4.1).
@@ -147,6 +151,12 @@ pub fn migrate(deps: DepsMut, env: Env, MigrateMsg {}: MigrateMsg) -> Result<Res
     }
     // A ceremony may be between its states; what was before it is unknown then, and no keys are named.
     let Some(mut epoch) = HISTORICAL_EPOCH.may_load(deps.storage)? else { return Ok(Response::new()) };
+    let upstream = UPSTREAM_EPOCH.load(deps.storage)?;
+    // Upstream's code allows this, because it never renews the state. Our signers would pay to renew it in every block.
+    if epoch.time_configuration.in_progress_time_secs == 0 {
+        epoch.time_configuration.in_progress_time_secs = TimeConfiguration::default().in_progress_time_secs;
+        save_epoch(deps.storage, &epoch, env.block.height)?;
+    }
     if epoch.state != EpochState::WaitingInitialisation && !LAST_EPOCH_ID.exists(deps.storage) {
         LAST_EPOCH_ID.save(deps.storage, &epoch.epoch_id)?;
     }
@@ -161,10 +171,20 @@ pub fn migrate(deps: DepsMut, env: Env, MigrateMsg {}: MigrateMsg) -> Result<Res
             save_epoch(deps.storage, &epoch, env.block.height)?;
         }
         ceremony::put_into_service(deps.storage, &epoch, threshold, false, env.block.time)?;
-        keep_replaced_keys(deps.storage, &epoch, env.block.time)?;
+        keep_replaced_keys(deps.storage, &epoch, &upstream, env.block.time)?;
     }
     Ok(Response::new())
 }
+
+/// The fields of the stored epoch that only upstream's later code writes. Our first write of the epoch drops them.
+#[cw_serde]
+struct UpstreamEpoch {
+    ceremony_concluded_at: Option<Timestamp>,
+    /// A forced reset can leave a later epoch whose shares were verified, and never in service.
+    outgoing_keys: Option<EpochId>,
+}
+
+const UPSTREAM_EPOCH: Item<UpstreamEpoch> = Item::new("historical_epoch");
 
 #[inline(never)]
 fn verified_keys(storage: &dyn Storage, epoch_id: EpochId) -> u32 {
@@ -173,18 +193,22 @@ fn verified_keys(storage: &dyn Storage, epoch_id: EpochId) -> u32 {
     u32::try_from(all.filter(|share| share.as_ref().is_ok_and(|(_, share)| share.verified)).count()).unwrap_or(u32::MAX)
 }
 
-/// Ticketbooks of the keys before may still be valid. Upstream's code keeps no time of their replacement, which was at the latest when
+/// Ticketbooks of the keys before may still be valid. Code that keeps no time of their replacement replaced them at the latest when
 /// it last set the deadline.
 #[inline(never)]
-fn keep_replaced_keys(storage: &mut dyn Storage, epoch: &Epoch, now: Timestamp) -> StdResult<()> {
+fn keep_replaced_keys(
+    storage: &mut dyn Storage,
+    epoch: &Epoch,
+    upstream: &UpstreamEpoch,
+    now: Timestamp,
+) -> StdResult<()> {
     let deadline = epoch.deadline.unwrap_or_default().seconds();
-    let retired = Timestamp::from_seconds(
-        deadline.saturating_sub(epoch.time_configuration.in_progress_time_secs).min(now.seconds()),
-    );
+    let renewed_at = Timestamp::from_seconds(deadline.saturating_sub(epoch.time_configuration.in_progress_time_secs));
+    let retired = upstream.ceremony_concluded_at.unwrap_or(renewed_at).min(now);
     if retired.plus_seconds(OUTGOING_KEYS_SECS) <= now {
         return Ok(());
     }
-    for epoch_id in (0..epoch.epoch_id).rev() {
+    for epoch_id in (0..upstream.outgoing_keys.map_or(epoch.epoch_id, |outgoing| outgoing + 1)).rev() {
         let progress = StateProgress { verified_keys: verified_keys(storage, epoch_id), ..StateProgress::default() };
         let is_reached = |threshold: &u64| (1..=progress.verified_keys.into()).contains(threshold);
         if let Some(threshold) = EPOCH_THRESHOLDS.may_load(storage, epoch_id)?.filter(is_reached) {
@@ -234,6 +258,48 @@ mod tests {
         assert!(refusal.to_string().contains("the stored version 99.0.0 is newer"), "{refusal}");
     }
 
+    /// Two verified shares and another.
+    fn store_shares(storage: &mut dyn Storage, epoch_id: EpochId) {
+        for (name, verified) in [("a", true), ("b", true), ("c", false)] {
+            let owner = Addr::unchecked(name);
+            let share = ContractVKShare {
+                share: "2".into(),
+                announce_address: "https://signer.example".into(),
+                node_index: 1,
+                owner: owner.clone(),
+                epoch_id,
+                verified,
+            };
+            vk_shares().save(storage, (&owner, epoch_id), &share).unwrap();
+        }
+    }
+
+    /// As upstream's 0.2.1 stores its epoch after a ceremony that was reset, and another.
+    #[test]
+    fn keys_that_upstreams_contract_has_replaced_keep_their_days() {
+        const EPOCH: &str = r#"{"state":"in_progress","epoch_id":2,"state_progress":{"registered_dealers":1,
+            "registered_resharing_dealers":0,"submitted_dealings":5,"submitted_key_shares":1,"verified_keys":1},
+            "time_configuration":{"public_key_submission_time_secs":30,"dealing_exchange_time_secs":900,
+            "verification_key_submission_time_secs":900,"verification_key_validation_time_secs":70,
+            "verification_key_finalization_time_secs":120,"in_progress_time_secs":0},"deadline":null,
+            "ceremony_concluded_at":"1799490000000000000","keys_in_service":2,"outgoing_keys":0}"#;
+        let concluded_at = Timestamp::from_nanos(1_799_490_000_000_000_000);
+        for (days, is_kept) in [(7, true), (8, false)] {
+            let (mut deps, mut env) = (mock_dependencies(), mock_env());
+            cw2::set_contract_version(&mut deps.storage, CONTRACT_NAME, "0.2.1").unwrap();
+            deps.storage.set(UPSTREAM_EPOCH.as_slice(), EPOCH.as_bytes());
+            for epoch_id in 0..=2 {
+                EPOCH_THRESHOLDS.save(&mut deps.storage, epoch_id, &1).unwrap();
+                store_shares(&mut deps.storage, epoch_id);
+            }
+            env.block.time = concluded_at.plus_days(days);
+            migrate(deps.as_mut(), env, MigrateMsg {}).unwrap();
+            let replaced = GENERATIONS.may_load(&deps.storage, 0).unwrap();
+            assert_eq!(replaced.and_then(|keys| keys.retired_at), is_kept.then_some(concluded_at));
+            settings::ensure_possible_times(&HISTORICAL_EPOCH.load(&deps.storage).unwrap().time_configuration).unwrap();
+        }
+    }
+
     /// Networks for tests are begun by code that writes keys without a ceremony
     /// (`docs/protocol/quorum-contracts.md` §11.3).
     #[test]
@@ -244,18 +310,7 @@ mod tests {
         save_epoch(&mut deps.storage, &Epoch { state, deadline, ..Epoch::default() }, 7).unwrap();
         THRESHOLD.save(&mut deps.storage, &2).unwrap();
         EPOCH_THRESHOLDS.save(&mut deps.storage, 0, &2).unwrap();
-        for (name, verified) in [("a", true), ("b", true), ("c", false)] {
-            let owner = Addr::unchecked(name);
-            let share = ContractVKShare {
-                share: "2".into(),
-                announce_address: "https://signer.example".into(),
-                node_index: 1,
-                owner: owner.clone(),
-                epoch_id: 0,
-                verified,
-            };
-            vk_shares().save(&mut deps.storage, (&owner, 0), &share).unwrap();
-        }
+        store_shares(&mut deps.storage, 0);
         for _ in 0..2 {
             migrate(deps.as_mut(), mock_env(), MigrateMsg {}).unwrap();
         }

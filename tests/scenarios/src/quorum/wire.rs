@@ -38,7 +38,7 @@ pub(super) fn answers_of_the_dkg_contract<E: Engine>(engine: &mut E) {
         format!(r#"{{"mix_denom":"unym","multisig_addr":"{multisig}","group_addr":"{group}","key_size":2}}"#)
     );
     let version = quorum.text(&dkg, r#"{"get_cw2_contract_version":{}}"#);
-    assert_eq!(version, r#"{"contract":"crate:nym-coconut-dkg","version":"0.1.4"}"#);
+    assert_eq!(version, r#"{"contract":"crate:nym-coconut-dkg","version":"0.3.0"}"#);
 
     let before = quorum.engine.block_height();
     quorum.initiate();
@@ -212,7 +212,7 @@ pub(super) fn storage<E: Engine>(engine: &mut E) {
         key
     };
     for (contract, cw2, package, version) in [
-        (&dkg, "crate:nym-coconut-dkg", "nym-dkg-contract", "0.1.4"),
+        (&dkg, "crate:nym-coconut-dkg", "nym-dkg-contract", "0.3.0"),
         (&ecash, "crate:nym-ecash", "nym-ecash-contract", "0.1.6"),
     ] {
         let info = raw(&mut quorum, contract, b"contract_info").expect("it is stored");
