@@ -10,13 +10,14 @@ use crate::types::NodeId;
 /// The reply to a failed call, which is ignored: no listener may keep a node from leaving.
 pub(crate) const FAILED_CALL: u64 = 2;
 const MAX_GAS: u64 = 1_000_000;
-/// The geolocation and directory contracts. It exists only where the contract was upstream's, and the families contract listens too.
+/// It exists only where the contract was upstream's. The families contract listens too.
 const LISTENERS: Item<Vec<Addr>> = Item::new("unbond_listeners");
 
 #[derive(Deserialize)]
 struct UpstreamState {
     geolocation_contract_address: Option<Addr>,
     directory_contract_address: Option<Addr>,
+    performance_contract_address: Option<Addr>,
 }
 
 #[derive(Serialize)]
@@ -31,10 +32,9 @@ pub(crate) fn keep(storage: &mut dyn Storage) -> StdResult<()> {
     let is_upstream = !TOTALS.exists(storage) && !LISTENERS.exists(storage);
     let Some(state) = storage.get(STATE.as_slice()).filter(|_| is_upstream) else { return Ok(()) };
     let state: UpstreamState = from_json(state)?;
-    LISTENERS.save(
-        storage,
-        &state.geolocation_contract_address.into_iter().chain(state.directory_contract_address).collect(),
-    )
+    let named =
+        [state.geolocation_contract_address, state.directory_contract_address, state.performance_contract_address];
+    LISTENERS.save(storage, &named.into_iter().flatten().collect())
 }
 
 #[inline(never)]
@@ -57,10 +57,10 @@ mod tests {
 
     use super::*;
 
-    /// The recorded state of upstream's 1.5.1, with the three addresses of its later types.
+    /// The state of upstream's contract, with names for the addresses.
     const NEWER_STATE: &str = r#"{"owner":"admin","rewarding_validator_address":"rewarder","vesting_contract_address":"vesting",
         "node_families_contract_address":null,"geolocation_contract_address":"geolocation","directory_contract_address":"directory",
-        "rewarding_denom":"unym","params":{"delegations_params":{"minimum_delegation":null},
+        "performance_contract_address":"performance","rewarding_denom":"unym","params":{"delegations_params":{"minimum_delegation":null},
         "operators_params":{"minimum_pledge":{"denom":"unym","amount":"100000000"},"profit_margin":{"minimum":"0","maximum":"1"},
         "interval_operating_cost":{"minimum":"0","maximum":"1000000000000000"}},
         "config_score_params":{"version_weights":{"major":100,"minor":10,"patch":1,"prerelease":1},
@@ -82,7 +82,7 @@ mod tests {
             let call = cosmwasm_std::WasmMsg::Execute { contract_addr, msg, funds: vec![] };
             SubMsg::reply_on_error(call, FAILED_CALL).with_gas_limit(MAX_GAS)
         };
-        assert_eq!(messages, ["geolocation", "directory"].map(call));
+        assert_eq!(messages, ["geolocation", "directory", "performance"].map(call));
         let failure =
             Reply { id: FAILED_CALL, payload: [].into(), gas_used: 0, result: SubMsgResult::Err("no".into()) };
         crate::contract::reply(deps.as_mut(), mock_env(), failure).unwrap();
