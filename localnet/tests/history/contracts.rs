@@ -14,7 +14,7 @@ use nym_network::Network;
 use nyxd_client::mixnet::contract::types::{Delegation, PendingEpochEventKind};
 use nyxd_client::mixnet::{Bonding, Mixnet};
 use nyxd_client::vesting::Vesting;
-use nyxd_client::{AccountId, AccountKey, Execution, Instantiation, Ledger, QueryClient, SigningClient, Terms};
+use nyxd_client::{AccountId, AccountKey, Execution, Ledger, QueryClient, SigningClient, Terms};
 use serde_json::{Value, json};
 
 pub const NYM: u128 = 1_000_000;
@@ -43,15 +43,10 @@ impl Deployed {
         let funds: Vec<_> = users.iter().map(|user| (user.address().clone(), vec![unym(1_000_000 * NYM)])).collect();
         admin.multi_send(&funds, "").await.unwrap();
         let own = admin.address();
-        let deploy = async |file: &str, message: Value| {
-            let (code_id, _) = admin.upload(&std::fs::read(folder.join(file)).unwrap(), "").await.unwrap();
-            let new = Instantiation { code_id, label: file.to_owned(), admin: Some(own.clone()), funds: vec![] };
-            admin.instantiate(&new, &message, "").await.unwrap().0
-        };
-        let vesting =
-            deploy("vesting_contract.wasm", json!({"mixnet_contract_address": own, "mix_denom": "unym"})).await;
+        let message = json!({"mixnet_contract_address": own, "mix_denom": "unym"});
+        let (vesting, _) = mixnet::instantiate(&admin, folder, "vesting_contract", message).await;
         let message = mixnet::instantiate_message(own, &vesting, 1, 90_000_000 * NYM, 40);
-        let mixnet = deploy("mixnet_contract.wasm", message).await;
+        let (mixnet, _) = mixnet::deploy(&admin, folder, message).await;
         admin.send(&mixnet, vec![unym(172_000_000 * NYM)], "").await.unwrap();
         // Upstream's vesting contract takes no such message any more, and no stake.
         drop(admin.execute(&vesting, &json!({"update_mixnet_address": {"address": mixnet}}), vec![], "").await);

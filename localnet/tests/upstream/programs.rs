@@ -1,4 +1,4 @@
-//! A quorum of processes on upstream's contracts. `NYM_UPSTREAM` names a folder with its `nym-api` and its six wasm files.
+//! A quorum of processes on upstream's contracts. `NYM_UPSTREAM` names a folder with its `nym-api` and its contracts' wasm files.
 //! `scripts/bench upstream` uses this file too.
 
 #[path = "mixnet.rs"]
@@ -15,7 +15,7 @@ use localnet::free_port;
 use nym_api_requests::NymApiClient;
 use nym_net::Route;
 use nym_network::Network;
-use nyxd_client::{AccountId, AccountKey, Config, Instantiation, QueryClient, QuorumContracts, SigningClient};
+use nyxd_client::{AccountId, AccountKey, Config, QueryClient, QuorumContracts, SigningClient};
 use nyxlet::chain::Mining;
 use nyxlet::mnemonic::PUBLIC_MNEMONIC;
 use nyxlet::{Handle, Nyxlet, WasmLimit};
@@ -103,10 +103,6 @@ impl MixedQuorum {
         until("the ceremony ends", has_ended).await;
         let epoch = dkg.current_epoch().await.unwrap();
         assert_eq!((epoch.epoch_id, epoch.state_progress.verified_keys), (epoch_id, 4));
-        // If its status was requested during the ceremony, which its peers do, upstream's program keeps "not a signer" in a cache.
-        for signer in self.signers.iter_mut().filter(|signer| signer.program == Program::Upstream) {
-            signer.start().await;
-        }
         let mut keys = Vec::new();
         for api in self.signers.iter().map(Signer::api) {
             until("a signer has its key", async || api.partial_coin_indices_signatures(Some(epoch_id)).await.is_ok())
@@ -128,11 +124,8 @@ impl MixedQuorum {
 
 async fn deploy(admin: &SigningClient, members: &[AccountId], network: &mut Network) {
     let own = admin.address();
-    let deploy = async |file: &str, message: Value| {
-        let (code_id, _) = admin.upload(&fs::read(upstream(&format!("{file}.wasm"))).unwrap(), "").await.unwrap();
-        let new = Instantiation { code_id, label: file.to_owned(), admin: Some(own.clone()), funds: vec![] };
-        (admin.instantiate(&new, &message, "").await.unwrap().0, code_id)
-    };
+    let folder = upstream("");
+    let deploy = async |file: &str, message: Value| mixnet::instantiate(admin, &folder, file, message).await;
     let members: Vec<_> = members.iter().map(|member| json!({"addr": member, "weight": 1})).collect();
     let (group, _) = deploy("cw4_group", json!({"admin": own, "members": members})).await;
     let message = json!({
@@ -142,7 +135,7 @@ async fn deploy(admin: &SigningClient, members: &[AccountId], network: &mut Netw
     let (multisig, code_id) = deploy("cw3_flex_multisig", message).await;
     let times = json!({
         "public_key_submission_time_secs": 30, "dealing_exchange_time_secs": 900, "verification_key_submission_time_secs": 900,
-        "verification_key_validation_time_secs": 70, "verification_key_finalization_time_secs": 120, "in_progress_time_secs": 1_209_600,
+        "verification_key_validation_time_secs": 70, "verification_key_finalization_time_secs": 120,
     });
     let message = json!({"group_addr": group, "multisig_addr": multisig, "time_configuration": times, "mix_denom": "unym", "key_size": 5});
     let (dkg, _) = deploy("nym_coconut_dkg", message).await;
@@ -152,8 +145,10 @@ async fn deploy(admin: &SigningClient, members: &[AccountId], network: &mut Netw
     admin.migrate(&multisig, code_id, &links, "").await.unwrap();
     let (vesting, _) = deploy("vesting_contract", json!({"mixnet_contract_address": own, "mix_denom": "unym"})).await;
     let message = mixnet::instantiate_message(own, &vesting, 3600, 3_000_000_000_000, 2);
-    let (mixnet, _) = deploy("mixnet_contract", message).await;
+    let (mixnet, mut links) = mixnet::deploy(admin, &folder, message).await;
     let known = &mut network.details.contracts;
+    known.performance_contract_address = links.remove("performance_contract_address");
+    network.other_variables.extend(links.into_iter().map(|(field, address)| (field.to_uppercase(), address)));
     [
         known.group_contract_address,
         known.multisig_contract_address,
@@ -243,7 +238,7 @@ impl Signer {
         self.start().await;
     }
 
-    /// By the steps of `docs/nym-api.md`.
+    /// By the steps of `docs/upstream/signer.md`.
     pub async fn switch_to(&mut self, program: Program) {
         self.stop();
         let (command, said) =

@@ -85,12 +85,13 @@ async fn buy_with_upstreams_sdk(quorum: &MixedQuorum) {
     assert_eq!(output.stdout, b"50 tickets\n", "{output:?}");
 }
 
-/// The contract expects release 1.37.0, and the node is not told so.
+/// The contract expects release 1.46.0, and the node is not told so.
 async fn upstream_gives_our_node_a_full_config_score(quorum: &mut MixedQuorum) {
     let Sources { chain, .. } = Sources::of(&quorum.network.details).unwrap();
     let mixnet = Mixnet::new(quorum.admin.clone(), chain.as_ref().unwrap().contract.clone());
     let (identity, about) = (SigningKey::generate(&mut OsRng), About { accepted_terms: true, ..About::default() });
-    let config = Config { chain, about, ..Config::local(Mode::Mixnode) };
+    let account = Some(quorum.admin.address().clone());
+    let config = Config { chain, about, account, ..Config::local(Mode::Mixnode) };
     let node = Node::start(config, NodeKeys::of(identity.clone())).await.unwrap();
     let bonding = Bonding {
         host: "127.0.0.1".to_owned(),
