@@ -3,7 +3,7 @@
 use futures::{StreamExt as _, TryStreamExt as _};
 pub use nym_network_monitors_contract as contract;
 use nym_network_monitors_contract::msg::{Agent, Agents, ExecuteMsg, Orchestrator, Orchestrators, QueryMsg};
-use nym_network_monitors_contract::{AGENTS_PAGE, MOST_AGENTS, MOST_ORCHESTRATORS};
+use nym_network_monitors_contract::{AGENTS_PAGE, EXIT_POLICY, MOST_AGENTS, MOST_ORCHESTRATORS, Ports};
 
 use crate::{ClientError, Contract, Ledger, QueryClient};
 
@@ -15,6 +15,11 @@ impl<L: Ledger> NetworkMonitors<L> {
     /// Who may submit results.
     pub async fn orchestrators(&self) -> Result<Vec<Orchestrator>, ClientError> {
         Ok(self.ask::<Orchestrators>(&QueryMsg::NetworkMonitorOrchestrators {}).await?.authorised)
+    }
+
+    /// The ports that exits without a policy of their own connect to. `None` until the first are set, and on upstream's contract.
+    pub async fn exit_policy(&self) -> Result<Option<Ports>, ClientError> {
+        self.stored_value(EXIT_POLICY.as_slice(), "the exit policy").await
     }
 
     /// Where nodes forward test packets to.

@@ -181,6 +181,7 @@ fn of_monitors(message: &monitors::ExecuteMsg) -> Meaning {
         M::UpdateAdmin { .. } => ordinary("give its administration to an account"),
         M::AuthoriseNetworkMonitorOrchestrator { .. } => ordinary("let an account authorise network monitors"),
         M::RevokeNetworkMonitorOrchestrator { .. } => ordinary("stop an account from authorising network monitors"),
+        M::UpdateExitPolicy { .. } => ordinary("change the ports that exits connect to"),
         M::UpdateOrchestratorIdentityKey { .. }
         | M::AuthoriseNetworkMonitor { .. }
         | M::RevokeNetworkMonitor { .. }

@@ -185,6 +185,21 @@ impl Chain {
         Ok((parse_head(proof.value())?, block))
     }
 
+    /// The latest value at a key of any contract. Without a trust anchor, one of several endpoints is not enough.
+    pub(crate) async fn stored(&self, contract: &AccountId, key: &[u8]) -> Result<(Block, Vec<u8>), TopologyError> {
+        let read = async |endpoint: &QueryClient| {
+            Ok((endpoint.latest_block().await?, endpoint.raw_query(contract, key).await?))
+        };
+        let (answer, _) = with_timeout(async {
+            match &self.light {
+                Some(light) => self.proved(light, None, contract, key).await,
+                None => self.ask::<Vec<u8>>(Policy::NAMES, &|endpoint| Box::pin(read(endpoint)), &mut None).await,
+            }
+        })
+        .await?;
+        Ok((answer.block, answer.value))
+    }
+
     /// Everything, page by page, from a contract without a digest.
     pub(crate) async fn registry(&self) -> Result<Agreed<Registry>, TopologyError> {
         self.agreed(Policy::TOPOLOGY, &|mixnet| Box::pin(read_registry(mixnet))).await
@@ -263,23 +278,33 @@ impl Chain {
         light: &LightClient,
         height: Option<u64>,
     ) -> Result<Option<Agreed<Head>>, TopologyError> {
+        let (answer, evidence) = self.proved(light, height, &self.contract, COMMITMENT_KEY).await?;
+        if let (None, Err(error)) = (height, answer.block.ensure_recent()) {
+            tracing::warn!(%error, "the node list is proved, but may be out of date");
+        }
+        let head = (!answer.value.is_empty()).then(|| parse_head(&answer.value)).transpose()?;
+        Ok(head.map(|value| Agreed { value, evidence, height: answer.block.height.saturating_sub(1) }))
+    }
+
+    async fn proved(
+        &self,
+        light: &LightClient,
+        height: Option<u64>,
+        contract: &AccountId,
+        key: &[u8],
+    ) -> Result<(Answer<Vec<u8>>, Evidence), TopologyError> {
         let read = async |endpoint: &QueryClient| {
             let prove = async {
                 let state = match height {
                     Some(height) => light.state_after(endpoint, height).await?,
                     None => light.last_state(endpoint).await?.0,
                 };
-                Ok((state.block(), state.stored(&self.contract, COMMITMENT_KEY).await?))
+                Ok((state.block(), state.stored(contract, key).await?))
             };
             prove.await.map_err(|error: ProofError| error.at(endpoint))
         };
         let policy = if height.is_some() { Policy::PAST_PROOF } else { Policy::LATEST_PROOF };
-        let (answer, evidence) = self.ask::<Vec<u8>>(policy, &|endpoint| Box::pin(read(endpoint)), &mut None).await?;
-        if let (None, Err(error)) = (height, answer.block.ensure_recent()) {
-            tracing::warn!(%error, "the node list is proved, but may be out of date");
-        }
-        let head = (!answer.value.is_empty()).then(|| parse_head(&answer.value)).transpose()?;
-        Ok(head.map(|value| Agreed { value, evidence, height: answer.block.height.saturating_sub(1) }))
+        self.ask::<Vec<u8>>(policy, &|endpoint| Box::pin(read(endpoint)), &mut None).await
     }
 
     /// If the answers differ, `pinned` becomes a height that all those endpoints know.

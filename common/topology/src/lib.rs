@@ -61,7 +61,7 @@ pub use nym_client_core::entries::{Candidate, EntryList, ExitStanding, Relation,
 pub use nym_client_core::topology::{HopKind, HopStake};
 pub use nym_client_core::{Floors, Pool, Stakes};
 pub use nyxd_client::mixnet::contract::types::{NodeId, Role};
-pub use ports::{ExitPorts, PortStatement, Ports, StakeShare};
+pub use ports::{ExitPorts, PortStatement, Ports, StakeShare, VotedPorts};
 pub use price::{GroupStake, HopReport, HopsReport, NodeWeight, OperatorStake, Price, report_hops};
 pub use provider_trait::{HardcodedTopologyProvider, TopologyProvider};
 pub use routing::{

@@ -3,6 +3,7 @@
 mod statement;
 #[cfg(test)]
 mod tests;
+mod voted;
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -12,7 +13,9 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use nym_client_core::Pool;
 use nym_node_requests::Signed;
-pub use statement::{PortStatement, Ports};
+pub use nyxd_client::network_monitors::contract::Ports;
+pub use statement::PortStatement;
+pub use voted::VotedPorts;
 
 use crate::body::LONGEST_BODY;
 

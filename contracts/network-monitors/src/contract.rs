@@ -15,8 +15,10 @@ use nym_contracts_common::{
 };
 
 use crate::constants::{CONTRACT_NAME, CONTRACT_VERSION};
-use crate::msg::{Agent, Agents, ExecuteMsg, InstantiateMsg, MigrateMsg, Orchestrator, Orchestrators, QueryMsg};
-use crate::{AGENTS_PAGE, ContractError, MOST_AGENTS, MOST_ORCHESTRATORS};
+use crate::msg::{
+    Agent, Agents, ExecuteMsg, ExitPolicy, InstantiateMsg, MigrateMsg, Orchestrator, Orchestrators, QueryMsg,
+};
+use crate::{AGENTS_PAGE, ContractError, EXIT_POLICY, MAX_PORT_RANGES, MOST_AGENTS, MOST_ORCHESTRATORS, Ports};
 
 const ADMIN: Admin = Admin::new("contract-admin");
 const ORCHESTRATORS: Map<&Addr, Orchestrator> = Map::new("authorised-orchestrators");
@@ -85,6 +87,10 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
             orchestrator(deps.storage, sender)?;
             remove_agents(deps.storage, sender)?;
         }
+        ExecuteMsg::UpdateExitPolicy { open, close } => {
+            ADMIN.assert_admin(deps.as_ref(), sender)?;
+            update_exit_policy(deps.storage, &open.try_into()?, &close.try_into()?)?;
+        }
     }
     Ok(Response::new())
 }
@@ -105,6 +111,9 @@ pub fn query(deps: Deps, _env: Env, msg: QueryMsg) -> StdResult<Binary> {
             let start_next_after = authorised.last().map(|last| last.mixnet_address);
             to_json_binary(&Agents { authorised, start_next_after })
         }
+        QueryMsg::ExitPolicy {} => {
+            to_json_binary(&ExitPolicy { ports: EXIT_POLICY.may_load(deps.storage)?.map(String::from) })
+        }
     }
 }
 
@@ -117,6 +126,18 @@ pub fn migrate(deps: DepsMut, _env: Env, MigrateMsg {}: MigrateMsg) -> Result<Re
     check_and_bump_contract_version(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     store_build_information(deps.storage, CONTRACT_NAME, CONTRACT_VERSION)?;
     Ok(Response::new())
+}
+
+fn update_exit_policy(storage: &mut dyn Storage, open: &Ports, close: &Ports) -> Result<(), ContractError> {
+    let both = open.among(close);
+    if !both.is_empty() {
+        return Err(ContractError::OpenedAndClosed(both));
+    }
+    let ports = EXIT_POLICY.may_load(storage)?.unwrap_or_default().with(open).without(close);
+    if ports.ranges().len() > MAX_PORT_RANGES {
+        return Err(ContractError::TooManyRanges);
+    }
+    Ok(EXIT_POLICY.save(storage, &ports)?)
 }
 
 fn add_orchestrator(storage: &mut dyn Storage, new: &Orchestrator) -> Result<(), ContractError> {

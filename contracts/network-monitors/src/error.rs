@@ -4,7 +4,7 @@ use cosmwasm_std::{Addr, StdError};
 use cw_controllers::AdminError;
 use nym_contracts_common::handover::HandoverError;
 
-use crate::{MOST_AGENTS, MOST_ORCHESTRATORS};
+use crate::{MAX_PORT_RANGES, MOST_AGENTS, MOST_ORCHESTRATORS};
 
 /// Why a message has no effect.
 #[derive(Debug, PartialEq, thiserror::Error)]
@@ -28,4 +28,10 @@ pub enum ContractError {
     TooManyOrchestrators,
     #[error("this orchestrator has {MOST_AGENTS} agents already: revoke one first")]
     TooManyAgents,
+    #[error("ports must be at most {MAX_PORT_RANGES} ascending ranges within 1-65535")]
+    Ports,
+    #[error("the ports {0} are to be both opened and closed")]
+    OpenedAndClosed(crate::Ports),
+    #[error("the exit policy would have more than {MAX_PORT_RANGES} ranges of ports: close or join some first")]
+    TooManyRanges,
 }

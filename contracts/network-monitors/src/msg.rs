@@ -12,7 +12,7 @@ pub struct InstantiateMsg {
     pub orchestrator_address: String,
 }
 
-/// Changes of the two lists.
+/// Changes of the lists.
 #[cw_serde]
 #[allow(missing_docs, reason = "members are those of `Orchestrator` and `Agent`")]
 pub enum ExecuteMsg {
@@ -34,6 +34,9 @@ pub enum ExecuteMsg {
     RevokeNetworkMonitor { address: SocketAddr },
     /// The admin removes all agents, or an orchestrator all of its own.
     RevokeAllNetworkMonitors,
+    /// The admin adds ports to the exit policy and removes others. All further ports stay as they are. Each list is like
+    /// `22,80-81`, or empty.
+    UpdateExitPolicy { open: String, close: String },
 }
 
 /// Questions.
@@ -54,6 +57,16 @@ pub enum QueryMsg {
         /// 100 unless said, 200 at most.
         limit: Option<u32>,
     },
+    /// The ports that exits connect to.
+    #[returns(ExitPolicy)]
+    ExitPolicy {},
+}
+
+/// What exits without a policy of their own connect to.
+#[cw_serde]
+pub struct ExitPolicy {
+    /// Ascending ranges, like `22,80-81`. Null until the admin has set any.
+    pub ports: Option<String>,
 }
 
 /// Nothing has to be said.

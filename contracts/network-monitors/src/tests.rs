@@ -4,8 +4,8 @@ use cosmwasm_std::testing::{MockApi, MockQuerier, MockStorage, message_info, moc
 use cosmwasm_std::{Addr, OwnedDeps, from_json};
 
 use crate::contract::{execute, instantiate, query};
-use crate::msg::{Agents, ExecuteMsg, InstantiateMsg, QueryMsg};
-use crate::{ContractError, MOST_AGENTS, MOST_ORCHESTRATORS};
+use crate::msg::{Agents, ExecuteMsg, ExitPolicy, InstantiateMsg, QueryMsg};
+use crate::{ContractError, MAX_PORT_RANGES, MOST_AGENTS, MOST_ORCHESTRATORS, Ports};
 
 struct Lists(OwnedDeps<MockStorage, MockApi, MockQuerier>);
 
@@ -21,6 +21,10 @@ impl Lists {
 
     fn send(&mut self, sender: &str, message: ExecuteMsg) -> Result<(), ContractError> {
         execute(self.0.as_mut(), mock_env(), message_info(&account(sender), &[]), message).map(drop)
+    }
+
+    fn ports(&self) -> Option<String> {
+        from_json::<ExitPolicy>(query(self.0.as_ref(), mock_env(), QueryMsg::ExitPolicy {}).unwrap()).unwrap().ports
     }
 
     fn agents(&self, after: Option<&str>) -> Vec<String> {
@@ -88,4 +92,55 @@ fn all_that_is_stored_is_bounded() {
     lists.send("bob", agent("9.0.0.2:1")).unwrap();
     (2..MOST_ORCHESTRATORS).for_each(|number| lists.send("admin", orchestrator(&number.to_string())).unwrap());
     assert_eq!(lists.send("admin", orchestrator("eve")), Err(ContractError::TooManyOrchestrators));
+}
+
+fn change(open: &str, close: &str) -> ExecuteMsg {
+    ExecuteMsg::UpdateExitPolicy { open: open.to_owned(), close: close.to_owned() }
+}
+
+#[test]
+fn the_admin_changes_only_the_ports_that_it_names() {
+    let mut lists = Lists::new();
+    assert!(matches!(lists.send("ann", change("80", "")), Err(ContractError::Admin(_))));
+    assert_eq!(lists.ports(), None);
+    for (open, close, result) in
+        [("20-25,443", "", "20-25,443"), ("26,65535", "22", "20-21,23-26,443,65535"), ("22", "1-20,443", "21-26,65535")]
+    {
+        lists.send("admin", change(open, close)).unwrap();
+        assert_eq!(lists.ports().unwrap(), result);
+    }
+    assert_eq!(lists.send("admin", change("80,22", "")), Err(ContractError::Ports));
+    assert_eq!(
+        lists.send("admin", change("1-80", "80-90")),
+        Err(ContractError::OpenedAndClosed("80".parse().unwrap()))
+    );
+
+    let longest = Ports::new((100..).step_by(2).map(|port| port..=port));
+    assert_eq!(lists.send("admin", change(&longest.to_string(), "")), Err(ContractError::TooManyRanges));
+    lists.send("admin", change(&longest.to_string(), "1-99,65535")).unwrap();
+    assert_eq!(lists.ports().unwrap().split(',').count(), MAX_PORT_RANGES);
+}
+
+#[test]
+fn lists_of_ports_combine_as_sets_do() {
+    const PORTS: [u16; 6] = [1, 2, 3, 4, 65_534, 65_535];
+    let list = |bits: u8| {
+        let chosen = PORTS.iter().enumerate().filter(|(index, _)| bits >> index & 1 == 1);
+        Ports::new(chosen.map(|(_, port)| *port..=*port)).with(&Ports::default())
+    };
+    assert_eq!(list(0b11_1011).to_string(), "1-2,4,65534-65535");
+    for (one, other) in (0..64).flat_map(|one| (0..64).map(move |other| (one, other))) {
+        assert_eq!(list(one).with(&list(other)), list(one | other));
+        assert_eq!(list(one).without(&list(other)), list(one & !other));
+        assert_eq!(list(one).among(&list(other)), list(one & other));
+    }
+}
+
+#[test]
+fn people_write_ports_in_any_order() {
+    let read = |text: &str| text.parse::<Ports>().map(String::from).ok();
+    assert_eq!([read(" 443, 80 - 90,85,91"), read("None")], [Some("80-91,443".to_owned()), Some(String::new())]);
+    for text in ["", "0", "65536", "9-8", "80 443", "http", "80,,443", "-1"] {
+        assert_eq!(read(text), None, "{text}");
+    }
 }

@@ -57,6 +57,7 @@ const MEANINGS = new Map(Object.entries({
   "names update_deposit_required": "set the deposit for an entry",
   "services update_deposit_required": "set the deposit for an entry",
   "monitors authorise_network_monitor_orchestrator": "let an account authorise network monitors",
+  "monitors update_exit_policy": "change the ports that exits connect to",
   "monitors revoke_network_monitor_orchestrator": "stop an account from authorising network monitors",
   "mixnet undelegate_part": "return a part of a delegation, and its rewards, at the end of the epoch",
   "mixnet redelegate": "move stake to another node at the end of the epoch; without an amount, all of it with its rewards",
@@ -82,7 +83,7 @@ const HARMLESS = new Map(Object.entries({
   names: `register delete_id delete_name update_deposit_required renew sweep offer_admin`,
   services: `announce delete_id delete_nym_address update_deposit_required renew sweep offer_admin`,
   monitors: `update_admin offer_admin authorise_network_monitor_orchestrator revoke_network_monitor_orchestrator update_orchestrator_identity_key
-    authorise_network_monitor revoke_network_monitor`,
+    authorise_network_monitor revoke_network_monitor update_exit_policy`,
 }).map(([contract, names]) => [contract, ["accept_admin", ...names.split(/\s+/)]]));
 const DEEPEST = 12;
 /** These fields hold base units without a denom. */
