@@ -19,9 +19,11 @@ use nyxd_client::mixnet::contract::types::{
     Interval, IntervalRewardingParamsUpdate, NodeId, PendingIntervalEventKind, RewardedSetParams, RewardingParams,
 };
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
+use nyxd_client::network_monitors::contract::msg as monitors;
 use nyxd_client::{Ledger, display_amount};
 use serde_json::Value;
 
+use crate::exit_policy::port_effects;
 use crate::founding::{EPOCH_SECS, MAX_PLACES, advice, migrate_message, shortest_vote, weakness_of_threshold};
 use crate::json::parsed;
 use crate::{ContractKind, Governance, Message, Result};
@@ -132,6 +134,12 @@ impl Effects<'_> {
                     remove.contains(&member.address) && add.iter().all(|added| added.addr != member.address)
                 });
                 self.changes.extend(leaving.map(|member| format!("the member {member} leaves")));
+            }
+            Message::Monitors(monitors::ExecuteMsg::UpdateExitPolicy { open, close }) => {
+                let found = port_effects(governance.exit_policy().await?.as_ref(), open, close);
+                self.changes.extend(found.changes);
+                self.doubts.extend(found.doubts);
+                self.harms.extend(found.harms);
             }
             Message::Multisig(AnyExecuteMsg::SetRpcEndpoints { urls }) => self.on_endpoints(&urls),
             Message::Multisig(AnyExecuteMsg::UpdateRules { voting_period_secs, delay_secs, threshold }) => {

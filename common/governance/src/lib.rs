@@ -10,6 +10,7 @@
 mod actions;
 mod checks;
 mod effects;
+mod exit_policy;
 mod explanation;
 pub mod founding;
 mod json;
@@ -22,6 +23,7 @@ mod units;
 mod validators;
 
 pub use effects::{Effects, Scheduled};
+pub use exit_policy::USUAL_EXIT_PORTS;
 pub use explanation::{Explanation, standing};
 pub use json::check_unique_keys;
 pub use members::{Member, Members, Tally, host_name};
@@ -68,6 +70,7 @@ impl Governance {
     fn contract<M>(&self, kind: ContractKind) -> Result<Contract<M>> {
         let name = match kind {
             ContractKind::Mixnet => variable::MIXNET_CONTRACT_ADDRESS,
+            ContractKind::Monitors => variable::NETWORK_MONITORS_CONTRACT_ADDRESS,
             ContractKind::Group => variable::GROUP_CONTRACT_ADDRESS,
             ContractKind::Multisig => variable::MULTISIG_CONTRACT_ADDRESS,
             ContractKind::Ecash => variable::ECASH_CONTRACT_ADDRESS,

@@ -1,6 +1,7 @@
 //! What the members of the quorum decide by hand. Their programs vote only on what they can verify.
 
 mod changes;
+mod exit_policy;
 mod governance;
 mod listing;
 pub(super) mod refusals;
@@ -67,6 +68,8 @@ pub(super) enum Command {
         #[arg(short, long)]
         yes: bool,
     },
+    /// Show the ports that exits connect to, unless they have a policy of their own
+    ExitPolicy,
     /// Show the pending sweep of unredeemed ticketbook deposits, and its amount
     Sweep,
     /// Pay out a sweep whose waiting period has ended. Any account may run this
@@ -124,6 +127,7 @@ impl Command {
                 return Output::of(&governance_of(session)?.explain(proposal).await?);
             }
             Self::GovernanceKey { account, yes } => return governance::name_key(session, &account, yes).await,
+            Self::ExitPolicy => return exit_policy::show(session).await,
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
             Self::Propose { description, matter } => return matter.propose(session, description).await,
             Self::Vote { proposal, ballot } => return vote(session, &signing()?.multisig, proposal, ballot).await,

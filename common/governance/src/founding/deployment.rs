@@ -12,7 +12,7 @@ use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::msg as mixnet;
 use nyxd_client::mixnet::contract::types::{ContractStateParamsUpdate, DelegationsParams, Rewarders};
 use nyxd_client::multisig::contract::msg::{self as multisig, AnyExecuteMsg};
-use nyxd_client::network_monitors::contract::msg as monitors;
+use nyxd_client::network_monitors::contract::{Ports, msg as monitors};
 use nyxd_client::vesting::contract::msg as vesting;
 use nyxd_client::{AccountId, Any, ClientError, Instantiation, QueryClient, execute_contract, leases};
 use serde_json::{Value, json};
@@ -49,6 +49,7 @@ pub(crate) struct Quorum {
     pub(crate) delay_secs: u64,
     pub(crate) pays_only_bonded: bool,
     pub(crate) adopts_shared_key: bool,
+    pub(crate) exit_ports: Option<Ports>,
 }
 
 impl Deployment {
@@ -123,7 +124,8 @@ impl Deployment {
         proposal_id: u64,
         begins_ceremony: bool,
     ) -> Result<Vec<Any>> {
-        let Quorum { members, voting_period_secs, delay_secs, pays_only_bonded, adopts_shared_key } = quorum;
+        let Quorum { members, voting_period_secs, delay_secs, pays_only_bonded, adopts_shared_key, exit_ports } =
+            quorum;
         let multisig = self.address(ContractKind::Multisig);
 
         let add = members.iter().map(|(member, _)| voting_member(member)).collect();
@@ -151,6 +153,9 @@ impl Deployment {
         }
         if *adopts_shared_key {
             sent.push(ecash::ExecuteMsg::AdoptSharedKey {}.into());
+        }
+        if let Some(ports) = exit_ports {
+            sent.push(monitors::ExecuteMsg::UpdateExitPolicy { open: ports.to_string(), close: String::new() }.into());
         }
         sent.extend(ContractKind::ALL.into_iter().filter_map(|kind| Message::offer_admin(kind, Some(multisig))));
         sent.push(AnyExecuteMsg::ProposeGovernance { description: "Founding".to_owned(), msgs }.into());

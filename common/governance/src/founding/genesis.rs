@@ -206,6 +206,7 @@ impl Founding {
             delay_secs: quorum.delay.0,
             pays_only_bonded: quorum.pay_only_bonded_gateways,
             adopts_shared_key: quorum.shared_ticketbook_key,
+            exit_ports: self.plan.mixnet.exit_ports.clone(),
         }))
     }
 
@@ -427,7 +428,7 @@ mod tests {
     #[test]
     fn format_1_always_gives_the_same_genesis_and_deployment() {
         let edit = |plan: String| {
-            let plan = plan.replace("shared_ticketbook_key = true", "");
+            let plan = plan.replace("shared_ticketbook_key = true", "").replace("exit_ports =", "#");
             plan.replace("format = 3", "format = 1").replace("\"4days\"", "\"2days\"")
         };
         assert_eq!(

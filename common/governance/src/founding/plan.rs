@@ -10,6 +10,7 @@ use cosmwasm_std::Decimal;
 use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::types::RewardedSetParams;
 use nyxd_client::multisig::contract::state::Rules;
+use nyxd_client::network_monitors::contract::Ports;
 use nyxd_client::{AccountId, parse_address};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -101,7 +102,11 @@ pub(crate) struct Mixnet {
     standby: u32,
     staking_supply: u64,
     node_version: String,
+    /// Where the exits of an earlier release's network fetch their policy.
     pub(crate) exit_policy: Option<Url>,
+    /// Left out if absent, so that a plan without it keeps its hash.
+    #[serde(default, deserialize_with = "ports", skip_serializing_if = "Option::is_none")]
+    pub(crate) exit_ports: Option<Ports>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -141,6 +146,11 @@ impl From<Period> for String {
 
 fn share<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Decimal, D::Error> {
     values::share(&String::deserialize(deserializer)?).map_err(D::Error::custom)
+}
+
+fn ports<'de, D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Option<Ports>, D::Error> {
+    let invalid = |reason| D::Error::custom(format!("exit_ports: {reason}"));
+    String::deserialize(deserializer)?.parse::<Ports>().map(Some).map_err(invalid)
 }
 
 /// RFC 3339 in UTC stays as it is written, because the plan's hash covers it. Other forms are converted to that.
@@ -216,6 +226,7 @@ impl Draft {
             mixnodes = mixnodes,
             standby = standby,
             node_version = node_version,
+            exit_ports = crate::USUAL_EXIT_PORTS,
             threshold = threshold,
             checksums = checksums,
         );
@@ -259,6 +270,15 @@ impl Plan {
         let is_usable = |url: &Url| matches!(url.scheme(), "http" | "https") && Reach::of_url(url) != Reach::Nobody;
         if self.mixnet.exit_policy.as_ref().is_some_and(|url| !is_usable(url)) {
             return Err(field("mixnet.exit_policy", "write a URL that begins with https:// or http://"));
+        }
+        if self.mixnet.exit_policy.is_some() && self.mixnet.exit_ports.is_some() {
+            return Err(field(
+                "mixnet.exit_policy",
+                "exits would ignore it, because exit_ports is set: remove one of them",
+            ));
+        }
+        if self.mixnet.exit_ports.as_ref().is_some_and(Ports::is_empty) {
+            return Err(field("mixnet.exit_ports", "exits would connect to nothing: name ports, like 80,443"));
         }
         Ok(())
     }

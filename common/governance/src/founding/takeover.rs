@@ -53,6 +53,7 @@ impl Takeover {
             delay_secs: self.delay_secs,
             pays_only_bonded: true,
             adopts_shared_key: false,
+            exit_ports: None,
         };
         let deployment = Deployment::new(parameters, addresses, Addresses::new(), &[], deployer.clone());
         messages.extend(deployment.handover(deployer, &quorum, self.proposal_id, self.begins_ceremony)?);

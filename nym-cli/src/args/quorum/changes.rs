@@ -24,6 +24,7 @@ use nyxd_client::group::contract::msg as group;
 use nyxd_client::{AccountId, Code, Config, QueryClient, QuorumContracts};
 use url::Url;
 
+use super::exit_policy::PortChange;
 use super::governance::governance_key;
 use crate::args::network::Contracts;
 use crate::output::progress;
@@ -140,6 +141,8 @@ pub(in crate::args) enum Change {
         #[arg(long, value_name = "AMOUNT")]
         exit: Amount,
     },
+    /// Propose to open or close ports at all exits that have no policy of their own
+    ExitPolicy(PortChange),
     /// Propose the release that nodes are expected to be compatible with
     NodeVersion {
         /// Like 1.31.0
@@ -344,6 +347,7 @@ impl Change {
                 }
                 .into())
             }
+            Self::ExitPolicy(change) => one(change.message(session).await?),
             Self::NodeVersion { version } => {
                 one(mixnet::ExecuteMsg::UpdateCurrentNymNodeSemver { current_version: version.to_string() }.into())
             }

@@ -155,7 +155,9 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
             "[funds.accounts]\nn10d07y265gmmuvt4z0w9aw880jnsr700jgxy8fk = 5",
             "the chain's gov module",
         ),
-        ("# exit_policy = \"https://example.org", "exit_policy = \"example.org:443", "\"mixnet.exit_policy\""),
+        ("exit_ports =", "exit_policy = \"example.org:443\" #", "write a URL"),
+        ("exit_ports =", "exit_policy = \"https://example.org\"\nexit_ports =", "remove one of them"),
+        ("exit_ports = \"", "exit_ports = \"0,", "within 1-65535"),
         ("standby", "stand_by", "unknown field `stand_by`"),
         ("ticketbook_price = 75", "ticketbook_price = 76", "\"o1\" cannot be used: it has joined another plan"),
     ] {

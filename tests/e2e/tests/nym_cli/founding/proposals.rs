@@ -108,6 +108,10 @@ async fn proposals_keep_their_json() {
             "floors --layer 0 --entry 0 --exit 0",
             &[("mixnet", r#"{"update_stake_floors":{"entry":"0","exit":"0","layer":"0"}}"#)],
         ),
+        (
+            "exit-policy --open 7000,22-23 --close 25,20-21",
+            &[("monitors", r#"{"update_exit_policy":{"close":"20-21","open":"23,7000"}}"#)],
+        ),
         ("node-version 1.32.0", &[("mixnet", r#"{"update_current_nym_node_semver":{"current_version":"1.32.0"}}"#)]),
         (
             "parameters --epoch 2h --key-validity 12 --minimum-pledge 200nym --staking-supply 90000000nym --emission 1%",
@@ -139,6 +143,7 @@ async fn proposals_keep_their_json() {
             )],
         ),
     ];
+    assert_eq!(founders.json("quorum exit-policy")["ports"], nym_governance::USUAL_EXIT_PORTS);
     for (change, _) in cases {
         founders.on_chain(COLD[0], &format!("quorum propose {}", fill(change)), 0, "");
     }
