@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::{StreamExt, TryStreamExt};
 use nym_governance::founding::{CONTRACTS, Takeover};
 use nyxd_client::dkg::contract::types::EpochState;
+use nyxd_client::network_monitors::contract::msg::ExecuteMsg;
 use nyxd_client::{execute_contract, update_admin};
 use serde_json::json;
 
@@ -51,6 +52,20 @@ impl Localnet {
         };
         self.chain.mine(delay.div_ceil(BLOCK_SPACING.as_secs())).await?;
         self.warp_to(from.cast_signed()).await
+    }
+
+    /// Opens all ports on the chain if [`crate::Setup::exit_policy_on_chain`] is set, and returns whether the chain has a list.
+    pub(crate) async fn publish_exit_policy(&self) -> Result<bool, LocalnetError> {
+        let monitors = self.monitors_admin();
+        let has_list = monitors.exit_policy().await?.is_some();
+        if has_list || !self.setup.exit_policy_on_chain || self.is_handed_over().await? {
+            return Ok(has_list);
+        }
+        let all = ExecuteMsg::UpdateExitPolicy { open: "1-65535".to_owned(), close: String::new() };
+        match monitors.execute(&all, vec![], "exit policy").await {
+            Err(error) if error.is_unknown_message() => Ok(false),
+            sent => Ok(sent.map(|_| true)?),
+        }
     }
 
     /// The handover is the only transaction in which the deployer gives up the multisig.

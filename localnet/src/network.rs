@@ -63,6 +63,7 @@ pub struct Localnet {
     pub(crate) lists_gateways: bool,
     /// Whether the program has found it handed over to the quorum.
     pub(crate) is_governed: bool,
+    pub(crate) exits_follow_chain: bool,
     /// Gateways relay only to a credential proxy that the env file has named at their start.
     pub(crate) proxy_port: Option<u16>,
     anchor: Option<TrustAnchor>,
@@ -149,6 +150,7 @@ impl Localnet {
             steps,
             lists_gateways: false,
             is_governed: false,
+            exits_follow_chain: false,
             proxy_port: None,
             anchor: None,
             folder,
@@ -170,6 +172,7 @@ impl Localnet {
             if resumes {
                 resume::finish_epoch(self).await?;
             }
+            self.exits_follow_chain = self.publish_exit_policy().await?;
             self.nodes = self.steps.run("nodes", nodes::start(self)).await?;
             self.steps.run("reward pool", funds::fund_pool(self)).await?;
             let ids = self.steps.run("bond", nodes::bond(self)).await?;

@@ -240,7 +240,11 @@ async fn start_here(
         ..About::default()
     };
     let look = look(network);
-    let policy = Policy::new(EXIT_POLICY.parse().expect("these are rules"));
+    let policy = if network.exits_follow_chain {
+        Policy::of_network(None).allowing_loopback(true)
+    } else {
+        Policy::new(EXIT_POLICY.parse().expect("these are rules"))
+    };
     let is_residential = country(network, operator) == RESIDENTIAL.0;
     let vpn = Some(Vpn {
         policy: Some(policy.clone()),
@@ -311,14 +315,18 @@ fn write_config(
     let payee = &operator.address;
     let is_residential = country == RESIDENTIAL.0;
     let region = if is_residential { RESIDENTIAL.1 } else { "" };
-    let policy = home.join("config/exit-policy.txt");
-    write_private(&policy, EXIT_POLICY.as_bytes())?;
-    let policy = json!(std::path::absolute(&policy).unwrap_or(policy).to_string_lossy());
+    let policy = if network.exits_follow_chain {
+        "allow_loopback = true".to_owned()
+    } else {
+        let file = home.join("config/exit-policy.txt");
+        write_private(&file, EXIT_POLICY.as_bytes())?;
+        format!("exit_policy_file = {}", json!(std::path::absolute(&file).unwrap_or(file).to_string_lossy()))
+    };
     let text = format!(
         "modes.mixnode = true\n\
          modes.entry = true\n\
          modes.exit = true\n\
-         service_providers.exit_policy_file = {policy}\n\
+         service_providers.{policy}\n\
          host.accepted_operator_terms_and_conditions = true\n\
          host.public_ips = ['127.0.0.1']\n\
          host.location = '{country}'\n\

@@ -90,7 +90,7 @@ fn parse_delay(text: &str) -> Result<Duration, String> {
 impl Options {
     /// The setup, with what `--once` implies.
     pub(crate) fn effective_setup(&self) -> Setup {
-        let mut setup = self.setup.clone();
+        let mut setup = Setup { exit_policy_on_chain: self.governed, ..self.setup.clone() };
         if self.once {
             // A whole walk never waits for wall-clock time, unless the chain's clock is nobody's to move.
             setup.warp |= setup.node.is_none();

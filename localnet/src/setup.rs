@@ -31,6 +31,10 @@ pub struct Setup {
     #[arg(long, value_name = "EPOCHS", value_parser = clap::value_parser!(u32).range(3..))]
     pub key_validity: Option<u32>,
 
+    /// Whether the exits follow a list of ports on the chain, which has all at first. `--governed` sets it.
+    #[arg(skip)]
+    pub exit_policy_on_chain: bool,
+
     /// Jump the chain's clock to the end of each epoch instead of waiting for it.
     #[arg(long)]
     pub warp: bool,

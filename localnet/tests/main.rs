@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a failed test")]
 
 mod directory;
+mod exit_policy;
 mod gateways;
 mod history;
 mod installed;

@@ -28,6 +28,12 @@ pub enum NodeError {
          network-requester` or `nym-node ip-packet-router`"
     )]
     ExitWithoutGateway,
+    /// It would refuse every destination.
+    #[error(
+        "an exit needs a policy, and this network has none: give --exit-policy FILE, --upstream-exit-policy-url URL or \
+         --open-proxy"
+    )]
+    NoExitPolicy,
     /// Its authenticator is a client of the node.
     #[error("the VPN runs in a gateway: give --mode entry-gateway or exit-gateway, or leave out --wireguard-enabled")]
     VpnWithoutGateway,

@@ -26,7 +26,9 @@ fn exit_of(error: &anyhow::Error) -> Exit {
             Exit::Secret
         }
         (Some(ClientError::NoEndpoint { .. } | ClientError::NoContract { .. }), _) => Exit::Network,
-        (Some(ClientError::Address { .. }), _) | (_, Some(NodeError::Clients { .. })) => Exit::Input,
+        (Some(ClientError::Address { .. }), _) | (_, Some(NodeError::Clients { .. } | NodeError::NoExitPolicy)) => {
+            Exit::Input
+        }
         (Some(_), _) => Exit::Node,
         _ if error.is::<KeyFileError>() => Exit::Secret,
         _ if error.is::<NetworkError>() => Exit::Network,

@@ -37,10 +37,15 @@ pub(crate) fn watcher(chain: &QueryClient, poll_interval: Duration) -> Watcher {
     if is_own { Watcher::of(chain, poll_interval) } else { Watcher::default() }
 }
 
+/// The same for the first endpoint of a source.
+pub(crate) fn watcher_of(source: &ChainSource, poll_interval: Duration) -> Option<Watcher> {
+    let config = nyxd_client::Config::new(source.endpoints.first()?.clone());
+    Some(watcher(&QueryClient::connect_with_fallbacks(config, source.endpoints.clone()).ok()?, poll_interval))
+}
+
 /// The watcher of the chain, the changes of the mixnet contract, and those of the monitors' contract.
 fn changes(source: &ChainSource, poll_interval: Duration) -> Option<(Watcher, Changes, Changes)> {
-    let config = nyxd_client::Config::new(source.endpoints.first()?.clone());
-    let watcher = watcher(&QueryClient::connect_with_fallbacks(config, source.endpoints.clone()).ok()?, poll_interval);
+    let watcher = watcher_of(source, poll_interval)?;
     Some((watcher.clone(), watcher.changes([&source.contract]), watcher.changes(&source.monitors)))
 }
 

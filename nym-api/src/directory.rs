@@ -137,7 +137,7 @@ impl Directory {
             metrics,
             mixnet: address.map(|address| Mixnet::new(ledger, address)),
             details: network.map(snapshot::network_details),
-            asker: Asker::new(allow_illegal_ips, network.and_then(|network| network.exit_policy.clone())),
+            asker: Asker::new(allow_illegal_ips, network),
             port_checks: PortChecks::default(),
             registry: Mutex::default(),
             requested: Notify::new(),

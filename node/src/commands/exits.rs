@@ -3,16 +3,19 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use clap::{Args, ValueEnum};
+use futures::future::OptionFuture;
 use nym_exits::flows::Limits;
 use nym_exits::policy::ExitPolicy;
 use nym_exits::{Device, Exit, Policy, ROUTER_DEVICE, Service, VPN_DEVICE, packet_router, requester};
 use nym_files::empty_is_none;
 use nym_files::settings::SettingsError;
-use nym_network::Network;
+use nym_network::{KnownNetwork, Network};
+use nym_node::PolicyFollower;
 use nym_program::{Format, end_of_stdin, stop_signal};
 use nym_sdk::mixnet::{MixnetClientBuilder, StoragePaths};
+use nym_topology::{Ports, Sources};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use socket2::{Domain, Protocol, Socket, Type};
@@ -22,7 +25,8 @@ use super::Instance;
 use super::arguments::set;
 use super::settings::Settings;
 
-/// `[service_providers]` of a node's configuration. Of the three sources of a policy the first that is set counts.
+/// `[service_providers]` of a node's configuration. Of the three sources of a policy the first that is set counts,
+/// and without any the network's.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Providers {
@@ -32,9 +36,23 @@ pub(super) struct Providers {
     open_proxy: bool,
     #[serde(with = "empty_is_none")]
     upstream_exit_policy_url: Option<Url>,
+    /// Empty for the default, which is port 25 on the chain's list.
+    reject_ports: String,
+    /// For a test network on one machine: the policy treats loopback addresses like public ones.
+    allow_loopback: bool,
     network_requester: Requester,
     pub(super) ip_packet_router: Router,
     limits: FlowLimits,
+    #[serde(skip)]
+    network: NetworkPolicy,
+}
+
+/// Where the network has its exit policy.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct NetworkPolicy {
+    url: Option<Url>,
+    /// Whether its contracts can have a list of ports.
+    may_be_on_chain: bool,
 }
 
 /// For the packet router and the VPN in user space. Each has these to itself, and 0 stands for the default.
@@ -80,12 +98,15 @@ pub(super) struct ExitArguments {
     /// Allow exits to connect to any public address and port
     #[arg(long, env = "NYMNODE_OPEN_PROXY", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     open_proxy: Option<bool>,
-    /// URL of the exit policy, fetched hourly [default: EXIT_POLICY from the env file]
+    /// URL of the exit policy, fetched hourly [default: the ports on the chain, or else EXIT_POLICY from the env file]
     #[arg(long, env = "NYMNODE_UPSTREAM_EXIT_POLICY_URL", value_name = "URL")]
     upstream_exit_policy_url: Option<Url>,
     /// The same under the name that upstream's variable has
     #[arg(long, env = "NYMNODE_UPSTREAM_EXIT_POLICY", hide = true, value_name = "URL")]
     upstream_exit_policy: Option<Url>,
+    /// Ports that the exits refuse whatever the policy says, like 22,25,6881-6889, or `none` [default: 25, if the policy is the chain's]
+    #[arg(long, env = "NYMNODE_REJECT_PORTS", value_name = "PORTS")]
+    reject_ports: Option<Ports>,
     /// Let the network requester reach this machine and private networks
     #[arg(long, env = "NYMNODE_NR_ALLOW_LOCAL_IPS", value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     nr_allow_local_ips: Option<bool>,
@@ -131,6 +152,7 @@ impl Alone {
         limit_sockets(&mut exit);
 
         let folder = self.instance.data()?.join(exit.service.name());
+        let chain = Sources::of(&network.details)?.chain;
         let mut builder = MixnetClientBuilder::new_with_default_storage(StoragePaths::new_from_dir(&folder)?)
             .await?
             .network_details(network.details.into())
@@ -140,6 +162,8 @@ impl Alone {
         if let Some(gateway) = self.gateway {
             builder = builder.request_gateway(gateway);
         }
+        let pause = Exit::client_config().topology.topology_refresh_rate;
+        let policy = PolicyFollower::begin(vec![exit.policy.clone()], chain.as_ref(), Some(&folder), pause).await?;
         let client = builder.build()?.connect_to_mixnet().await?;
         let (stop, address, counters) = (stop_signal()?, client.nym_address().to_string(), exit.counters.clone());
         output.print(
@@ -149,6 +173,7 @@ impl Alone {
         tokio::select! {
             () = stop => {}
             () = end_of_stdin(), if self.until_stdin_ends => {}
+            Some(()) = OptionFuture::from(policy.map(PolicyFollower::follow)) => {}
             served = exit.serve(client) => {
                 served.context("the exit has failed")?;
                 bail!("lost the connection to the gateway: restart the exit, or choose another gateway with --gateway");
@@ -170,6 +195,8 @@ impl ExitArguments {
         set(&mut providers.exit_policy_file, self.exit_policy.map(std::path::absolute).transpose()?);
         set(&mut providers.open_proxy, self.open_proxy);
         set(&mut providers.upstream_exit_policy_url, url.map(Some));
+        let text = |ports: Ports| if ports.is_empty() { "none".to_owned() } else { ports.into() };
+        set(&mut providers.reject_ports, self.reject_ports.map(text));
         set(&mut providers.network_requester.allow_local_ips, self.nr_allow_local_ips);
         set(&mut providers.network_requester.anonymous_only, self.nr_anonymous_only);
         set(&mut providers.ip_packet_router.allow_local_ips, self.ipr_allow_local_ips);
@@ -180,9 +207,9 @@ impl ExitArguments {
 
 impl Providers {
     pub(super) fn complete(&mut self, network: &Network) {
-        if self.upstream_exit_policy_url.is_none() {
-            self.upstream_exit_policy_url.clone_from(&network.exit_policy);
-        }
+        let is_upstreams = network.details.network_name.parse::<KnownNetwork>().is_ok();
+        let may_be_on_chain = network.details.contracts.network_monitors_contract_address.is_some() && !is_upstreams;
+        self.network = NetworkPolicy { url: network.exit_policy.clone(), may_be_on_chain };
     }
 
     /// Those that run in a node; `by_role` is whether its mode is that of an exit.
@@ -242,6 +269,18 @@ impl Providers {
 
     /// The one policy of all exits, for that of this name.
     pub(super) fn policy(&self, name: &str) -> anyhow::Result<Policy> {
+        if self.allow_loopback {
+            tracing::warn!("anybody can reach this machine's loopback addresses through the {name}");
+        }
+        let policy = self.chosen_policy(name)?.allowing_loopback(self.allow_loopback);
+        if self.reject_ports.is_empty() {
+            return Ok(policy);
+        }
+        let invalid = |reason| anyhow!("service_providers.reject_ports is invalid: {reason}");
+        Ok(policy.rejecting(self.reject_ports.parse::<Ports>().map_err(invalid)?.ranges()))
+    }
+
+    fn chosen_policy(&self, name: &str) -> anyhow::Result<Policy> {
         let path = &self.exit_policy_file;
         if !path.as_os_str().is_empty() {
             let text = nym_files::Kind::ExitPolicy.read_text(path).map_err(nym_files::failed("read", path))?;
@@ -255,10 +294,18 @@ impl Providers {
             warn_of_mistakes(&rules);
             return Ok(Policy::new(rules));
         }
-        match &self.upstream_exit_policy_url {
+        let NetworkPolicy { url: of_network, may_be_on_chain } = &self.network;
+        let url = self.upstream_exit_policy_url.as_ref().or(of_network.as_ref());
+        match url {
             _ if self.open_proxy => {
                 tracing::info!("the {name} is an open proxy: its exit policy accepts everything");
                 Ok(Policy::new(ExitPolicy::open()))
+            }
+            // Earlier releases copied the network's URL into the configuration, so that one is not the operator's own.
+            _ if *may_be_on_chain && url == of_network.as_ref() => {
+                let fallback = if url.is_some() { ", and EXIT_POLICY while the chain has none" } else { "" };
+                tracing::info!("the {name} uses the exit policy on the chain{fallback}");
+                Ok(Policy::of_network(url.cloned()))
             }
             Some(url) => {
                 let policy = Policy::from_upstream(url.clone());
@@ -354,6 +401,36 @@ fn warn_of_mistakes(policy: &ExitPolicy) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_exit_without_a_policy_of_its_own_follows_the_chain() {
+        const URL: &str = "http://127.0.0.1:1/network";
+        let source = |text: &str, name: &str, url: Option<&str>| {
+            let mut network = Network::local(URL, URL).expect("it is a URL");
+            network.details.network_name = name.to_owned();
+            network.details.contracts.network_monitors_contract_address = Some("n1list".to_owned());
+            network.exit_policy = url.and_then(|url| url.parse().ok());
+            let mut providers: Providers = toml::from_str(text).expect("it is valid");
+            providers.complete(&network);
+            providers.policy("exit").ok().map(|policy| (policy.follows_chain(), policy.upstream()))
+        };
+        let own = "http://127.0.0.1:1/own";
+        let [copied, chosen] = [URL, own].map(|url| format!("upstream_exit_policy_url = '{url}'"));
+        for (text, name, url, expected) in [
+            ("", "ours", None, Some((true, ""))),
+            ("", "ours", Some(URL), Some((true, URL))),
+            (&copied, "ours", Some(URL), Some((true, URL))),
+            (&copied, "ours", None, Some((false, URL))),
+            (&chosen, "ours", Some(URL), Some((false, own))),
+            ("open_proxy = true", "ours", None, Some((false, ""))),
+            ("reject_ports = 'mail'", "ours", None, None),
+            ("", "mainnet", Some(URL), Some((false, URL))),
+            ("", "mainnet", None, None),
+        ] {
+            let expected = expected.map(|(follows, url)| (follows, url.to_owned()));
+            assert_eq!(source(text, name, url), expected, "{text} {name} {url:?}");
+        }
+    }
 
     #[test]
     fn a_limit_that_is_set_replaces_its_default() {

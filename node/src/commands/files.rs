@@ -22,7 +22,7 @@ pub(super) const LINK_FILE: &str = "x25519_noise";
 const CONFIG: [(&str, Rules); 3] =
     [(CONFIG_FILE, &[Saved, Recorded]), (EXTRA_FILE, &[Saved, Recorded]), ("config.inventory", &[Saved])];
 
-const DATA: [(&str, Rules); 26] = [
+const DATA: [(&str, Rules); 27] = [
     (IDENTITY_FILE, &[Saved, Recorded, Identifying]),
     (LINK_FILE, &[Saved, Recorded, Identifying]),
     // The account may be younger than the backup.
@@ -46,6 +46,7 @@ const DATA: [(&str, Rules); 26] = [
     ("announced_version", &[Saved]),
     ("detected_ips.json", &[Saved]),
     ("endpoints.json", &[Saved]),
+    ("exit_policy.json", &[Saved]),
     (nym_server::relative_paths::FILE, &[Saved]),
     ("topology.json", &[Saved]),
     ("topology.trust.json", &[Saved]),

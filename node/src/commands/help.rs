@@ -45,7 +45,7 @@ const BONDING: FlagGroup = FlagGroup {
     others: "profit-margin-percent interval-operating-cost http-api-port bonding-information-output",
 };
 
-const EXIT: &str = "nr-allow-local-ips ipr-allow-local-ips nr-anonymous-only exit-tun";
+const EXIT: &str = "reject-ports nr-allow-local-ips ipr-allow-local-ips nr-anonymous-only exit-tun";
 
 const RUN: [FlagGroup; 10] = [
     SETUP,

@@ -38,7 +38,7 @@ use crate::packet_keys::{EVERY_ROTATION, PacketKeys};
 use crate::release::AnnouncedRelease;
 use crate::router::Router;
 use crate::standing::Standing;
-use crate::{COMPATIBLE_RELEASE, NodeError, NodeKeys, http, verloc, vpn};
+use crate::{COMPATIBLE_RELEASE, NodeError, NodeKeys, PolicyFollower, http, verloc, vpn};
 
 /// Acks that wait until their messages are safe: 35 MiB.
 const MAX_HELD_ACKS: usize = 1 << 16;
@@ -95,6 +95,7 @@ pub(super) async fn start(config: Config, keys: NodeKeys) -> Result<Node, NodeEr
     let NodeKeys { identity, link, packet_keys, services } = keys;
     let network = network_listener(&config, &identity, packet_keys);
     let following = follow_network(&network, &config, config.waits_for_network.then_some(&ports.http.0)).await?;
+    let exit_policy = follow_exit_policy(&config).await?;
     let vpn = vpn::Ports::open(&config, &services, network.next_hops.clone()).await?;
     let mut description = Description::new(
         &config,
@@ -125,6 +126,9 @@ pub(super) async fn start(config: Config, keys: NodeKeys) -> Result<Node, NodeEr
 
     let mut tasks = Tasks::new(&parts, held_acks);
     tasks.follow_network(&parts, following);
+    if let Some(follower) = exit_policy {
+        tasks.background.spawn("exit policy", follower.follow());
+    }
     tasks.announce(&parts, ports.verloc);
     let ingress =
         Ingress::new(link, parts.network.next_hops.clone(), parts.data_plane.clone(), tasks.is_stopping.subscribe());
@@ -260,6 +264,13 @@ async fn follow_network(
     };
     network.packet_keys.remember()?;
     Ok(following)
+}
+
+async fn follow_exit_policy(config: &Config) -> Result<Option<PolicyFollower>, NodeError> {
+    let mut policies = Vec::from_iter(config.exits.iter().map(|exit| exit.policy.clone()));
+    policies.extend(config.vpn.as_ref().and_then(|vpn| vpn.policy.clone()));
+    let folder = config.topology_file.as_deref().map(nym_files::folder_of);
+    PolicyFollower::begin(policies, config.chain.as_ref(), folder, config.look).await
 }
 
 /// Also returns the acks that wait for the client database, if there is one.

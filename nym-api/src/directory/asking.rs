@@ -80,7 +80,8 @@ impl Description {
 #[derive(Debug)]
 pub(crate) struct Asker {
     pub(super) nodes: Nodes,
-    exit_policy: Option<String>,
+    /// What exits name as the source of the network's policy: its URL, or its contract.
+    policy_sources: Vec<String>,
     /// Recent complete descriptions, by identity key.
     recent: Mutex<HashMap<String, (Instant, Description)>>,
 }
@@ -92,9 +93,11 @@ struct ExitPolicy {
 }
 
 impl Asker {
-    pub(crate) fn new(is_local: bool, exit_policy: Option<Url>) -> Self {
+    pub(crate) fn new(is_local: bool, network: Option<&nym_network::Network>) -> Self {
         let nodes = Nodes::new(concat!("nym-api/", env!("CARGO_PKG_VERSION")), is_local);
-        Self { nodes, exit_policy: exit_policy.map(String::from), recent: Mutex::default() }
+        let url = network.and_then(|network| network.exit_policy.clone()).map(String::from);
+        let contract = network.and_then(|network| network.details.contracts.network_monitors_contract_address.clone());
+        Self { nodes, policy_sources: url.into_iter().chain(contract).collect(), recent: Mutex::default() }
     }
 
     /// Everything that a node says of itself.
@@ -201,7 +204,7 @@ impl Asker {
     async fn uses_exit_policy(&self, base: &Url) -> bool {
         let policy: Result<ExitPolicy, _> =
             self.nodes.get_up_to(LONGEST_POLICY, base, "network-requester/exit-policy").await;
-        policy.is_ok_and(|policy| policy.enabled && self.exit_policy.as_ref() == Some(&policy.upstream_source))
+        policy.is_ok_and(|policy| policy.enabled && self.policy_sources.contains(&policy.upstream_source))
     }
 }
 

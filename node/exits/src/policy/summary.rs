@@ -37,7 +37,7 @@ pub fn open_ports<'a>(policies: impl IntoIterator<Item = &'a Policy>) -> Option<
 /// The rules in force that are about all addresses of a family.
 fn general_rules(policy: &Policy) -> Option<ExitPolicy> {
     let (mut rules, _) = policy.rules();
-    if policy.upstream.is_some() && rules.rules.is_empty() {
+    if !policy.is_own() && rules.rules.is_empty() {
         return None;
     }
     rules.rules.retain(|rule| rule.network().is_none_or(|network| network.prefix_len() == 0));

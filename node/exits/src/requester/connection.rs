@@ -11,7 +11,7 @@ use tokio::time::sleep;
 use super::dialling::Dialler;
 use super::table::{Place, Turns};
 use crate::link::FEW_RETRANSMISSIONS;
-use crate::{Counters, Lane};
+use crate::{Counters, Lane, Refusal};
 
 /// Packets of a message with data. Nothing of it can be read before the slowest has come.
 const PACKETS: usize = 8;
@@ -44,8 +44,8 @@ impl Connection {
             dialled = dialler.dial(target, turns.lookups.clone()) => dialled,
             failure = inbound.refused() => Err(failure),
         };
-        let socket = match dialled {
-            Ok(socket) => socket,
+        let (socket, destination) = match dialled {
+            Ok(dialled) => dialled,
             Err(failure) => return self.refuse(failure).await,
         };
         self.counters.add("connections_opened", 1);
@@ -55,10 +55,19 @@ impl Connection {
             return self.counters.drop("unanswerable");
         }
         let open = Open { connection: self, turns: &turns };
-        let Err(failure) = relay(socket, &inbound, &open, self.run.map(|_| DOWNLOAD_WINDOW)).await else { return };
+        let mut relaying = relay(socket, &inbound, &open, self.run.map(|_| DOWNLOAD_WINDOW));
+        let relayed = tokio::select! {
+            relayed = &mut relaying => relayed,
+            () = dialler.policy.closes(destination) => {
+                inbound.fail(Failure::Forbidden);
+                relaying.await
+            }
+        };
+        let Err(failure) = relayed else { return };
         match failure {
             // Counted where it was decided.
             Failure::Overloaded => {}
+            Failure::Forbidden => self.counters.drop(Refusal::Rules.name()),
             Failure::Silent => self.counters.drop("silent_client"),
             Failure::Lost => self.counters.drop("lost_message"),
             _ => self.counters.drop("reset"),

@@ -23,6 +23,9 @@ const HEAD_START: Duration = Duration::from_millis(250);
 /// For each direction in the system, which would otherwise keep megabytes of a fast server.
 const SOCKET_BUFFER: u32 = 128 << 10;
 
+/// A socket, and where it leads.
+type Dialled = (TcpStream, SocketAddr);
+
 pub(super) struct Dialler {
     pub(super) policy: Policy,
     pub(super) settings: Settings,
@@ -31,7 +34,7 @@ pub(super) struct Dialler {
 
 impl Dialler {
     /// `lookups` are those that the client may have at a time.
-    pub(super) async fn dial(&self, target: String, lookups: Arc<Semaphore>) -> Result<TcpStream, Failure> {
+    pub(super) async fn dial(&self, target: String, lookups: Arc<Semaphore>) -> Result<Dialled, Failure> {
         let dialled = timeout(self.settings.connect_timeout, self.try_dial(&target, lookups)).await;
         dialled.unwrap_or(Err((Failure::TimedOut, "server_silent"))).map_err(|(failure, reason)| {
             self.counters.drop(reason);
@@ -39,7 +42,7 @@ impl Dialler {
         })
     }
 
-    async fn try_dial(&self, target: &str, lookups: Arc<Semaphore>) -> Result<TcpStream, (Failure, &'static str)> {
+    async fn try_dial(&self, target: &str, lookups: Arc<Semaphore>) -> Result<Dialled, (Failure, &'static str)> {
         let (host, port) = split(target).ok_or((Failure::Unreachable, "malformed"))?;
         let mut addresses = match host.parse() {
             Ok(address) => vec![address],
@@ -67,7 +70,7 @@ fn split(target: &str) -> Option<(&str, u16)> {
     (1..=LONGEST_NAME).contains(&host.len()).then_some((host, port.parse().ok()?))
 }
 
-async fn connect_any(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream> {
+async fn connect_any(addresses: &[IpAddr], port: u16) -> io::Result<Dialled> {
     let (mut untried, mut attempts) = (addresses.iter(), FuturesUnordered::new());
     let mut failure = io::Error::from(ErrorKind::HostUnreachable);
     loop {
@@ -82,10 +85,10 @@ async fn connect_any(addresses: &[IpAddr], port: u16) -> io::Result<TcpStream> {
     }
 }
 
-async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
-    TcpStream::connect_with(address, |socket| {
+async fn connect(address: SocketAddr) -> io::Result<Dialled> {
+    let socket = TcpStream::connect_with(address, |socket| {
         socket.set_recv_buffer_size(SOCKET_BUFFER)?;
         socket.set_send_buffer_size(SOCKET_BUFFER)
-    })
-    .await
+    });
+    Ok((socket.await?, address))
 }

@@ -2,9 +2,10 @@
 
 use nym_exits::policy::ExitPolicy;
 use nym_exits::{Policy, Refusal, open_ports};
+use nym_service_providers_common::socks5::Failure;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::rig::{server, until};
+use crate::rig::{Rig, data, echo, server, until};
 
 fn policy(rules: &[&str]) -> Policy {
     Policy::new(rules.iter().flat_map(|rule| ["ExitPolicy ", rule, "\n"]).collect::<String>().parse().unwrap())
@@ -72,6 +73,48 @@ async fn rules_from_elsewhere_are_awaited_and_open_nothing_local() {
     until(|| policy.rules().0 != ExitPolicy::default()).await;
     assert_eq!([check(&policy, "8.8.8.8"), check(&policy, "10.0.0.1")], [Ok(()), Err(Refusal::Local)]);
     assert_eq!(open_ports([&policy]), Some(vec![80..=80]));
+}
+
+#[tokio::test]
+async fn the_chains_list_replaces_the_networks_url_and_the_operator_narrows_any_policy() {
+    let upstream = server(|mut socket| async move {
+        assert!(socket.read(&mut [0; 1024]).await.unwrap() > 0);
+        socket.write_all(b"HTTP/1.0 200 OK\r\n\r\nExitPolicy accept *:25-26").await.unwrap();
+    });
+    let network = Policy::of_network(Some(format!("http://{upstream}/").parse().unwrap()));
+    tokio::spawn(network.clone().follow());
+    until(|| open_ports([&network]) == Some(vec![25..=26])).await;
+    network.take_ports("n1list", &[20..=80]);
+    assert_eq!((open_ports([&network]), network.upstream()), (Some(vec![20..=24, 26..=80]), "n1list".to_owned()));
+    for local in ["10.0.0.1", "127.0.0.1", "::1"] {
+        assert_eq!(check(&network, local), Err(Refusal::Local));
+    }
+    let on_loopback = network.allowing_loopback(true);
+    assert_eq!([check(&on_loopback, "127.0.0.1"), check(&on_loopback, "10.0.0.1")], [Ok(()), Err(Refusal::Local)]);
+
+    let narrowed = Policy::of_network(None).rejecting(&[22..=22]);
+    assert_eq!((open_ports([&narrowed]), check(&narrowed, "8.8.8.8")), (None, Err(Refusal::Rules)));
+    narrowed.take_ports("n1list", &[20..=80]);
+    assert_eq!(open_ports([&narrowed]), Some(vec![20..=21, 23..=80]));
+    narrowed.take_ports("n1list", &[]);
+    assert_eq!(open_ports([&narrowed]), Some(vec![]));
+    assert_eq!(open_ports([&policy(&["accept *:20-30"]).rejecting(&[1..=22])]), Some(vec![23..=30]));
+}
+
+#[tokio::test]
+async fn closing_a_port_ends_its_connections_and_no_others() {
+    let policy = Policy::of_network(None).allowing_loopback(true);
+    policy.take_ports("n1list", &[1..=65535]);
+    let rig = Rig::with_policy(Default::default(), policy.clone());
+    let [closed, open] = [echo(), echo()];
+    let [cut, kept] = [rig.client(), rig.client()];
+    cut.open(1, closed).await;
+    kept.open(1, open).await;
+    policy.take_ports("n1list", &[open.port()..=open.port()]);
+    assert_eq!(cut.read_to_end().await, Err(Failure::Forbidden));
+    assert_eq!(cut.refusal(closed).await, Failure::Forbidden);
+    kept.send(1, data(0, b"still there", true)).await;
+    assert_eq!(kept.read_to_end().await.unwrap(), b"still there");
 }
 
 #[test]

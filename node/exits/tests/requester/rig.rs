@@ -21,7 +21,11 @@ pub struct Client(pub DirectClient);
 
 impl Rig {
     pub fn start(settings: Settings) -> Self {
-        let (exit, (link, direct)) = (Exit::new(Service::NetworkRequester(settings), loopback()), Link::direct());
+        Self::with_policy(settings, loopback())
+    }
+
+    pub fn with_policy(settings: Settings, policy: Policy) -> Self {
+        let (exit, (link, direct)) = (Exit::new(Service::NetworkRequester(settings), policy), Link::direct());
         let counters = exit.counters.clone();
         tokio::spawn(exit.serve_link(link));
         Self { direct, counters }

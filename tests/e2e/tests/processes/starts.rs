@@ -299,7 +299,7 @@ fn files_with_relative_paths_are_found_from_any_working_directory() {
 fn a_refused_start_writes_nothing() {
     let new = |program| Server::new(program, "", "", "");
     for (server, arguments, reason) in [
-        (new("nym-node"), format!("{NODE} -c ../network.env"), "needs a policy"),
+        (new("nym-node"), NODE.to_owned(), "needs a policy"),
         (new("nym-node"), format!("{NODE} --open-proxy --enforce-zk-nyms true"), "ecash contract"),
         (new("nym-node"), format!("{NODE} --open-proxy --payee nobody"), "payee"),
         (new("nym-api"), "init --enable-zk-nym".to_owned(), "announce_address"),
