@@ -40,6 +40,7 @@ prepare_exit() {
     for address in 10.1.9.6/24 fd00:9::6/64 "$exit_ipv6/64"; do on_exit ip address replace "$address" dev eth0; done
     on_exit ip route replace default via 2620:4f:8000:1::2
     echo 'ExitPolicy accept *:*' | on_exit tee /etc/nym/policy.txt >/dev/null
+    on_exit sed -i 's|^exit_policy_file = .*|exit_policy_file = "/etc/nym/policy.txt"|' /var/lib/nym-node/config/config.toml
     background "$(exit_host)" server "$(command -v node)" "$repo/tests/vpn/server.mjs"
     for address in "${far[@]}" "${private[@]}" "$exit_ipv6"; do
         eventually 30 "the server at $address" connects "$(exit_host)" "$address"
