@@ -58,8 +58,8 @@ fn the_registry_names_the_versions_that_nyxd_is_built_from() {
     let (codebase, modules) = (json("registry/chain.json")["codebase"].take(), read("nyxd/go.mod"));
     assert_eq!(codebase["recommended_version"], format!("v{}", read("nyxd/VERSION").trim()));
     for (module, version) in [
-        ("cosmos/cosmos-sdk", &codebase["cosmos_sdk_version"]),
-        ("CosmWasm/wasmd", &codebase["cosmwasm_version"]),
+        ("cosmos/cosmos-sdk", &codebase["sdk"]["version"]),
+        ("CosmWasm/wasmd", &codebase["cosmwasm"]["version"]),
         ("cometbft/cometbft", &codebase["consensus"]["version"]),
     ] {
         assert!(modules.contains(&format!("github.com/{module} {}", version.as_str().unwrap())), "{module}");
