@@ -112,6 +112,8 @@ NYM_APIS=[{\"url\":\"https://validator.nymtech.net/api/\",\"front_hosts\":null}]
 NYM_VPN_API=https://nymvpn.com/api/
 NYM_VPN_APIS=[{\"url\":\"https://nymvpn.com/api/\",\"front_hosts\":null}]
 DIRECTORY_CONTRACT_ADDRESS=n1f53zk7txj5v37s588dyxcav3wd3y6eruymlpuy6dw3nym794c9gql3txua
+NODE_FAMILIES_CONTRACT_ADDRESS=n1na0vys0z077hq3zrz6pfea85zgv8ks3t5zysdt6y38c87q045hnsyf2g5x
+GEOLOCATION_CONTRACT_ADDRESS=n1fjj4xngrw85dgzt336ehj72p4mc9q20ymhqsu5egtx755mf83gwsrccq7k
 ";
 
 const SANDBOX: &str = "\

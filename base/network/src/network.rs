@@ -52,7 +52,16 @@ pub(crate) const REQUIRED: [&str; 15] = [
 ];
 
 /// Other programs fill these from mainnet, so they are written even where they are empty.
-const UPGRADE_MODE: [&str; 2] = [v::UPGRADE_MODE_ATTESTATION_URL, v::UPGRADE_MODE_ATTESTER_ED25519_PUBKEY];
+const FILLED_BY_OTHERS: [&str; 6] = [
+    v::UPGRADE_MODE_ATTESTATION_URL,
+    v::UPGRADE_MODE_ATTESTER_ED25519_PUBKEY,
+    "NODE_FAMILIES_CONTRACT_ADDRESS",
+    "GEOLOCATION_CONTRACT_ADDRESS",
+    "DIRECTORY_CONTRACT_ADDRESS",
+    "DIRECTORY_ATTESTATION_SOURCES",
+];
+/// Upstream's node prefers these to `NYXD` and `NYXD_WS`. It fills them from mainnet too, and takes no empty value.
+const LITE: [&str; 2] = ["NYXD_LITE", "NYXD_WS_LITE"];
 
 impl Network {
     /// A network of one's own on a Nyx chain, without contracts.
@@ -168,11 +177,10 @@ impl Network {
         if let Some(url) = reader.url(v::NYXD_PUBLIC)? {
             reader.variables.insert(v::NYXD_PUBLIC.into(), url.into());
         }
-        for name in UPGRADE_MODE {
-            if let Some(value) = reader.take(name) {
-                reader.variables.insert(name.into(), value);
-            }
-        }
+        // What is written only for other programs.
+        let is_implied =
+            |name: &str, value: &str| LITE.contains(&name) || value.is_empty() && FILLED_BY_OTHERS.contains(&name);
+        reader.variables.retain(|name, value| !is_implied(name, value));
         Ok(Self { details, chain_id, rewarding_validator_address, exit_policy, other_variables: reader.variables })
     }
 
@@ -226,15 +234,15 @@ impl Network {
             (v::NYM_VPN_APIS, list(&details.nym_vpn_api_urls)),
             (v::EXIT_POLICY, text(self.exit_policy.as_ref())),
         ];
-        let upgrade_mode = UPGRADE_MODE
-            .into_iter()
-            .filter(|name| !self.other_variables.contains_key(*name))
-            .map(|name| line(name, ""));
+        let lite = [text(endpoint.map(|endpoint| &endpoint.nyxd_url)), text(self.nyxd_websocket_url().as_ref())];
+        let implied = LITE.into_iter().zip(lite).chain(FILLED_BY_OTHERS.map(|name| (name, String::new())));
+        let implied = implied.filter(|(name, _)| !self.other_variables.contains_key(*name));
+        let implied = implied.map(|(name, value)| line(name, &value));
         let others = self.other_variables.iter().map(|(name, value)| line(name, value));
         // Left out if empty, so that the line can be appended.
         let listed = Some(gateways::to_text(&self.details.gateways())).filter(|list| !list.is_empty());
         let listed = listed.map(|list| line(v::NYM_GATEWAYS, &list));
-        known.iter().map(|(name, value)| line(name, value)).chain(listed).chain(upgrade_mode).chain(others).collect()
+        known.iter().map(|(name, value)| line(name, value)).chain(listed).chain(implied).chain(others).collect()
     }
 
     /// The chain endpoint that programs use.
@@ -370,6 +378,36 @@ mod tests {
             assert_eq!(read, network);
             assert_eq!(Network::from_env_text(&read.to_env_text()).unwrap(), read);
         }
+    }
+
+    #[test]
+    fn upstreams_reader_finds_nothing_to_fill_in_from_mainnet() {
+        let read = |network: &Network| -> std::collections::BTreeMap<String, String> {
+            dotenvy::from_read_iter(network.to_env_text().as_bytes()).map(Result::unwrap).collect()
+        };
+        let mut network = Network::from_env_text(&local().to_env_text()).unwrap();
+        let moved = crate::Overrides { nyxd_url: Some("https://own.example".into()), ..Default::default() };
+        moved.apply(&mut network).unwrap();
+        let variables = read(&network);
+        assert_eq!(
+            [&variables["NYXD_LITE"], &variables["NYXD_WS_LITE"]],
+            ["https://own.example/", "wss://own.example/websocket"]
+        );
+        for name in ["NODE_FAMILIES", "GEOLOCATION", "DIRECTORY"] {
+            let name = format!("{name}_CONTRACT_ADDRESS");
+            assert_eq!(variables[&name], "");
+            assert!(read(&KnownNetwork::Mainnet.network())[&name].starts_with("n1"));
+        }
+        for list in ["NYM_APIS", "NYXDS"] {
+            assert!(serde_json::from_str::<serde_json::Value>(&read(&local())[list]).unwrap().is_array());
+        }
+    }
+
+    #[test]
+    fn files_of_0_4_0_have_json_without_quotes() {
+        let text = local().to_env_text();
+        assert!(text.contains("NYM_APIS='[{"), "{text}");
+        assert_eq!(Network::from_env_text(&text.replace("='[", "=[").replace("]'\n", "]\n")).unwrap(), local());
     }
 
     #[test]
