@@ -137,7 +137,7 @@ impl Proxy {
     ) -> Result<Vec<Share>, Vec<Refusal>> {
         let _turn = self.signing.acquire().await;
         let mut answers: FuturesUnordered<_> =
-            generation.signers.iter().map(|signer| self.ask(signer, request)).collect();
+            generation.signers.iter().map(|signer| self.ask(signer, generation.epoch_id, request)).collect();
         let (mut shares, mut refusals) = (Vec::new(), Vec::new());
         while shares.len() < generation.threshold {
             match answers.next().await {
@@ -149,12 +149,12 @@ impl Proxy {
         Ok(shares)
     }
 
-    async fn ask(&self, signer: &Signer, request: &BlindSignRequestBody) -> Result<Share, Refusal> {
-        let share =
-            NymApiClient::over(self.http.clone(), signer.api.clone()).blind_sign(request).await.map_err(|error| {
-                tracing::info!(signer = signer.owner, %error, "no share");
-                error.server().and_then(|error| error.code)
-            })?;
+    async fn ask(&self, signer: &Signer, epoch_id: u64, request: &BlindSignRequestBody) -> Result<Share, Refusal> {
+        let api = NymApiClient::over(self.http.clone(), signer.api.clone());
+        let share = api.blind_sign_with(epoch_id, request).await.map_err(|error| {
+            tracing::info!(signer = signer.owner, %error, "no share");
+            error.server().and_then(|error| error.code)
+        })?;
         let is_for_request = share.h == request.inner_sign_request.joined_commitment_hash;
         let (key, request) = (signer.key.clone(), request.clone());
         let verifying = compute(move || {

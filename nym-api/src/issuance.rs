@@ -9,7 +9,7 @@ mod published;
 use std::sync::Arc;
 
 pub(crate) use commitments::Commitments;
-use cosmwasm_std::Coin;
+use cosmwasm_std::{Coin, Timestamp};
 use nym_api_requests::ecash::BlindSignRequestBody;
 use nym_api_requests::quorum::key_of_base58;
 use nym_api_requests::{Consumed, ErrorCode};
@@ -18,6 +18,7 @@ use nyxd_client::ecash::contract::msg::IssuanceStandingResponse;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use crate::QuorumKind;
 use crate::chain::QuorumChain;
 use crate::config::EcashDebug;
 use crate::context::Context;
@@ -26,6 +27,9 @@ use crate::memory::{Memory, Recalled, keys_changing};
 use crate::metrics::Metrics;
 use crate::storage::{ForfeitRecord, IssueOutcome, IssuedRecord, RequestIdentity, Storage, StoredRequest};
 use crate::workers::{Caller, Workers};
+
+/// How long after a ceremony upstream's signers go on signing with the keys before it.
+const UPSTREAM_GRACE_SECS: i64 = 600;
 
 /// Signs ticketbooks, and publishes which.
 #[derive(Debug)]
@@ -55,7 +59,10 @@ impl Issuance {
         wanted_epoch: Option<u64>,
         caller: Caller,
     ) -> ApiResult<BlindedSignature> {
-        self.context.require_signer()?;
+        match wanted_epoch {
+            Some(epoch_id) => self.context.require_signer_of(epoch_id)?,
+            None => drop(self.context.require_signer()?),
+        }
         let (arrival, today) = (Instant::now(), self.context.today().await?);
         check_expiration(body.expiration_date, today)?;
         let identity = RequestIdentity::of(&body.inner_sign_request, body.expiration_date, body.ticketbook_type)
@@ -65,16 +72,20 @@ impl Issuance {
         let standing = self.check_deposit(&body).await?;
 
         let deposit_id = body.deposit_id;
-        let generation = self.memory.generation_for(deposit_id).await?;
-        let (own, epoch_id) = (self.context.own_share(&generation)?.clone(), generation.epoch_id());
-        if wanted_epoch.is_some_and(|wanted| wanted != epoch_id) {
-            return Err(keys_changing());
+        let mut generation = self.memory.generation_for(deposit_id).await?;
+        let replaced = wanted_epoch.filter(|wanted| *wanted != generation.epoch_id());
+        if let Some(epoch_id) = replaced {
+            generation = self.context.generations.generation(epoch_id).ok_or_else(keys_changing)?;
         }
+        let (own, epoch_id) = (self.context.own_share(&generation)?.clone(), generation.epoch_id());
         let digest = identity.digest();
         let mut stored = self.storage.deposit_request(deposit_id, epoch_id).await?;
         if let Some(answer) = stored.as_ref().filter(|stored| stored.admits(digest)).and_then(|stored| stored.answer) {
             self.metrics.repeated_signatures.inc();
             return Ok(answer);
+        }
+        if replaced.is_some() && !self.still_signs_with(epoch_id).await? {
+            return Err(keys_changing());
         }
         if self.memory.recall(deposit_id, digest, &generation).await? == Recalled::FromOthers {
             stored = self.storage.deposit_request(deposit_id, epoch_id).await?;
@@ -117,8 +128,10 @@ impl Issuance {
         let expiration = identity.expiration;
         let record = IssuedRecord { deposit_id, request: identity, user, epoch_id, answer, today };
         let generations = self.context.generations.clone();
-        let is_in_service = move |epoch_id| generations.in_service().is_some_and(|now| now.epoch_id() == epoch_id);
-        match self.storage.store_issued(record, is_in_service).await? {
+        let may_sign = move |epoch_id| {
+            replaced.is_some() || generations.in_service().is_some_and(|now| now.epoch_id() == epoch_id)
+        };
+        match self.storage.store_issued(record, may_sign).await? {
             IssueOutcome::Stored { leaf } => {
                 if let Some(leaf) = leaf {
                     self.commitments.insert(expiration, deposit_id, leaf);
@@ -132,6 +145,17 @@ impl Issuance {
             IssueOutcome::OtherRequest => Err(taken(deposit_id)),
             IssueOutcome::Replaced => Err(keys_changing()),
         }
+    }
+
+    /// Upstream's signers bind a deposit to the epoch that the buyer has named. If they sign with replaced keys and this one did not,
+    /// neither epoch might reach its threshold.
+    async fn still_signs_with(&self, replaced: u64) -> ApiResult<bool> {
+        if self.memory.kind != QuorumKind::Upstream {
+            return Ok(false);
+        }
+        let (keys, now) = (self.chain.contracts.dkg.upstream_keys().await?, self.context.now().await);
+        let is_recent = |at: Timestamp| now < at.seconds().cast_signed().saturating_add(UPSTREAM_GRACE_SECS);
+        Ok(keys.outgoing_keys == Some(replaced) && keys.ceremony_concluded_at.is_some_and(is_recent))
     }
 
     /// Refuses unless there is such a deposit, its key signed the request, and neither it nor the user is withheld.

@@ -78,6 +78,7 @@ pub use self::{
     chain_proposals::ChainProposal,
     proofs::light::{genesis_anchor, relayed::RelayedProof},
     time_bounds::{MAX_CLOCK_SKEW, TimeBounds},
+    upstream::UpstreamKeys,
     upstream_ledger::UpstreamLedger,
     watcher::{Changes, Watcher},
 };

@@ -6,8 +6,9 @@
 
 use cosmwasm_std::Timestamp;
 use futures::TryStreamExt as _;
-use nym_dkg_contract::msg::{KeyGenerationsResponse, RunningCeremony};
+use nym_dkg_contract::msg::{KeyGenerationsResponse, QueryMsg, RunningCeremony};
 use nym_dkg_contract::types::{ContractVKShare, Epoch, KeyGeneration};
+use serde::Deserialize;
 
 use crate::dkg::Dkg;
 use crate::ecash::Ecash;
@@ -18,6 +19,18 @@ use crate::{ClientError, Contract, Ledger};
 const ACCEPTED_GENERATIONS: usize = 3;
 /// Epochs that are searched for them. Each failed ceremony leaves one without keys.
 const SEARCHED_EPOCHS: usize = 32;
+
+/// What upstream's DKG contract adds to its current epoch, once a ceremony has ended under its code of September 2026 or later.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Deserialize)]
+pub struct UpstreamKeys {
+    /// The epoch whose keys sign, also while a ceremony runs.
+    pub keys_in_service: Option<u64>,
+    /// The one whose keys they have replaced.
+    pub outgoing_keys: Option<u64>,
+    /// When that was; `None` while a ceremony runs.
+    pub ceremony_concluded_at: Option<Timestamp>,
+}
 
 #[allow(clippy::missing_errors_doc, reason = "they all fail alike; the type's documentation says how")]
 impl<L: Ledger> Mixnet<L> {
@@ -51,17 +64,26 @@ impl<L: Ledger> Dkg<L> {
             }
             listed => return listed.map(|listed| (listed.in_service, listed.outgoing)),
         };
-        if listed.ceremony.is_some() {
+        // Signers of the releases whose contract does not name the keys sign nothing during a ceremony.
+        if listed.ceremony.is_some() && self.upstream_keys().await?.keys_in_service.is_none() {
             listed.outgoing.splice(..0, listed.in_service.take().map(outgoing));
         }
         Ok((listed.in_service, listed.outgoing))
     }
 
-    /// What our contract would say, from upstream's: the latest epoch with enough verified shares is in service.
+    /// What only upstream's newer contract says of its keys. Others say nothing.
+    #[doc(hidden)]
+    pub async fn upstream_keys(&self) -> Result<UpstreamKeys, ClientError> {
+        self.ask(&QueryMsg::GetCurrentEpochState {}).await
+    }
+
+    /// What our contract would say, from upstream's. Unless that names it, the latest epoch with enough verified shares is in service.
     pub(crate) async fn upstream_generations(&self, current: &Epoch) -> Result<KeyGenerationsResponse, ClientError> {
         let mut generations = Vec::new();
         let (epoch_id, state, deadline) = (current.epoch_id, current.state, current.deadline);
-        for epoch_id in (0..epoch_id.saturating_add(state.is_in_progress().into())).rev().take(SEARCHED_EPOCHS) {
+        // A forced reset can leave an epoch whose shares were verified, and never in service.
+        let named = if state.is_in_progress() { Some(epoch_id) } else { self.upstream_keys().await?.keys_in_service };
+        for epoch_id in (0..named.map_or(epoch_id, |named| named.saturating_add(1))).rev().take(SEARCHED_EPOCHS) {
             let Some(threshold) = self.threshold(epoch_id).await? else { continue };
             let shares: Vec<ContractVKShare> = self.verification_keys(epoch_id).try_collect().await?;
             let verified_keys = u32::try_from(shares.iter().filter(|share| share.verified).count()).unwrap_or(0);

@@ -495,7 +495,8 @@ impl<L: Ledger, A: Apis> Buyer<L, A> {
         let mut answers: FuturesUnordered<_> = collection
             .missing()
             .map(|signer| async move {
-                let answer = timeout(self.deadlines.answer, self.apis.blind_sign(&signer.api, request)).await;
+                let signing = self.apis.blind_sign(&signer.api, generation.epoch_id, request);
+                let answer = timeout(self.deadlines.answer, signing).await;
                 (signer, answer.unwrap_or_else(|_| Err(self.no_answer())))
             })
             .collect();

@@ -18,10 +18,11 @@ const LAG_PAUSE: Duration = Duration::from_secs(1);
 
 /// The APIs of the signers. Errors are the reasons in words; they are kept beside the name of whom they came from.
 pub trait Apis: Sync {
-    /// Asks a signer for its share of a ticketbook.
+    /// Asks a signer for its share of a ticketbook, with the keys of an epoch.
     fn blind_sign(
         &self,
         api: &Url,
+        epoch_id: u64,
         request: &BlindSignRequestBody,
     ) -> impl Future<Output = Result<BlindedSignature, String>> + Send;
 
@@ -93,12 +94,17 @@ impl HttpApis {
 }
 
 impl Apis for HttpApis {
-    async fn blind_sign(&self, api: &Url, request: &BlindSignRequestBody) -> Result<BlindedSignature, String> {
+    async fn blind_sign(
+        &self,
+        api: &Url,
+        epoch_id: u64,
+        request: &BlindSignRequestBody,
+    ) -> Result<BlindedSignature, String> {
         let (api, mut retries) = (self.api(api), LAG_RETRIES);
         let lags =
             |error: &ClientError| error.server().is_some_and(|error| error.code == Some(ErrorCode::UnknownDeposit));
         loop {
-            match api.blind_sign(request).await {
+            match api.blind_sign_with(epoch_id, request).await {
                 Err(error) if retries > 0 && lags(&error) => retries -= 1,
                 answer => return answer.map_err(|reason| reason.to_string()),
             }

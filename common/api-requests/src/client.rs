@@ -196,8 +196,17 @@ impl NymApiClient {
         self.get("v1/ecash/partial-coin-indices-signatures", &epoch(epoch_id)).await
     }
 
-    /// Has a request signed. The same request gets the same answer for ever: keep it with its secrets, also if signers
-    /// answer with keys that are not in service any more.
+    /// Has a request signed with the keys of a generation, and with no others. The same request gets the same answer for ever: keep it
+    /// with its secrets, also if the keys change.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn blind_sign_with(&self, epoch_id: u64, body: &BlindSignRequestBody) -> Result<BlindedSignature> {
+        let route = format!("v1/ecash/blind-sign?keeps_request=true&epoch_id={epoch_id}");
+        Ok(self.post::<_, BlindedSignatureResponse>(&route, body).await?.blinded_signature)
+    }
+
+    /// The same with whichever keys are in service. Upstream's signers refuse this for ten minutes after a ceremony.
     ///
     /// # Errors
     /// [`ClientError`].

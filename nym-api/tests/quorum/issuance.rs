@@ -85,7 +85,7 @@ async fn a_buyer_asks_again_while_the_signer_does_not_know_the_deposit() {
         assert_eq!(refusal(api.blind_sign(&early).await).0, Some(ErrorCode::UnknownDeposit));
         network.request(&user, TicketType::V1MixnetEntry).await
     };
-    let (answer, _) = tokio::join!(apis.blind_sign(api.base(), &early), deposit);
+    let (answer, _) = tokio::join!(apis.blind_sign(api.base(), network.epoch, &early), deposit);
     assert!(answer.unwrap_err().contains("not signed by the key of deposit"));
 }
 

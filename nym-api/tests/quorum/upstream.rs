@@ -12,7 +12,7 @@ use rand::rngs::OsRng;
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions, Connection, SqliteConnection};
 
-use crate::quorum::network::{DealtQuorum, GATEWAY, config, ticket};
+use crate::quorum::network::{DealtQuorum, GATEWAY, NOON, config, ticket};
 use crate::quorum::payment::{asked, payout, redemption, serials};
 use crate::quorum::restored::{another, refusal};
 
@@ -169,6 +169,37 @@ async fn among_upstreams_signers_it_goes_by_its_own_records_and_exports_them() {
     execute(&database, "DELETE FROM verified_tickets").await;
     execute(&database.with_file_name("signer.sqlite"), "DELETE FROM payment WHERE id = 1").await;
     assert_eq!(QuorumKind::export(&config).await.unwrap(), (0, 1));
+}
+
+#[tokio::test]
+async fn among_upstreams_signers_replaced_keys_sign_for_ten_minutes() {
+    let (mut network, user) = (DealtQuorum::start(1).await, SecretKeyUser::random(&mut OsRng));
+    let (old, today) = (network.epoch, network.today());
+    let (early, late) = (network.request(&user, TYPE).await, network.request(&user, TYPE).await);
+    let share = network.api(1).blind_sign_with(old, &early.body).await.unwrap();
+    network.make_keys(1).await;
+    let conclude = |network: &DealtQuorum, seconds_ago: i64| {
+        let at = NOON - seconds_ago;
+        network.chain.told.lock().of_epoch =
+            format!(r#""outgoing_keys":{old},"ceremony_concluded_at":"{at}000000000","#);
+    };
+    let refused = async |network: &DealtQuorum, body: &BlindSignRequestBody| {
+        network.api(1).blind_sign_with(old, body).await.err().and_then(|error| error.server()?.code)
+    };
+    conclude(&network, 0);
+    assert_eq!(network.api(1).blind_sign_with(old, &early.body).await.unwrap(), share, "it repeats an answer");
+    assert_eq!(refused(&network, &late.body).await, Some(ErrorCode::KeysChanging), "in a quorum of ours");
+
+    network.stop_signer(1).await;
+    QuorumKind::Upstream.store(&config(&network.folders[0], 1)).unwrap();
+    network.start_signer(1).await;
+    let fresh = network.request(&user, TYPE).await;
+    conclude(&network, 600);
+    assert_eq!(refused(&network, &fresh.body).await, Some(ErrorCode::KeysChanging));
+    conclude(&network, 599);
+    let with_old = network.api(1).blind_sign_with(old, &fresh.body).await.unwrap();
+    assert_ne!(network.api(1).blind_sign_with(network.epoch, &fresh.body).await.unwrap(), with_old);
+    assert_eq!(refused(&network, &another(&fresh, today)).await, Some(ErrorCode::DepositTaken));
 }
 
 const INDICES: &str = "SELECT merkle_index FROM issued_ticketbook ORDER BY merkle_index";

@@ -56,8 +56,8 @@ impl<L: Ledger> Dkg<L> {
         self.ask(&QueryMsg::GetKeyGenerations {}).await
     }
 
-    /// The keys that sign now, also while other ones are made; `None` before the first. Upstream's contract has none while a
-    /// ceremony runs, and does not tell since when the keys sign.
+    /// The keys that sign now, also while other ones are made; `None` before the first. Upstream's older contract has none while a
+    /// ceremony runs. Upstream's keys come without the time since which they sign.
     pub async fn in_service(&self) -> Result<Option<KeyGeneration>, ClientError> {
         Ok(self.accepted_keys().await?.0)
     }

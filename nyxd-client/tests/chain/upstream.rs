@@ -82,3 +82,16 @@ async fn upstreams_keys_and_their_rotation_are_read() {
     let validity = mixnet.key_validity().await.unwrap();
     assert_eq!((validity.epochs, validity.next_rotation_start), (24, 24));
 }
+
+#[tokio::test]
+async fn during_upstreams_ceremony_the_keys_that_its_contract_names_stay_in_service() {
+    for named in [None, Some(0)] {
+        let mut dkg = serde_json::from_str::<Value>(include_str!("upstream.json")).unwrap()["dkg"].take();
+        let epoch = &mut dkg["answers"][r#"{"get_current_epoch_state":{}}"#];
+        epoch["state"] = serde_json::json!({"dealing_exchange": {"resharing": false}});
+        // The recording refuses all questions about the abandoned epoch 1.
+        (epoch["epoch_id"], epoch["keys_in_service"]) = ((1 + u64::from(named.is_some())).into(), named.into());
+        let (in_service, outgoing) = Dkg::new(Recording(dkg), recipient(1)).accepted_keys().await.unwrap();
+        assert_eq!((in_service.map(|keys| keys.epoch_id), outgoing.len()), (named, usize::from(named.is_none())));
+    }
+}

@@ -326,7 +326,7 @@ impl Apis for Issuers {
         self.state.lock().spent.segment(index_of(api), day, from).ok_or_else(|| "beyond the end".into())
     }
 
-    async fn blind_sign(&self, api: &Url, body: &BlindSignRequestBody) -> Result<BlindedSignature, String> {
+    async fn blind_sign(&self, api: &Url, _: u64, body: &BlindSignRequestBody) -> Result<BlindedSignature, String> {
         let index = index_of(api);
         self.pass(Stop::BeforeSigner(index)).await;
         let answer = self.sign(index, body).await;

@@ -258,9 +258,9 @@ pub async fn collect(
     signers: &[Signer],
 ) -> Result<(), Vec<(String, String)>> {
     let (request, mut collection) = (purchase.issuance_request(deposit_id), Collection::new(purchase, generation));
-    for (signer, answer) in
-        signers.iter().zip(join_all(signers.iter().map(|signer| buyer.apis.blind_sign(&signer.api, &request))).await)
-    {
+    for (signer, answer) in signers.iter().zip(
+        join_all(signers.iter().map(|signer| buyer.apis.blind_sign(&signer.api, generation.epoch_id, &request))).await,
+    ) {
         match answer {
             Ok(share) => drop(collection.take(signer, share)),
             Err(reason) => collection.refuse(signer, reason),
