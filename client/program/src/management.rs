@@ -162,7 +162,7 @@ fn listeners(setup: &Setup, network: &Topology, gateway: NodeIdentity) -> Option
     let gateway = network.node(&gateway.to_bytes())?;
     let port = gateway.entry.as_ref()?.ws_port;
     Some(match setup.tls(network, gateway) {
-        Some((host, port)) => vec![format!("wss://{host}:{port}")],
+        Some(tls) => tls.authorities().map(|authority| format!("wss://{authority}")).collect(),
         None => gateway.ip_addresses.iter().map(|ip| format!("ws://{}", SocketAddr::new(*ip, port))).collect(),
     })
 }

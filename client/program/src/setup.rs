@@ -16,7 +16,8 @@ use nym_sdk::mixnet::{
     AddressBook, ExitWish, MixnetClient, MixnetClientBuilder, NodeIdentity, OnDiskPersistent, Recipient,
 };
 use nym_topology::{
-    Entries, ExitStanding, Follower, HardcodedTopologyProvider, Node, Pool, Service, Settings, Sources, Topology,
+    Entries, ExitStanding, Follower, HardcodedTopologyProvider, Node, Pool, Service, Settings, Sources, TlsPort,
+    Topology,
 };
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
@@ -210,10 +211,9 @@ impl Setup {
         Ok(pool.narrowed(is_allowed))
     }
 
-    /// The host and port at which this client reaches a gateway, if that is by `wss://`.
-    pub fn tls(&self, network: &Topology, gateway: &Node) -> Option<(String, u16)> {
-        let offered = gateway.entry.as_ref().and_then(|entry| entry.hostname.clone().zip(entry.wss_port));
-        offered.filter(|_| self.config.client.force_tls).or_else(|| network.required_tls(gateway))
+    /// The `wss://` port of a gateway, if this client reaches it nowhere else.
+    pub fn tls(&self, network: &Topology, gateway: &Node) -> Option<TlsPort> {
+        if self.config.client.force_tls { gateway.tls() } else { network.required_tls(gateway) }
     }
 
     /// The identity of a gateway: of a stored client's own draws or else of the user's entries, the first, or the first that `is_near`.
@@ -250,7 +250,7 @@ impl Setup {
         self.entries.change(|list, now| order.iter().for_each(|node| list.note_contact(&node.identity, now)));
         let measured = order.iter().filter_map(|node| {
             let mut address = websocket(node)?;
-            address.set_port(self.tls(&network, node).map_or(address.port(), |(_, port)| port));
+            address.set_port(self.tls(&network, node).map_or(address.port(), |tls| tls.port));
             Some((node.node_id, network.stakes.of(&node.identity).unwrap_or(0), address))
         });
         let near = nearest(&Vec::from_iter(measured)).await?;

@@ -6,15 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nym_client_core::gateways::GatewayListeners;
-use nym_net::Route;
+use nym_net::{Proxy, Route};
 use nym_network::NymNetworkDetails;
 use nym_topology::{
     Confirmation, EntryGateway, Follower, HopKind, NymTopology, Pool, RoutingNode, Service, Settings, Sources, Status,
-    TopologyProvider,
+    TlsPort, TopologyProvider,
 };
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
+use url::Host;
 
 use super::NodeIdentity;
 use super::gateway::Access;
@@ -75,9 +76,8 @@ pub(super) struct Gateway {
     pub(super) identity: NodeIdentity,
     /// Of its websockets.
     pub(super) addresses: Vec<SocketAddr>,
-    /// Host name and port for `wss://`.
-    pub(super) tls: Option<(String, u16)>,
-    /// It has signed them, and is reached nowhere else.
+    pub(super) tls: Option<TlsPort>,
+    /// It has signed that port, and is reached nowhere else.
     pub(super) requires_tls: bool,
 }
 
@@ -251,8 +251,9 @@ impl Listing {
 impl Gateway {
     pub(super) fn new(node: &RoutingNode) -> Option<Self> {
         let entry = node.entry.as_ref()?;
-        let (port, tls) = (entry.clients_ws_port, entry.hostname.clone().zip(entry.clients_wss_port));
-        let addresses: Vec<_> = entry.ip_addresses.iter().map(|ip| SocketAddr::new(*ip, port)).collect();
+        let tls = TlsPort::new(entry.hostname.as_deref(), &entry.ip_addresses, entry.clients_wss_port);
+        let addresses: Vec<_> =
+            entry.ip_addresses.iter().map(|ip| SocketAddr::new(*ip, entry.clients_ws_port)).collect();
         (!addresses.is_empty()).then_some(Self { identity: node.identity_key, addresses, tls, requires_tls: false })
     }
 
@@ -270,22 +271,48 @@ impl Gateway {
         self.requires_tls || access.force_tls
     }
 
-    /// Its HTTP routes, at the endpoint that the WebSocket uses. A program that must be told of each socket to the gateway gets none: the
+    /// What its WebSocket tries, in order: a host and port to connect to and, for TLS, those that the certificate is for.
+    pub(super) fn endpoints(&self, access: &Access) -> Vec<(String, Option<String>)> {
+        let plain = self.addresses.iter().map(|address| (address.to_string(), None));
+        let Some(tls) = &self.tls else { return plain.filter(|_| !self.uses_tls(access)).collect() };
+        // A port that is only offered costs no look-up of a name.
+        let avoids_names = access.no_hostname || !self.uses_tls(access);
+        let secure = tls.hosts().iter().zip(tls.authorities()).flat_map(|(host, called)| match host {
+            Host::Domain(_) if avoids_names => {
+                let at = |address: &SocketAddr| SocketAddr::new(address.ip(), tls.port).to_string();
+                self.addresses.iter().map(|address| (at(address), Some(called.clone()))).collect()
+            }
+            _ => vec![(called.clone(), Some(called))],
+        });
+        if self.uses_tls(access) {
+            return secure.collect();
+        }
+        // Whoever has set a proxy for `ws://` alone would show their address.
+        let has_proxy = |address: &str, uses_tls| Proxy::for_destination(address, uses_tls).is_some();
+        secure
+            .take(1)
+            .filter(|(address, _)| has_proxy(address, true) || !has_proxy(address, false))
+            .chain(plain)
+            .collect()
+    }
+
+    /// Its HTTP routes, with TLS if the WebSocket must have that. A program that must be told of each socket to the gateway gets none: the
     /// requests would enter its tunnel, and show the exit who the gateway is.
     pub(super) fn http(&self, access: &Access) -> Option<EntryGateway> {
         match self.uses_tls(access) {
             _ if access.on_socket.is_some() => None,
-            true => self.tls.as_ref().and_then(|(host, port)| EntryGateway::tls(self.identity.to_bytes(), host, *port)),
+            true => EntryGateway::tls(self.identity.to_bytes(), self.tls.as_ref()?),
             false => EntryGateway::plain(self.identity.to_bytes(), &self.addresses),
         }
     }
 
     /// As stores keep them.
     pub(super) fn listeners(&self) -> Option<GatewayListeners> {
-        if let Some((host, port)) = self.tls.as_ref().filter(|_| self.requires_tls) {
-            return Some(GatewayListeners { primary: format!("wss://{host}:{port}").parse().ok()?, fallback: None });
-        }
-        let mut urls = self.addresses.iter().filter_map(|address| format!("ws://{address}").parse().ok());
+        let urls: Vec<String> = match self.tls.as_ref().filter(|_| self.requires_tls) {
+            Some(tls) => tls.authorities().map(|authority| format!("wss://{authority}")).collect(),
+            None => self.addresses.iter().map(|address| format!("ws://{address}")).collect(),
+        };
+        let mut urls = urls.iter().filter_map(|url| url.parse().ok());
         Some(GatewayListeners { primary: urls.next()?, fallback: urls.next() })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::borrow::BorrowMut;
 use std::fmt::Display;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -204,16 +204,15 @@ impl Account {
 
     async fn open(&self, stage: &'static str) -> GatewayResult<Conversation> {
         let mut result = Err(GatewayClientError::Unreachable("it announces no address".to_owned()));
-        let (mut addresses, mut tls) = (Vec::from_iter(self.gateway.addresses.iter().map(ToString::to_string)), None);
-        if self.gateway.uses_tls(&self.access) {
-            let (host, port) = self.gateway.tls.as_ref().ok_or(GatewayClientError::NoTls)?;
-            let name = tls.insert(format!("{host}:{port}"));
-            let announced =
-                self.gateway.addresses.iter().map(|address| SocketAddr::new(address.ip(), *port).to_string());
-            addresses = if self.access.no_hostname { announced.collect() } else { vec![name.clone()] };
+        let needs_tls = self.gateway.uses_tls(&self.access);
+        if needs_tls && self.gateway.tls.is_none() {
+            return Err(GatewayClientError::NoTls);
         }
-        for address in addresses {
-            result = open(address, tls.as_deref(), &self.access).await;
+        for (address, tls) in self.gateway.endpoints(&self.access) {
+            // A port that the client can do without must leave time for the others.
+            let is_optional = tls.is_some() && !needs_tls;
+            let patience = if is_optional { CONNECT_PATIENCE.min(self.access.patience) / 3 } else { CONNECT_PATIENCE };
+            result = open(address, tls.as_deref(), &self.access, patience).await;
             if result.is_ok() {
                 break;
             }
@@ -256,7 +255,7 @@ impl std::fmt::Debug for Access {
 }
 
 /// A websocket at a host and port, and with `tls` to the host and port of that name.
-async fn open(address: String, tls: Option<&str>, access: &Access) -> GatewayResult<Socket> {
+async fn open(address: String, tls: Option<&str>, access: &Access, patience: Duration) -> GatewayResult<Socket> {
     let failed = |error: &dyn Display| GatewayClientError::Unreachable(format!("{address}: {error}"));
     let (url, connector) = match tls {
         Some(name) => (format!("wss://{name}/"), Connector::Rustls(Arc::new(super::tls::client_config()?))),
@@ -285,10 +284,10 @@ async fn open(address: String, tls: Option<&str>, access: &Access) -> GatewayRes
         }
         client_async_tls_with_config(url, stream, Some(config), Some(connector)).await
     };
-    match timeout(CONNECT_PATIENCE, Box::pin(opening)).await {
+    match timeout(patience, Box::pin(opening)).await {
         Ok(Ok((socket, _))) => Ok(Box::new(socket)),
         Ok(Err(error)) => Err(failed(&error)),
-        Err(_) => Err(failed(&format_args!("no answer within {CONNECT_PATIENCE:?}"))),
+        Err(_) => Err(failed(&format_args!("no answer within {patience:?}"))),
     }
 }
 

@@ -20,6 +20,7 @@ use nym_service_providers_common::interface::{Response, ResponseContent};
 use nym_service_providers_common::socks5::{
     Connect, Segment, Socks5Request, Socks5RequestContent, Socks5ResponseContent, Versions,
 };
+use nym_topology::TlsPort;
 use rand::rngs::OsRng;
 use rand::{RngCore, SeedableRng};
 use rand_chacha::ChaCha20Rng;
@@ -111,9 +112,9 @@ impl Probe {
         Self { account, format, wallet, payments: Allowance::default() }
     }
 
-    /// From now on the gateway is reached by `wss://` only, at this host and port.
-    pub fn force_tls(&mut self, host: String, port: u16) {
-        (self.account.gateway.tls, self.account.access.force_tls) = (Some((host, port)), true);
+    /// From now on the gateway is reached by `wss://` only.
+    pub fn force_tls(&mut self, port: TlsPort) {
+        (self.account.gateway.tls, self.account.access.force_tls) = (Some(port), true);
     }
 
     /// Connects to the gateway's websocket in order to receive, which costs nothing.

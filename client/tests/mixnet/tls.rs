@@ -10,6 +10,7 @@ use nym_client_core::{Floors, NodeStake, Stakes};
 use nym_net::Route;
 use nym_sdk::mixnet::MixnetMessageSender;
 use nym_sdk::{ClientCoreError, Error};
+use nym_topology::Topology;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -27,7 +28,7 @@ async fn a_client_that_wants_tls_takes_nothing_less() {
     }
     let folder = tempfile::tempdir().unwrap();
     let request = "req -x509 -newkey ed25519 -nodes -keyout key.pem -out certificate.pem -subj /CN=localhost \
-                   -addext subjectAltName=DNS:localhost,DNS:gateway.invalid -addext basicConstraints=critical,CA:FALSE";
+                   -addext subjectAltName=DNS:localhost,DNS:gateway.invalid,IP:127.0.0.2,IP:::1 -addext basicConstraints=critical,CA:FALSE";
     let made = Command::new("openssl").args(request.split(' ')).current_dir(&folder).output().expect("install openssl");
     assert!(made.status.success(), "{made:?}");
     let mut again = Command::new(std::env::current_exe().unwrap());
@@ -41,8 +42,9 @@ async fn with_certificate(folder: &Path) {
     let error = network.connect(quiet().force_tls(true)).await.unwrap_err();
     assert!(matches!(error, Error::ClientCoreError(ClientCoreError::NoWssGateways)), "{error}");
 
-    let port = proxy(folder, network.directory.nodes[3].entry.as_ref().unwrap().ws_port).await;
+    let port = proxy(folder, &network, "127.0.0.1").await;
     a_signed_port_is_the_only_one(&network, port).await;
+    a_gateway_needs_no_name(&network, folder).await;
     let mut connect_to = async |hostname: &str| {
         let entry = network.directory.listed[3].basic.entry.as_mut().unwrap();
         (entry.hostname, entry.wss_port) = (Some(hostname.to_owned()), Some(port));
@@ -77,9 +79,7 @@ async fn a_signed_port_is_the_only_one(network: &TestMixnet, port: u16) {
         let entry = nodes.nodes[3].entry.as_mut().unwrap();
         (entry.hostname, entry.wss_port) = (Some(hostname.to_owned()), Some(port));
         entry.ws_port = plain.local_addr().unwrap().port();
-        let stake = NodeStake { amount: 1, counts_in_layer: true, counts_as_entry: true, counts_as_exit: true };
-        nodes.stakes =
-            Arc::new(Stakes::committed(Floors::default(), listed.nodes.iter().map(|node| (node.identity, stake))));
+        sign(&mut nodes);
         quiet().follow_topology(tokio::sync::watch::channel(Some(Arc::new(nodes))).1)
     };
     network.connect(signed("localhost")).await.unwrap();
@@ -89,12 +89,46 @@ async fn a_signed_port_is_the_only_one(network: &TestMixnet, port: u16) {
     assert!(plain.accept().now_or_never().is_none());
 }
 
+/// The certificate is not for 127.0.0.1, and only there is the plain port open.
+async fn a_gateway_needs_no_name(network: &TestMixnet, folder: &Path) {
+    let listed = network.connect(quiet()).await.unwrap().network_nodes().unwrap();
+    for (address, is_signed, is_forced, connects) in [
+        ("127.0.0.2", true, false, true),
+        ("::1", true, false, true),
+        ("::1", false, true, true),
+        ("127.0.0.2", false, false, true),
+        ("127.0.0.1", false, false, true),
+        ("127.0.0.1", true, false, false),
+        ("127.0.0.1", false, true, false),
+    ] {
+        let mut nodes = (*listed).clone();
+        nodes.nodes[3].entry.as_mut().unwrap().wss_port = Some(proxy(folder, network, address).await);
+        nodes.nodes[3].ip_addresses = vec![address.parse().unwrap()];
+        if is_signed {
+            // A client goes on to the next address.
+            nodes.nodes[3].ip_addresses.insert(0, [127, 0, 0, 3].into());
+            sign(&mut nodes);
+        }
+        let nodes = tokio::sync::watch::channel(Some(Arc::new(nodes))).1;
+        let error = network.connect(quiet().force_tls(is_forced).follow_topology(nodes)).await.err();
+        let case = format!("{address}, signed {is_signed}, forced {is_forced}: {error:?}");
+        assert_eq!(error.map(|error| error.to_string().contains("certificate")), (!connects).then_some(true), "{case}");
+    }
+}
+
+fn sign(nodes: &mut Topology) {
+    let stake = NodeStake { amount: 1, counts_in_layer: true, counts_as_entry: true, counts_as_exit: true };
+    nodes.stakes =
+        Arc::new(Stakes::committed(Floors::default(), nodes.nodes.iter().map(|node| (node.identity, stake))));
+}
+
 /// Returns its port.
-async fn proxy(folder: &Path, gateway: u16) -> u16 {
+async fn proxy(folder: &Path, network: &TestMixnet, address: &str) -> u16 {
+    let gateway = network.directory.nodes[3].entry.as_ref().unwrap().ws_port;
     let certificate = CertificateDer::from_pem_file(folder.join("certificate.pem")).unwrap();
     let key = PrivateKeyDer::from_pem_file(folder.join("key.pem")).unwrap();
     let config = ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate], key).unwrap();
-    let (acceptor, listener) = (TlsAcceptor::from(Arc::new(config)), TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (acceptor, listener) = (TlsAcceptor::from(Arc::new(config)), TcpListener::bind((address, 0)).await.unwrap());
     let port = listener.local_addr().unwrap().port();
     tokio::spawn(async move {
         loop {

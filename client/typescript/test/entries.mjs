@@ -200,11 +200,13 @@ export function entries() {
     assert.deepEqual([next.error, [...next.called, ...next.exits].includes(first.entry)], [undefined, false]);
   });
 
-  test("a gateway with a wss:// port is called only there", async (t) => {
-    const user = await newUser(t);
-    await changeListing(user, ({ entry }) => Object.assign(entry, { hostname: "gateway.test", wss_port: entry.ws_port }));
-    const { error, calls } = await visit(t, user, WITHOUT_CHAIN, { blocked: ["wss:"] });
-    assert.match(error, /cannot be reached/);
-    assert.deepEqual([...new Set(calls.map(({ url }) => url.replace(/:\d+$/, "")))], ["wss://gateway.test"]);
-  });
+  for (const hostname of ["gateway.test", null])
+    test(`a gateway with a wss:// port is called only there, by its ${hostname ? "name" : "address"}`, async (t) => {
+      const user = await newUser(t);
+      await changeListing(user, ({ entry }) => Object.assign(entry, { hostname, wss_port: entry.ws_port }));
+      const { error, calls } = await visit(t, user, WITHOUT_CHAIN, { blocked: ["wss:"] });
+      assert.match(error, /cannot be reached/);
+      assert.notEqual(calls.length, 0);
+      for (const { url } of calls) assert.match(url, hostname ? /^wss:\/\/gateway\.test:\d+$/ : /^wss:\/\/127\.[\d.]+:\d+$/);
+    });
 }

@@ -24,6 +24,55 @@ pub struct EntryGateway {
     pub(crate) is_of_relay: bool,
 }
 
+/// Where a gateway serves `wss://`. Its certificate must be valid for the host that is called.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TlsPort {
+    /// At least one.
+    hosts: Vec<Host>,
+    /// The same at each host.
+    pub port: u16,
+}
+
+impl TlsPort {
+    /// From what a gateway announces: at its name if that is valid, and otherwise at its addresses, IPv4 first.
+    pub fn new(name: Option<&str>, addresses: &[IpAddr], port: Option<u16>) -> Option<Self> {
+        // A name such as `example.com/admin?` would choose the request.
+        let mut hosts = match name.and_then(|name| Host::parse(name).ok()) {
+            Some(name) => vec![name],
+            None => addresses.iter().copied().map(host).collect(),
+        };
+        hosts.sort_by_key(|host| matches!(host, Host::Ipv6(_)));
+        (!hosts.is_empty()).then_some(Self { hosts, port: port? })
+    }
+
+    /// In the order in which they are tried.
+    pub fn hosts(&self) -> &[Host] {
+        &self.hosts
+    }
+
+    /// The one that is tried first.
+    pub fn first_host(&self) -> &Host {
+        self.hosts.first().expect("`new` refuses a port without a host")
+    }
+
+    /// Each host with the port, as in a URL.
+    pub fn authorities(&self) -> impl Iterator<Item = String> {
+        self.hosts.iter().map(|host| format!("{host}:{}", self.port))
+    }
+
+    fn listed(&self, identity: [u8; 32]) -> Vec<ListedGateway> {
+        self.hosts.iter().map(|host| ListedGateway::new(identity, host.clone(), self.port, true)).collect()
+    }
+}
+
+impl Node {
+    /// Its `wss://` port, whether or not it has signed that.
+    pub fn tls(&self) -> Option<TlsPort> {
+        let entry = self.entry.as_ref()?;
+        TlsPort::new(entry.hostname.as_deref(), &self.ip_addresses, entry.wss_port)
+    }
+}
+
 impl EntryGateway {
     /// At the addresses of its `ws://` port.
     pub fn plain(identity: [u8; 32], addresses: &[SocketAddr]) -> Option<Self> {
@@ -31,9 +80,9 @@ impl EntryGateway {
         Self::new(identity, addresses.iter().map(listed).collect())
     }
 
-    /// At the host and port of its `wss://` endpoint.
-    pub fn tls(identity: [u8; 32], host: &str, port: u16) -> Option<Self> {
-        Self::new(identity, vec![ListedGateway::new(identity, Host::parse(host).ok()?, port, true)])
+    /// At its `wss://` port.
+    pub fn tls(identity: [u8; 32], port: &TlsPort) -> Option<Self> {
+        Self::new(identity, port.listed(identity))
     }
 
     /// The gateway that relays a client's requests until it has chosen an entry.
@@ -67,11 +116,10 @@ impl EntryGateway {
 }
 
 impl Topology {
-    /// The host and port of `wss://`, if the node has signed them. Clients reach it nowhere else, because `ws://` shows their identity
-    /// keys to the line, and whoever can block a port could force a fallback.
-    pub fn required_tls(&self, node: &Node) -> Option<(String, u16)> {
-        let entry = node.entry.as_ref().filter(|_| self.stakes.has_signed_entry(&node.identity))?;
-        entry.hostname.clone().zip(entry.wss_port)
+    /// The `wss://` port, if the node has signed it. Clients reach it nowhere else, because `ws://` shows their identity keys to the
+    /// line, and whoever can block a port could force a fallback.
+    pub fn required_tls(&self, node: &Node) -> Option<TlsPort> {
+        node.tls().filter(|_| self.stakes.has_signed_entry(&node.identity))
     }
 
     /// Where the node relays requests. Only the nodes that sign whole descriptions on our contracts are known to.
@@ -81,9 +129,7 @@ impl Topology {
         };
         let plain = |address: &IpAddr| ListedGateway::new(node.identity, host(*address), entry.ws_port, false);
         match self.required_tls(node) {
-            Some((name, port)) => {
-                Vec::from_iter(Host::parse(&name).map(|name| ListedGateway::new(node.identity, name, port, true)))
-            }
+            Some(tls) => tls.listed(node.identity),
             None => {
                 // In the order of `Node::site_as_entry`.
                 let mut addresses = node.ip_addresses.clone();
@@ -98,5 +144,23 @@ fn host(address: IpAddr) -> Host {
     match address.to_canonical() {
         IpAddr::V4(address) => Host::Ipv4(address),
         IpAddr::V6(address) => Host::Ipv6(address),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::TlsPort;
+
+    #[test]
+    fn tls_is_at_the_name_or_else_at_each_address() {
+        let addresses = ["2001:db8::1", "::ffff:203.0.113.7"].map(|text| text.parse().expect("an address"));
+        let called =
+            |name, port| TlsPort::new(name, &addresses, port).map(|tls| Vec::from_iter(tls.authorities()).join(" "));
+        assert_eq!(called(Some("Gateway.example"), Some(9001)).as_deref(), Some("gateway.example:9001"));
+        for name in [None, Some(""), Some("127.0.0.1/path?"), Some("me@host"), Some("host:80")] {
+            assert_eq!(called(name, Some(9001)).as_deref(), Some("203.0.113.7:9001 [2001:db8::1]:9001"), "{name:?}");
+        }
+        assert_eq!(called(Some("gateway.example"), None), None);
+        assert_eq!(TlsPort::new(None, &[], Some(9001)), None);
     }
 }

@@ -53,7 +53,7 @@ pub use approved::{DescriptionList, Review};
 pub use asking::{Asker, AskingError, Found, is_allowed};
 pub use cache::{Cache, CachedFile};
 pub use entries::Entries;
-pub use entry_gateway::EntryGateway;
+pub use entry_gateway::{EntryGateway, TlsPort};
 pub use error::TopologyError;
 pub use follower::{Follower, Settings};
 pub use names::address_of;

@@ -53,9 +53,6 @@ pub(super) fn complete(settings: &mut Settings) -> anyhow::Result<Option<Detecto
     if let Some(ip) = ips.iter().find(|ip| !settings.debug.testnet && !is_public(**ip)) {
         bail!("{ip} is not a public IP address: pass one with --public-ips, or --local on a test network");
     }
-    if settings.gateway_tasks.announce_wss_port != 0 && settings.host.hostname.is_none() {
-        tracing::warn!("no client can use the wss port without a host name: pass --hostname");
-    }
     Ok((!is_given).then_some(detector))
 }
 
@@ -105,6 +102,9 @@ fn choose(settings: &Settings, detected: Vec<IpAddr>) -> Vec<IpAddr> {
     }
     if !last.is_empty() {
         tracing::warn!("this node's addresses have changed from {last:?} to {detected:?}: {BOND_ADVICE}");
+        if settings.gateway_tasks.announce_wss_port != 0 && settings.host.hostname.is_none() {
+            tracing::warn!("clients cannot connect until the wss port has a certificate for the new addresses");
+        }
     }
     detected
 }

@@ -143,15 +143,14 @@ fn later_commands_find_the_network_in_the_folder() {
 }
 
 #[test]
-fn a_useless_wss_port_and_keys_without_settings_are_warned_of() {
+fn keys_without_settings_are_warned_of() {
     let folder = tempfile::tempdir().unwrap();
     let warnings = |options: &[&str]| {
         let output = nym_node(folder.path(), &[&INIT[..], options].concat());
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stderr).unwrap()
     };
-    assert!(warnings(&["--announce-wss-port=9001"]).contains("pass --hostname"));
-    assert!(!warnings(&["--hostname=node.example.org"]).contains("pass --hostname"));
+    assert!(!warnings(&["--announce-wss-port=9001"]).contains("wss"), "it needs no host name");
     fs::remove_dir_all(folder.path().join("config")).unwrap();
     let said = warnings(&[]);
     assert!(

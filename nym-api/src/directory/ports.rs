@@ -12,6 +12,7 @@ use futures::future::{BoxFuture, Shared, join_all};
 use nym_api_requests::directory::{CheckedPort, PortPurpose};
 use nym_io::net::TcpStream;
 use nym_node_requests::Announcement;
+use nym_topology::TlsPort;
 use nyxd_client::mixnet::contract::types::NodeId;
 use parking_lot::Mutex;
 
@@ -44,13 +45,18 @@ async fn try_all(Announcement { host, mix_port, websockets, roles, .. }: Announc
             attempts.push(try_port(PortPurpose::Clients, SocketAddr::new(ip, websockets.ws_port)));
         }
     }
-    let wss = async {
-        let port = websockets.wss_port.filter(|_| roles.gateway_enabled)?;
-        let address = SocketAddr::new(*host.ip_address.first()?, port);
-        // Nodes of 0.4.0 know no further purpose.
-        Some(CheckedPort { purpose: PortPurpose::Clients, address, failure: check_wss(&host, port).await.err() })
-    };
-    let (mut checked, wss) = tokio::join!(join_all(attempts), wss);
+    let (own, port) = (&host.ip_address[..], websockets.wss_port.filter(|_| roles.gateway_enabled));
+    // A name is called once, and stands for the first address.
+    let name = host.hostname.as_deref();
+    let wss = own.iter().take(if name.is_some() { 1 } else { own.len() }).filter_map(|&ip| {
+        let tls = TlsPort::new(name, &[ip], port)?;
+        Some(async move {
+            let failure = check_wss(tls.first_host(), tls.port, own).await.err();
+            // Nodes of 0.4.0 know no further purpose.
+            CheckedPort { purpose: PortPurpose::Clients, address: SocketAddr::new(ip, tls.port), failure }
+        })
+    });
+    let (mut checked, wss) = tokio::join!(join_all(attempts), join_all(Vec::from_iter(wss)));
     checked.extend(wss);
     checked
 }

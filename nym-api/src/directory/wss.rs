@@ -1,36 +1,31 @@
-//! Opens a gateway's WebSocket over TLS as a client does: by its host name, and with the system's roots.
+//! Opens a gateway's WebSocket over TLS as a client does: by its host name or address, and with the system's roots.
 
 use std::error::Error;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use nym_node_requests::HostInformation;
 use nym_topology::is_allowed;
 use reqwest::{StatusCode, header, redirect};
-use url::Url;
+use url::{Host, Url};
 
 /// For the lookup, the handshake and the upgrade together.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Any 16 bytes will do, because the connection is not used.
 const WEBSOCKET_KEY: &str = "AAAAAAAAAAAAAAAAAAAAAA==";
 
-/// Returns why clients cannot use the port.
-pub(crate) async fn check_wss(host: &HostInformation, port: u16) -> Result<(), String> {
-    let name = host.hostname.as_deref().unwrap_or_default();
-    // A name such as `example.com/admin?` would choose the request.
-    let is_plain = |url: &Url| url.host_str().is_some_and(|parsed| parsed.eq_ignore_ascii_case(name));
-    let url = Url::parse(&format!("https://{name}:{port}/")).ok().filter(is_plain);
-    let url = url.ok_or("the wss port needs a valid host name")?;
-    let opened = tokio::time::timeout(TIMEOUT, upgrade(url, &host.ip_address)).await;
+/// Returns why clients cannot use the port at this host of a node with the addresses `own`.
+pub(crate) async fn check_wss(host: &Host, port: u16, own: &[IpAddr]) -> Result<(), String> {
+    let url = Url::parse(&format!("https://{host}:{port}/")).map_err(|error| error.to_string())?;
+    let opened = tokio::time::timeout(TIMEOUT, upgrade(url, own)).await;
     let opened = opened.unwrap_or_else(|_| Err(format!("no answer within {} s", TIMEOUT.as_secs())));
-    opened.map_err(|reason| format!("wss://{name}:{port} fails: {reason}"))
+    opened.map_err(|reason| format!("wss://{host}:{port} fails: {reason}"))
 }
 
 /// The name may lead to a proxy elsewhere. It may lead to a private address only if that is among the node's `own`, which the
 /// directory accepts in a test network alone.
 async fn upgrade(url: Url, own: &[IpAddr]) -> Result<(), String> {
     let (name, port) = (url.host_str().unwrap_or_default().to_owned(), url.port_or_known_default().unwrap_or_default());
-    let found = tokio::net::lookup_host((name.as_str(), port)).await.map_err(|error| error.to_string())?;
+    let found = tokio::net::lookup_host(format!("{name}:{port}")).await.map_err(|error| error.to_string())?;
     let addresses: Vec<SocketAddr> =
         found.filter(|address| is_allowed(address.ip(), false) || own.contains(&address.ip())).collect();
     if addresses.is_empty() {
@@ -67,7 +62,6 @@ mod tests {
     use tokio::net::TcpListener;
     use tokio::task::JoinHandle;
 
-    use super::super::asking::tests::description;
     use super::*;
 
     const LOCALHOST: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
@@ -86,18 +80,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_open_port_fails_without_tls_a_plain_name_or_an_allowed_address() {
+    async fn an_open_port_fails_without_tls_or_an_allowed_address() {
         const TLS_HANDSHAKE: u8 = 22;
-        let ((port, first_byte), mut host) =
-            (server(101).await, description([1; 32], [2; 32], Default::default()).host);
-        for (name, reason) in
-            [(None, "valid host name"), (Some("127.0.0.1/path?"), "valid host name"), (Some("127.0.0.1"), "no public")]
-        {
-            host.hostname = name.map(str::to_owned);
-            assert!(check_wss(&host, port).await.unwrap_err().contains(reason), "{name:?}");
+        let ((port, first_byte), host) = (server(101).await, Host::parse("127.0.0.1").unwrap());
+        for private in [&host, &Host::parse("[::1]").unwrap()] {
+            assert!(check_wss(private, port, &[]).await.unwrap_err().contains("no public"), "{private}");
         }
-        host.ip_address = vec![LOCALHOST];
-        assert!(check_wss(&host, port).await.is_err());
+        assert!(check_wss(&host, port, &[LOCALHOST]).await.is_err());
         assert_eq!(first_byte.await.unwrap(), TLS_HANDSHAKE);
     }
 

@@ -12,6 +12,7 @@ use nym_api_requests::directory::NodeRole;
 use nym_epochs::scores::{Hundredths, Measurement};
 use nym_node_requests::{SignedDescription, Vpn};
 use nym_sdk::mixnet::Recipient;
+use nym_topology::TlsPort;
 use nym_vpn_requests::Error as Registration;
 use nym_vpn_requests::lp::{Client, PublicKeys, Role};
 use nym_wireguard::tunnel::{Opened, Scratch, Tunnel};
@@ -47,14 +48,13 @@ impl Round<'_> {
             {
                 tunnels.push(self.tried(target.node_id, move || Box::pin(self.wireguard_serves(target, vpn))));
             }
-            // Without a host name no client tries the port.
-            if let Some(port) = said.websockets.wss_port
-                && said.roles.gateway_enabled
-                && said.host.hostname.is_some()
-            {
-                wss.push(
-                    self.tried(target.node_id, move || Box::pin(async move { check_wss(&said.host, port).await.ok() })),
-                );
+            let port = said.websockets.wss_port.filter(|_| said.roles.gateway_enabled);
+            if let Some(tls) = TlsPort::new(said.host.hostname.as_deref(), &said.host.ip_address, port) {
+                // Only the first host counts, because this machine may lack IPv6.
+                wss.push(self.tried(target.node_id, move || {
+                    let tls = tls.clone();
+                    Box::pin(async move { check_wss(tls.first_host(), tls.port, &said.host.ip_address).await.ok() })
+                }));
             }
         }
         for (service, tests) in [("exit", exits), ("WireGuard", tunnels), ("wss", wss)] {

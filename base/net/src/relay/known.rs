@@ -127,7 +127,8 @@ impl Known {
         let mut order = RelayOrder::new();
         for gateway in self.entry.iter().chain(named).chain(members()).chain(listed) {
             let is_same = |other: &&ListedGateway| other.identity == gateway.identity;
-            let gateway = members().chain(&relays.signed).filter(is_same).find(|one| one.uses_tls).unwrap_or(gateway);
+            let with_tls = members().chain(&relays.signed).filter(is_same).filter(|one| one.uses_tls);
+            let gateway = with_tls.min_by_key(|one| *one != gateway).unwrap_or(gateway);
             if self.needs_tls && !gateway.uses_tls || order.iter().any(|(earlier, _)| earlier == gateway) {
                 continue;
             }

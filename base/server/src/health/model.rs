@@ -133,7 +133,7 @@ impl Cause {
                 "wss",
                 "wss",
                 "clients cannot connect over TLS",
-                "serve that port with a TLS proxy that has the host name's certificate and passes WebSockets on",
+                "serve that port with a TLS proxy that passes WebSockets on, and whose certificate is for that name or address",
             ),
             Self::TaskStalled => (
                 "task_stalled",

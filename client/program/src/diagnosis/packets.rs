@@ -50,9 +50,9 @@ impl Diagnosis {
             .clone()
             .map(|store| Tickets::new(store, self.setup.network.clone(), self.setup.route()));
         let (mut probe, mut name) = (Probe::new(identity, tickets), format!("{identity} at {websocket}"));
-        if let Some((host, port)) = self.setup.tls(topology, gateway) {
-            name = format!("{identity} at {host}:{port}");
-            probe.force_tls(host, port);
+        if let Some(tls) = self.setup.tls(topology, gateway) {
+            name = format!("{identity} at {}:{}", tls.first_host(), tls.port);
+            probe.force_tls(tls);
         }
         self.setup.entries.change(|list, now| list.note_contact(&gateway.identity, now));
         let entered = probe.enter(websocket).await.map_err(|error| format!("{name}: {}", sentence(&error)));

@@ -13,6 +13,7 @@ pub use nym_client_core::gateways::{GatewayListeners, SharedSymmetricKey};
 use nym_net::Route;
 use nym_network::NymNetworkDetails;
 use nym_packets::{ForwardForm, SessionKey};
+use nym_topology::TlsPort;
 use rand::rngs::OsRng;
 use tokio::net::lookup_host;
 use tokio::time::{sleep, timeout};
@@ -287,8 +288,9 @@ impl Visit {
         let Account { gateway, access, .. } = &mut self.account;
         access.force_tls = scheme == "wss";
         if access.force_tls {
-            gateway.tls = Some((host.to_owned(), port));
+            gateway.tls = TlsPort::new(Some(host), &[], Some(port));
         } else {
+            gateway.tls = None;
             let found = timeout(access.patience, lookup_host(format!("{host}:{port}"))).await;
             gateway.addresses = found.map_err(failed)?.map_err(failed)?.collect();
         }

@@ -181,9 +181,13 @@ function routerOf(identity: string, router: string | undefined): Pick<Node, "rou
 function usable(node: Omit<Node, "address" | "websockets">, mixPort: number, entry: Entry | null): Node[] {
   const { ips } = node;
   if (ips.length === 0 || !node.packetKey) return [];
-  let websockets = entry ? ips.slice(0, 2).map((ip) => `ws://${socketAddress(ip, entry.ws_port)}`) : [];
+  const at = (scheme: string, port: number) => ips.slice(0, 2).map((ip) => `${scheme}://${socketAddress(ip, port)}`);
+  let websockets = entry ? at("ws", entry.ws_port) : [];
   // `ws://` shows the client's identity key to the line, and whoever can block a port could force a fallback.
-  if (entry?.wss_port && /^[\w.-]+$/.test(entry.hostname ?? "")) websockets = [`wss://${entry.hostname}:${entry.wss_port}`];
+  if (entry?.wss_port) {
+    const hasName = /^[\w.-]+$/.test(entry.hostname ?? "");
+    websockets = hasName ? [`wss://${entry.hostname}:${entry.wss_port}`] : at("wss", entry.wss_port);
+  }
   return [
     { ...node, address: socketAddress(ips[0], mixPort), performance: Math.round(100 * node.performance), websockets },
   ];

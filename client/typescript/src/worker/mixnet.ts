@@ -166,7 +166,7 @@ export class Mixnet {
     const patience = Number(this.settings.clientOverride?.gatewayConnection?.gatewayResponseTimeoutMs ?? ENTERING_MS);
     await firstOf(this.urls(node), "the gateway no longer accepts clients", async (url) => {
       this.link = await within(patience, `connecting to ${url}`, outer, (signal) => enter(url, account, this.core, signal));
-      // A page cannot see what a name resolves to. For `wss://` the address counts at which the gateway takes packets.
+      // A page cannot see what a name resolves to. For a name the address counts at which the gateway takes packets.
       this.entry = { ...node, ips: [node.ips[node.websockets.indexOf(url)]] };
     });
     Object.assign(known, account);

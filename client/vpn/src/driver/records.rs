@@ -31,7 +31,7 @@ impl Client {
         let (mut list, now) = self.entries.read();
         let port = self.topology.borrow().as_ref().and_then(|network| {
             let node = network.node(&entry.key)?;
-            network.required_tls(node).map(|(_, port)| port).or(node.entry.as_ref().map(|ports| ports.ws_port))
+            network.required_tls(node).map(|tls| tls.port).or(node.entry.as_ref().map(|ports| ports.ws_port))
         });
         if let Some(port) = port
             && !self.has_named_entry()

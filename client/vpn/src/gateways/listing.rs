@@ -12,7 +12,7 @@ use nym_api_requests::client::http_client;
 use nym_files::{read, write_private};
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
-use nym_topology::{EntryGateway, HopKind, HopStake, Node, Pool, Ports, Service, Site, Stakes, Topology};
+use nym_topology::{EntryGateway, HopKind, HopStake, Node, Pool, Ports, Service, Site, Stakes, TlsPort, Topology};
 use rand::rngs::OsRng;
 use rand::seq::SliceRandom;
 use reqwest::StatusCode;
@@ -40,9 +40,9 @@ pub(crate) struct Listed {
     /// The port for clients of the mixnet.
     pub(crate) websocket: Option<u16>,
     /// The same with TLS.
-    tls: Option<(String, u16)>,
+    tls: Option<TlsPort>,
     /// The same if the gateway is reached nowhere else.
-    pub(crate) required_tls: Option<(String, u16)>,
+    pub(crate) required_tls: Option<TlsPort>,
     pub(crate) router: Option<Recipient>,
     pub(crate) declared: Declaration,
     pub(crate) bridge: Option<Bridge>,
@@ -101,7 +101,8 @@ impl Directory {
 
     /// Makes [`Self::follow`] and all other requests go through this entry.
     pub(crate) fn use_entry(&mut self, entry: &Listed, route: &Route) {
-        *ENTRY_NAME.lock() = entry.required_tls.clone().map(|(host, _)| (host, entry.gateway.addresses.clone()));
+        *ENTRY_NAME.lock() =
+            entry.required_tls.as_ref().map(|tls| (tls.first_host().to_string(), entry.gateway.addresses.clone()));
         let http = entry.http(route.uses_bridge);
         self.route.set_entry(http.as_ref().map(EntryGateway::addresses).unwrap_or_default());
         self.follower.set_gateway(http);
@@ -184,7 +185,7 @@ impl Listed {
             gateway,
             has_wireguard,
             websocket,
-            tls: node.entry.as_ref().and_then(|entry| entry.hostname.clone().zip(entry.wss_port)),
+            tls: node.tls(),
             required_tls: network.required_tls(node),
             router,
             declared,
@@ -212,7 +213,7 @@ impl Listed {
     /// Its HTTP routes for clients. Whoever needs a bridge must not send them in plain text.
     pub(crate) fn http(&self, needs_tls: bool) -> Option<EntryGateway> {
         match needs_tls || self.required_tls.is_some() {
-            true => self.tls.as_ref().and_then(|(host, port)| EntryGateway::tls(self.gateway.key, host, *port)),
+            true => EntryGateway::tls(self.gateway.key, self.tls.as_ref()?),
             false => EntryGateway::plain(self.gateway.key, &[self.gateway.at(Kind::Entry, self.websocket?)]),
         }
     }

@@ -128,11 +128,13 @@ impl Tests {
 
 /// At the `plain` address, unless the gateway is reached only with TLS. Returns where.
 async fn open_websocket(listed: &Listed, plain: std::net::SocketAddr) -> io::Result<String> {
-    let Some((host, port)) = &listed.required_tls else {
+    let Some(tls) = &listed.required_tls else {
         let stream = TcpStream::connect(plain).await?;
         tokio_tungstenite::client_async(format!("ws://{plain}"), stream).await.map_err(io::Error::other)?;
         return Ok(plain.to_string());
     };
+    let is_plain_address = |host: &&url::Host| host.to_string().trim_matches(['[', ']']) == plain.ip().to_string();
+    let (host, port) = (tls.hosts().iter().find(is_plain_address).unwrap_or(tls.first_host()), tls.port);
     // HTTP clients resolve names outside the tunnel.
     let http = Route::direct().http().http1_only().build().map_err(io::Error::other)?;
     let request =

@@ -201,10 +201,11 @@ impl RoutingNode {
         self.ws_entry_address_tls().or_else(|| self.ws_entry_address_no_tls(prefer_ipv6))
     }
 
-    /// The one with TLS.
+    /// The one with TLS, by name if it has one.
     pub fn ws_entry_address_tls(&self) -> Option<String> {
         let entry = self.entry.as_ref()?;
-        Some(format!("wss://{}:{}", entry.name()?, entry.clients_wss_port?))
+        let tls = crate::TlsPort::new(entry.name(), &entry.ip_addresses, entry.clients_wss_port)?;
+        Some(format!("wss://{}:{}", tls.first_host(), tls.port))
     }
 
     /// The one without, by name if it has one.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use nym_exits::policy::source_addresses;
 use nym_program::{Check, Verdict};
 use nym_server::health::observe;
+use nym_topology::TlsPort;
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
@@ -39,12 +40,24 @@ pub(super) async fn check_hostname(node: &Node, checks: &mut Checks) {
     }
 }
 
-/// Connects to the announced `wss` port.
+/// Connects to the announced `wss` port wherever clients do.
 pub(super) async fn check_wss(node: &Node, checks: &mut Checks) {
-    let port = node.settings.gateway_tasks.announce_wss_port;
-    match &node.settings.host.hostname {
-        None => checks.bad("wss", format!("port {port} is announced, but TLS needs a host name: set host.hostname")),
-        Some(name) => checks.add(observe::wss(name, port).await.judge()),
+    let (addresses, port) = (Facts::of(node).await.announced, node.settings.gateway_tasks.announce_wss_port);
+    let hosts = |name| TlsPort::new(name, &addresses, Some(port)).map(|tls| tls.hosts().to_vec()).unwrap_or_default();
+    let called = hosts(node.settings.host.hostname.as_deref());
+    for host in &called {
+        checks.add(observe::wss(&host.to_string(), port).await.judge());
+    }
+    if node.is_on_upstream().await != Some(true) {
+        return;
+    }
+    for host in hosts(None).iter().filter(|host| !called.contains(host)) {
+        if observe::wss(&host.to_string(), port).await.judge().result != Verdict::Good {
+            let detail = format!(
+                "upstream's clients try wss://{host}:{port} first, which fails: add that address to the certificate"
+            );
+            checks.doubtful("wss", detail);
+        }
     }
 }
 
