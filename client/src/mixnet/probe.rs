@@ -112,9 +112,9 @@ impl Probe {
         Self { account, format, wallet, payments: Allowance::default() }
     }
 
-    /// From now on the gateway is reached by `wss://` only.
-    pub fn force_tls(&mut self, port: TlsPort) {
-        (self.account.gateway.tls, self.account.access.force_tls) = (Some(port), true);
+    /// From now on the gateway is reached by `wss://` only, at this host and port.
+    pub fn force_tls(&mut self, host: String, port: u16) {
+        (self.account.gateway.tls, self.account.access.force_tls) = (TlsPort::new(Some(&host), &[], Some(port)), true);
     }
 
     /// Connects to the gateway's websocket in order to receive, which costs nothing.

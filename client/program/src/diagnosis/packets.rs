@@ -52,7 +52,7 @@ impl Diagnosis {
         let (mut probe, mut name) = (Probe::new(identity, tickets), format!("{identity} at {websocket}"));
         if let Some(tls) = self.setup.tls(topology, gateway) {
             name = format!("{identity} at {}:{}", tls.first_host(), tls.port);
-            probe.force_tls(tls);
+            probe.force_tls(tls.first_host().to_string(), tls.port);
         }
         self.setup.entries.change(|list, now| list.note_contact(&gateway.identity, now));
         let entered = probe.enter(websocket).await.map_err(|error| format!("{name}: {}", sentence(&error)));
