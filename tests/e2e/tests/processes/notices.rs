@@ -347,6 +347,8 @@ impl Server {
 fn cli_command(network: &Localnet) -> Command {
     let mut cli = command("nym-cli").unwrap();
     cli.arg("-c").arg(network.env_file()).env("HOME", network.path("home"));
+    // There it finds the contracts that it compares a migration with.
+    cli.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
     cli
 }
 
