@@ -2,6 +2,7 @@
 
 use nyxd_client::network_monitors::NetworkMonitors;
 use nyxd_client::network_monitors::contract::Ports;
+use nyxd_client::network_monitors::contract::msg::{ExitPolicy, QueryMsg};
 
 use crate::{ContractKind, Governance, Result};
 
@@ -23,6 +24,15 @@ impl Governance {
     pub async fn exit_policy(&self) -> Result<Option<Ports>> {
         let monitors: NetworkMonitors = self.contract(ContractKind::Monitors)?;
         monitors.exit_policy().await
+    }
+
+    /// Whether the monitors contract knows of such a list. Upstream's and that of 0.4.0 do not.
+    pub async fn takes_exit_policy(&self) -> Result<bool> {
+        let monitors: NetworkMonitors = self.contract(ContractKind::Monitors)?;
+        match monitors.ask::<ExitPolicy>(&QueryMsg::ExitPolicy {}).await {
+            Err(error) if error.is_unknown_message() => Ok(false),
+            answer => answer.map(|_| true),
+        }
     }
 }
 

@@ -25,7 +25,13 @@ pub(in crate::args) struct PortChange {
 impl PortChange {
     /// It names only the ports that change, so that it cannot undo a proposal that is pending now.
     pub(super) async fn message(self, session: &Session) -> Result<Message, CliError> {
-        let now = governance_of(session)?.exit_policy().await?.unwrap_or_default();
+        let governance = governance_of(session)?;
+        if !governance.takes_exit_policy().await? {
+            let reason =
+                "the monitors contract is too old for an exit policy: first pass `quorum propose migrate monitors`";
+            return Err(CliError::Refused(reason.to_owned()));
+        }
+        let now = governance.exit_policy().await?.unwrap_or_default();
         let opened = self.open.iter().fold(now.clone(), |ports, more| ports.with(more));
         let wanted = self.close.iter().fold(opened, |ports, fewer| ports.without(fewer));
         let (open, close) = (wanted.without(&now), now.without(&wanted));
