@@ -19,6 +19,9 @@ pub(super) struct Endpoints {
     nym_apis: List,
     nyxds: List,
     trust_anchor: Option<String>,
+    /// An `EXIT_POLICY` that `config.toml` repeated. It stays the network's, also when a later env file drops it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) copied_exit_policy: Option<Url>,
 }
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -38,6 +41,8 @@ impl Endpoints {
         let mut endpoints: Self = text.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
         if let Some(network) = network {
             let may_copy = !data.join("node.version").exists() && stored.files.path(IDENTITY_FILE).exists();
+            let copy = stored.service_providers.copied_url(network);
+            endpoints.copied_exit_policy = copy.or(endpoints.copied_exit_policy);
             endpoints.trust_anchor = network.details.trust_anchor().map(|anchor| anchor.to_string());
             let details = network.details.clone().without_trust_anchor();
             let nym_apis = details.nym_api_urls.into_iter().flatten().map(|api| api.url).collect();
@@ -185,6 +190,25 @@ mod tests {
         let mut mixnet = Mixnet { nyxd_urls: vec![a.clone()], nyxd_fallback_urls, ..Mixnet::default() };
         Endpoints::default().apply(&mut mixnet);
         assert_eq!(mixnet.nyxd_urls, [a, b]);
+    }
+
+    #[test]
+    fn a_copied_exit_policy_does_not_become_the_operators_when_the_network_drops_it() {
+        let data = tempfile::tempdir().unwrap();
+        let service_providers = toml::from_str(&format!("upstream_exit_policy_url = '{B}'")).unwrap();
+        let stored = Settings { files: NodeFiles::new(data.path()), service_providers, ..Settings::default() };
+        let mut network = Network::local(A, A).unwrap();
+        network.details.contracts.network_monitors_contract_address = Some("n1list".to_owned());
+        for (url, follows_chain) in [(None, false), (Some(B), true), (None, true)] {
+            network.exit_policy = url.map(|url| url.parse().unwrap());
+            let endpoints = Endpoints::read(&stored, Some(&network));
+            endpoints.store(data.path()).unwrap();
+            let mut providers = stored.service_providers.clone();
+            providers.complete(&network);
+            providers.disown(endpoints.copied_exit_policy.as_ref());
+            let policy = providers.policy("exit").unwrap();
+            assert_eq!((policy.follows_chain(), policy.upstream().as_str()), (follows_chain, B), "{url:?}");
+        }
     }
 
     #[test]

@@ -212,6 +212,17 @@ impl Providers {
         self.network = NetworkPolicy { url: network.exit_policy.clone(), may_be_on_chain };
     }
 
+    /// The configured URL, if it is the network's.
+    pub(super) fn copied_url(&self, network: &Network) -> Option<Url> {
+        self.upstream_exit_policy_url.clone().filter(|url| network.exit_policy.as_ref() == Some(url))
+    }
+
+    /// Takes the configured URL for the network's if it once was.
+    pub(super) fn disown(&mut self, copied: Option<&Url>) {
+        let copy = self.upstream_exit_policy_url.take_if(|url| Some(&*url) == copied);
+        self.network.url = self.network.url.take().or(copy);
+    }
+
     /// Those that run in a node; `by_role` is whether its mode is that of an exit.
     pub(super) fn exits(&self, by_role: bool, own: &[IpAddr]) -> anyhow::Result<Vec<Exit>> {
         Kind::value_variants()

@@ -94,6 +94,7 @@ impl Start {
         let mut endpoints = Endpoints::read(&stored, network.as_ref());
         let stores_endpoints = endpoints.choose(&named_endpoints) || network.is_some();
         endpoints.apply(&mut settings.mixnet);
+        settings.service_providers.disown(endpoints.copied_exit_policy.as_ref());
         ensure!(settings.debug.testnet || !settings.mixnet.nym_api_urls.is_empty(), Missing::Network);
         let detector = addresses::complete(&mut settings)?;
         settings.adapt_modes();
