@@ -38,7 +38,7 @@ pub mod tx;
 pub mod wasm;
 
 pub use self::config::{Config, Controllers, RpcLimits, WasmLimit};
-pub use self::fork::Fork;
+pub use self::fork::{Fork, Sandbox};
 pub use self::nyxlet::{Handle, Nyxlet, NyxletError};
 #[doc(hidden)]
 pub use self::rpc::DirectRpc;

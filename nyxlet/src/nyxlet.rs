@@ -26,6 +26,9 @@ pub enum NyxletError {
     /// The chain id is empty or too long.
     #[error("a chain id has 1 to 50 bytes, {0:?} has {n}; choose another one", n = .0.len())]
     ChainId(String),
+    /// A fork takes signed transactions, which must not be valid on the chain that it copies.
+    #[error("what is signed for a fork with the id {0:?} could be replayed on that chain; choose another --chain-id")]
+    IdOfOriginal(String),
     /// No accounts, or too many.
     #[error("{0} accounts cannot be funded; choose 1 to {MAX_ACCOUNTS}")]
     AccountCount(u32),
@@ -87,7 +90,7 @@ impl Nyxlet {
         // A simulation carries its transaction in hex.
         config.limits.body_bytes = config.limits.body_bytes.saturating_add(2 * extra_bytes);
         let mut loaded = config.load_state.as_deref().map(load_state).transpose()?;
-        let chain_id = id_of_new_chain(&config, loaded.as_ref());
+        let mut chain_id = id_of_new_chain(&config, loaded.as_ref());
         if chain_id.is_empty() || chain_id.len() > 50 {
             return Err(NyxletError::ChainId(chain_id));
         }
@@ -111,7 +114,18 @@ impl Nyxlet {
         if let Some(fork) = &config.fork {
             match record::load_genesis(&db.snapshot()?)? {
                 Some(_) => tracing::warn!("resuming the chain in the home folder: no contract is fetched"),
-                None => loaded = Some(fork.fetch(&accounts).map_err(NyxletError::Fork)?),
+                None => {
+                    let advice = "check --fork-url and the other --fork options, and that the node keeps this height";
+                    let forked =
+                        fork.genesis(&accounts).map_err(|why| NyxletError::Fork(format!("{why}; {advice}")))?;
+                    if forked.chain_id == chain_id {
+                        if config.chain_id.is_some() {
+                            return Err(NyxletError::IdOfOriginal(chain_id));
+                        }
+                        chain_id.push_str("-fork");
+                    }
+                    loaded = Some(forked);
+                }
             }
         }
         let app = App::open(db.clone(), app_options(&config)?)?;

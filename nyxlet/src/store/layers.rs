@@ -6,7 +6,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 use super::StoreKey;
-use super::db::{Order, RangeIter, Snapshot, StoreError, WriteBatch};
+use super::db::{Order, RangeIter, Snapshot, StoreError, WriteBatch, prefix_end};
 use super::memory::{Map, MapRange};
 
 /// A stack of changes above a snapshot. Reads see the topmost change of a key; writes go to the top layer. Clones are
@@ -121,6 +121,12 @@ impl Layers {
     /// How many layers there are.
     pub fn depth(&self) -> usize {
         self.stack.lock().len()
+    }
+
+    /// The keys with this prefix that the top layer sets or removes.
+    pub(crate) fn written(&self, store: StoreKey, prefix: &[u8]) -> Vec<Bytes> {
+        let top = self.stack.lock().last().map(|top| top.0[store.index()].clone()).unwrap_or_default();
+        MapRange::new(top, Some(prefix), prefix_end(prefix).as_deref(), Order::Ascending).map(|(key, _)| key).collect()
     }
 
     /// All changes above the snapshot, ordered by table and key.

@@ -87,7 +87,7 @@ impl Keeper {
         Ok((info, checksum_of(&code)?))
     }
 
-    /// The contract, if `caller` is its admin.
+    /// The contract, if `caller` is its admin or the chain's governance.
     ///
     /// # Errors
     /// No such contract, or no permission with `refusal` as context.
@@ -99,7 +99,7 @@ impl Keeper {
         refusal: &str,
     ) -> ExecResult<ContractInfo> {
         let info = self.contract_info(kv, contract)?.ok_or_else(|| Root::InvalidRequest.wrap("unknown contract"))?;
-        if info.admin.is_empty() || info.admin != address::encode(caller) {
+        if (info.admin.is_empty() || info.admin != address::encode(caller)) && !is_governance(caller) {
             return Err(Root::Unauthorized.wrap(refusal).into());
         }
         Ok(info)
@@ -150,6 +150,11 @@ impl Keeper {
         }
         Ok(ctx.tx_contracts.as_ref().is_some_and(|loaded| !loaded.insert(checksum.as_slice())))
     }
+}
+
+/// Nobody holds the key of this account: it sends only where it is impersonated.
+pub(super) fn is_governance(sender: &[u8]) -> bool {
+    sender == address::module("gov")
 }
 
 /// CosmWasm gas that is left for a contract.

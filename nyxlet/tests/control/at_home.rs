@@ -24,6 +24,10 @@ fn a_contract_of_another_chain_goes_on_here() {
     state["app_state"]["wasm"]["contracts"][0]["contract_state"] =
         (0..250).map(|key| json!({ "key": format!("{key:04X}"), "value": "AQ==" })).collect();
     state["app_state"]["wasm"]["codes"][0]["pinned"] = true.into();
+    // No contract has this code, as with a proposed migration.
+    let mut proposed = state["app_state"]["wasm"]["codes"][0].clone();
+    proposed["code_id"] = "2".into();
+    state["app_state"]["wasm"]["codes"].as_array_mut().unwrap().push(proposed);
     fs::write(folder.path().join("state"), state.to_string()).unwrap();
     let live = Process::start(folder.path(), "-p 0 --load-state state --chain-id live");
     let height = number(&call(live.address, "nyxlet_setBalance", json!([puppet::ADDRESS, 5]))["height"]);
@@ -33,7 +37,7 @@ fn a_contract_of_another_chain_goes_on_here() {
     for (words, advice) in [
         (of("n1"), "is not a valid address"),
         (of(&account(0).address), "no such contract"),
-        (of(puppet::ADDRESS) + " --fork-height 99", "give a --fork-height"),
+        (of(puppet::ADDRESS) + " --fork-height 99", "give a height"),
         ("-p 0 --fork-url http://127.0.0.1:1 --fork-contract n1".into(), "check --fork-url"),
     ] {
         let output = typed(folder.path(), &words).output().unwrap();
@@ -42,7 +46,12 @@ fn a_contract_of_another_chain_goes_on_here() {
             "{output:?}"
         );
     }
-    let words = format!("{} --fork-height {height}", of(puppet::ADDRESS));
+    let same_id = typed(folder.path(), &(of(puppet::ADDRESS) + " --chain-id live")).output().unwrap();
+    assert!(same_id.status.code() == Some(2) && String::from_utf8_lossy(&same_id.stderr).contains("replayed"));
+    let of_first = format!("-p 0 --fork-url {} --fork-contract {}", first.rpc_url(), puppet::ADDRESS);
+    assert_eq!(dump(Process::start(folder.path(), &of_first).address)["chain_id"], format!("{LOCAL_CHAIN_ID}-fork"));
+
+    let words = format!("{} --fork-height {height} --fork-code 2", of(puppet::ADDRESS));
     let fork = Process::start(folder.path(), &words);
     for part in ["codes", "contracts"] {
         assert_eq!(dump(fork.address)["app_state"]["wasm"][part], state["app_state"]["wasm"][part]);

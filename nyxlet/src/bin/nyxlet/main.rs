@@ -169,9 +169,12 @@ enum Failure {
 impl Failure {
     fn exit(&self) -> Exit {
         match self {
-            Self::Start(NyxletError::ChainId(_) | NyxletError::AccountCount(_) | NyxletError::Balance { .. }) => {
-                Exit::Usage
-            }
+            Self::Start(
+                NyxletError::ChainId(_)
+                | NyxletError::IdOfOriginal(_)
+                | NyxletError::AccountCount(_)
+                | NyxletError::Balance { .. },
+            ) => Exit::Usage,
             Self::Start(NyxletError::Fork(_)) => Exit::Node,
             Self::Start(NyxletError::Mnemonic(_)) => Exit::Secret,
             Self::Start(NyxletError::LoadState { .. })

@@ -71,12 +71,16 @@ pub struct Options {
     /// With --dump-state: also write the state at this interval, if there are new blocks.
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, requires = "dump_state")]
     pub state_interval: Option<Duration>,
-    /// Copy contracts (code, storage, history and balance) from the wasmd chain at this JSON-RPC endpoint.
+    /// Copy contracts (code, storage, history and balance) from the wasmd chain at this JSON-RPC endpoint. The fork never has
+    /// that chain's id.
     #[arg(long, value_name = "URL", value_parser = parse_url, requires = "fork_contract", conflicts_with = "load_state")]
     fork_url: Option<Url>,
     /// Contract to copy from --fork-url. Repeatable: also list the contracts that it calls.
     #[arg(long, value_name = "ADDRESS", requires = "fork_url")]
     fork_contract: Vec<String>,
+    /// Further code to copy from --fork-url, such as that of a proposed migration. Repeatable.
+    #[arg(long, value_name = "CODE_ID", requires = "fork_url")]
+    fork_code: Vec<u64>,
     /// Block height at which to copy the contracts [default: the latest]
     #[arg(long, value_name = "HEIGHT", requires = "fork_url")]
     fork_height: Option<u64>,
@@ -132,6 +136,7 @@ impl Options {
             fork: self.fork_url.clone().map(|url| Fork {
                 url,
                 contracts: self.fork_contract.iter().cloned().collect(),
+                codes: self.fork_code.iter().copied().collect(),
                 height: self.fork_height,
             }),
             faucet: self.faucet.map(NonZeroU128::get),

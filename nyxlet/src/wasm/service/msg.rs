@@ -20,7 +20,7 @@ use crate::store::StoreKey;
 use crate::tx::Fields;
 use crate::wasm::contract::events::CONTRACT_ADDRESS;
 use crate::wasm::error::{WasmError, no_such_code};
-use crate::wasm::keeper::Keeper;
+use crate::wasm::keeper::{Keeper, is_governance};
 use crate::wasm::vm::calls::{AddressOf, Data, NewContract};
 use crate::wasm::{account as addresses, coins, keys};
 
@@ -204,13 +204,18 @@ impl Msg {
                 };
                 Ok(answer("MsgStoreAndMigrateContractResponse", &response))
             }
+            Msg::Sudo(msg) if is_governance(&sender) => {
+                Ok(data_answer("MsgSudoContractResponse", keeper.sudo(ctx, &account(&msg.contract)?, &msg.msg)?))
+            }
             Msg::UpdateParams(_)
             | Msg::Sudo(_)
             | Msg::PinCodes(_)
             | Msg::UnpinCodes(_)
             | Msg::AddUploadAddresses(_)
             | Msg::RemoveUploadAddresses(_) => {
-                // Nobody holds the key of the governance account, so whoever signed is somebody else.
+                if is_governance(&sender) {
+                    return Err(Root::UnknownRequest.wrap("nyxlet does not execute this message").into());
+                }
                 let authority = address::encode(&address::module("gov"));
                 let context = format!("invalid authority; expected {authority}, got {}", self.signer());
                 Err(WasmError::Invalid.wrap(context).into())

@@ -24,7 +24,7 @@ use crate::wasm::contract::wire::{
 };
 use crate::wasm::error::{WasmError, no_such_code};
 use crate::wasm::history::{append_history, last_history, position_bytes};
-use crate::wasm::keeper::{Keeper, checksum_of, consume_runtime_gas, next_id, runtime_gas};
+use crate::wasm::keeper::{Keeper, checksum_of, consume_runtime_gas, is_governance, next_id, runtime_gas};
 use crate::wasm::service::proto::{AbsoluteTxPosition, ContractCodeHistoryEntry, ContractInfo, HistoryOperation};
 use crate::wasm::{address as contract_address, coins, go_json, keys};
 
@@ -174,7 +174,7 @@ impl Keeper {
         let caller_text = address::encode(caller);
         let mut info = self.contract_to_modify(&kv, contract, caller, "can not migrate")?;
         let new_code = self.code_info(&kv, new_code_id)?.ok_or_else(|| Root::InvalidRequest.wrap("unknown code"))?;
-        if !new_code.instantiate_config.allows(&caller_text) {
+        if !new_code.instantiate_config.allows(&caller_text) && !is_governance(caller) {
             return Err(Root::Unauthorized.wrap("to use new code").into());
         }
         let new_checksum = checksum_of(&new_code)?;
@@ -223,6 +223,20 @@ impl Keeper {
                 self.handle_response(ctx, contract, &info.ibc_port_id, response).map_err(|error| error.wrap("dispatch"))
             }
         }
+    }
+
+    /// Calls a contract for the chain's governance.
+    ///
+    /// # Errors
+    /// No such contract, the contract's own error, out of gas.
+    pub fn sudo(self: &Arc<Self>, ctx: &Context, contract: &[u8], msg: &[u8]) -> ExecResult<Data> {
+        let kv = ctx.kv(StoreKey::Wasm);
+        let (info, checksum) = self.instance(&kv, contract)?;
+        let discount = self.discount(ctx, &kv, &checksum, info.code_id)?;
+        ctx.gas.consume(gas_register::setup_cost(discount), "Loading CosmWasm module: sudo")?;
+        let response = self.call(ctx, contract, &checksum, Call::Sudo(msg), WasmError::ExecuteFailed)?;
+        emit_called(ctx, "sudo", contract);
+        self.handle_response(ctx, contract, &info.ibc_port_id, response).map_err(|error| error.wrap("dispatch"))
     }
 
     /// Hands the outcome of a submessage to the contract that sent it.
