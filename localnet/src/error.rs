@@ -145,6 +145,14 @@ pub enum LocalnetError {
         /// What the chain shows.
         detail: String,
     },
+    /// A rehearsal cannot begin.
+    #[error("{reason}")]
+    Rehearsal {
+        /// What the program ends with.
+        exit: Exit,
+        /// Why.
+        reason: String,
+    },
     /// Somebody stopped it before the walk was over.
     #[error("interrupted before all steps were complete")]
     Interrupted,
@@ -192,6 +200,7 @@ impl LocalnetError {
     pub fn exit(&self) -> Exit {
         match self {
             Self::NotHere(_) | Self::TooFewNodes(_) | Self::Ports { .. } => Exit::Usage,
+            Self::Rehearsal { exit, .. } => *exit,
             Self::Network(_) => Exit::Network,
             Self::Mnemonic(_) => Exit::Secret,
             Self::NotRunning { .. } => Exit::Node,

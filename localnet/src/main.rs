@@ -4,7 +4,7 @@ use std::io::{IsTerminal, Write, stderr};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use localnet::{LocalnetError, Options, Prompt};
+use localnet::{LocalnetError, Options, Prompt, RehearsalCommand};
 use nym_program::{Common, Exit, KeptLog};
 
 /// What is logged unless `--log` says otherwise. Signers warn of nodes at private addresses, where all of a localnet's are; whether
@@ -28,11 +28,17 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     Client(Prompt),
+    Rehearse(RehearsalCommand),
 }
 
 #[tokio::main]
 async fn main() -> ExitCode {
     let Cli { options, common, command } = nym_program::parse();
+    let prompt = match command {
+        Some(Command::Rehearse(rehearsal)) => return rehearsal.run(&common),
+        Some(Command::Client(prompt)) => Some(prompt),
+        None => None,
+    };
     let unseen = if stderr().is_terminal() && common.log_filter().is_none() {
         common.start_kept_log(LOG_ON_A_TERMINAL, &format!("{LOG},localnet::program=info"))
     } else {
@@ -41,8 +47,8 @@ async fn main() -> ExitCode {
     };
     // Its servers share this process's files. Each reports in its health checks if they are too few.
     nym_server::open_files::raise(0);
-    let result = match command {
-        Some(Command::Client(prompt)) => prompt.run(common.output).await,
+    let result = match prompt {
+        Some(prompt) => prompt.run(common.output).await,
         None => match nym_program::stop_signal() {
             Ok(stop) => localnet::run(&options, &common, Box::pin(stop)).await,
             Err(error) => return common.output.fail(&error, Exit::Other),

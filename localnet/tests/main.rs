@@ -10,6 +10,7 @@ mod library;
 mod moving;
 mod names;
 mod options;
+mod rehearsal;
 mod released;
 mod resumed;
 mod scores;
