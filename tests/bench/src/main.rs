@@ -17,6 +17,7 @@ mod node;
 mod nym_node;
 mod payouts;
 mod peer;
+mod proposal;
 mod proxy;
 mod quorum;
 mod row;
@@ -46,7 +47,7 @@ pub struct Options {
     /// Folder of the built contracts.
     #[arg(long, default_value = "target/contracts")]
     contracts: PathBuf,
-    /// A program to measure as well: `scripts/nyxd` for chain, topology and history; `wireguard-go` for the VPN, in a network namespace;
+    /// A program to measure as well: `scripts/nyxd` for chain, topology, history and proposal; `wireguard-go` for the VPN, in a network namespace;
     /// for the lines, `talk` built with upstream's SDK.
     #[arg(long)]
     peer: Option<PathBuf>,
@@ -96,6 +97,8 @@ enum Group {
     Proxy,
     /// A gateway's tickets, and a long payout table.
     Payouts,
+    /// Forking a large network and rehearsing a proposal on it.
+    Proposal,
     /// What clients read of the topology.
     Topology,
     /// The mixnet contract's gas, against upstream's.
@@ -144,6 +147,7 @@ async fn main() -> Result<ExitCode> {
         Group::Lines => lines::measure(&options).await?,
         Group::Soak => soak::measure(&options).await?,
         Group::Payouts => payouts::measure(&options).await?,
+        Group::Proposal => proposal::measure(&options).await?,
         Group::Topology => topology::measure(&options).await?,
         Group::Gas => gas::measure(&options).await?,
         Group::Proxy => proxy::measure(&options).await?,

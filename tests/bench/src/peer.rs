@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use crate::node::Node;
 
-/// A running node with blocks of 0.2 s; stopped when dropped.
+/// A running node that is stopped when dropped.
 pub struct Peer {
     script: PathBuf,
     home: TempDir,
@@ -18,12 +18,18 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// Starts a fresh one. The accounts of the script's own mnemonic hold coins there.
+    /// Starts a fresh one, with blocks of 0.2 s. The accounts of the script's own mnemonic hold coins there.
     pub fn start(script: &Path) -> Result<Self> {
+        Self::start_with(script, &["--block-pause", "200"])
+    }
+
+    /// With these options of the script.
+    pub fn start_with(script: &Path, options: &[&str]) -> Result<Self> {
         let home = tempfile::tempdir()?;
         let output = Command::new(script)
-            .args(["start", "--block-pause", "200", "--rpc-port", &free_port()?.to_string(), "--home"])
+            .args(["start", "--rpc-port", &free_port()?.to_string(), "--home"])
             .arg(home.path().join("network"))
+            .args(options)
             .env_remove("NYXD_MNEMONIC")
             .output()
             .with_context(|| format!("cannot run {}", script.display()))?;
