@@ -28,7 +28,8 @@ async fn a_proposal_is_tried_on_a_fork_and_the_chain_stays_as_it_is() {
     localnet.hand_over(72 * HOUR).await.unwrap();
     let network = Network::read_env_file(&localnet.env_file()).unwrap();
     let names = network.details.contracts.name_service_contract_address.clone().unwrap();
-    let (stranger, multisig) = (&localnet.accounts.users[0], &localnet.quorum.multisig);
+    let stranger = &localnet.accounts.users[0];
+    let multisig = &localnet.quorum.multisig;
     // With an empty custom section.
     let (new_code_id, _) = localnet.client(stranger).upload(&[&wasm, &b"\0\x02\x01x"[..]].concat(), "").await.unwrap();
     let propose = async |message: WasmMsg| {
@@ -71,11 +72,9 @@ async fn a_proposal_is_tried_on_a_fork_and_the_chain_stays_as_it_is() {
     let sudo = MsgSudoContract { authority: authority.to_string(), contract: multisig.address().to_string(), msg };
     let sudo = Any { type_url: "/cosmwasm.wasm.v1.MsgSudoContract".to_owned(), value: sudo.encode_to_vec() };
     let found = rehearse(&with_chain_proposal(&network, vec![migrate, sudo]).await, 1, true).unwrap();
+    let joined = format!("group members {}", stranger.address);
     assert!(subjects(&found.changes).contains(&(Kind::Code, "names code")), "{found}");
-    assert!(
-        subjects(&found.losses).contains(&(Kind::Control, &format!("group members {}", stranger.address))),
-        "{found}"
-    );
+    assert!(subjects(&found.losses).contains(&(Kind::Control, joined.as_str())), "{found}");
     localnet.discard().await.unwrap();
 }
 
@@ -91,7 +90,8 @@ fn subjects(differences: &[Difference]) -> Vec<(Kind, &str)> {
 async fn with_chain_proposal(network: &Network, messages: Vec<Any>) -> Network {
     let proposal = gov::Proposal { messages, status: gov::ProposalStatus::VotingPeriod.into(), ..Default::default() };
     let proposal = BASE64.encode(gov::QueryProposalResponse { proposal: Some(proposal) }.encode_to_vec());
-    let (chain, http) = (network.nyxd_url().unwrap().clone(), reqwest::Client::new());
+    let chain = network.nyxd_url().unwrap().clone();
+    let http = reqwest::Client::new();
     let has_failed = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(false));
     let answer = move |method: Method, uri: Uri, body: Bytes| async move {
         let asked = format!("{uri}{}", String::from_utf8_lossy(&body));

@@ -88,7 +88,8 @@ pub(super) fn storage(without: &Stage<'_>, with: &Stage<'_>, proposal: &Proposal
         for key in written.into_iter().flatten().collect::<BTreeSet<_>>() {
             let values = [without, with].map(|stage| stage.stored(name).get(&key));
             let (namespace, rest) = split(&key);
-            let is_own = name == MULTISIG && proposal.of_validators.is_none() && rest == proposal.id.to_be_bytes();
+            let is_own =
+                name == MULTISIG && proposal.of_validators.is_none() && rest.ends_with(&proposal.id.to_be_bytes());
             if values[0] != values[1] && !is_own && !SELF_DESCRIPTIONS.contains(&namespace.as_str()) {
                 maps.entry(namespace).or_default().push((rest.to_vec(), values));
             }

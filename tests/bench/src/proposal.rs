@@ -17,7 +17,7 @@ use futures::future::try_join_all;
 use localnet::{Localnet, Parameters, Setup};
 use nym_contract_scenarios::mixnet::NodeIdentity;
 use nym_mixnet_contract::state::{LAST_NODE_ID, OWED, REWARDING, TOTALS, bonds, delegations};
-use nym_mixnet_contract::types::Delegation;
+use nym_mixnet_contract::types::{Delegation, NodeRewarding};
 use nyxd_client::ecash::contract::state::{CONFIG, PAID_COMMITMENTS, PAYOUTS};
 use nyxd_client::multisig::contract::state::{BALLOTS, PROPOSAL_COUNT, PROPOSALS};
 use serde_json::{Value, json};
@@ -84,14 +84,16 @@ async fn rehearse(options: &Options, script: &Path, seed: &Seed, nodes: u32) -> 
     let peer = Peer::start_with(script, &["--block-pause", "5000", "--contracts-of", &state.to_string_lossy()])?;
     let nginx = Nginx::with_limits(include_str!("../../../deploy/nginx/rpc.conf"), &peer.node.rpc.parse()?).await?;
 
-    let (node, started) = (Node::at(nginx.url.to_string()), Instant::now());
+    let node = Node::at(nginx.url.to_string());
+    let started = Instant::now();
     try_join_all([&seed.mixnet, &seed.multisig, &seed.ecash].map(|contract| download(&node, contract))).await?;
     let download = started.elapsed().as_secs_f64();
     tokio::time::sleep(REST).await;
 
     let mut command = Command::new(options.programs.join("localnet"));
     command.args(["rehearse", &seed.migration.to_string(), "--nyxd-url", nginx.url.as_str(), "-o", "json", "-c"]);
-    let (findings, started) = (folder.path().join("findings.json"), Instant::now());
+    let findings = folder.path().join("findings.json");
+    let started = Instant::now();
     let mut child = command.arg(env_file).stdin(Stdio::null()).stdout(fs::File::create(&findings)?).spawn()?;
     let mut memory = 0.0;
     while child.try_wait()?.is_none() {
@@ -129,7 +131,8 @@ impl Seed {
             Localnet::deploy(Setup { nodes: Some(5), params: Parameters::Mainnet, contracts, ..Setup::default() })
                 .await?;
         network.hand_over(Duration::from_secs(3 * 86_400)).await?;
-        let (user, ecash) = (&network.accounts.users[0], network.quorum.ecash.address());
+        let user = &network.accounts.users[0];
+        let ecash = network.quorum.ecash.address();
         let multisig = network.quorum.multisig.address();
         let send =
             async |account: &localnet::Account, contract: &nyxd_client::AccountId, message: Value, funds: &[Coin]| {
@@ -172,7 +175,8 @@ impl Seed {
         let mut state = self.state.clone();
         let added = edit(&mut state, &self.mixnet, |storage| add_stakers(storage, nodes))?;
         edit(&mut state, &self.multisig, |storage| {
-            let (proposal, last) = (PROPOSALS.load(storage, self.payout)?, PROPOSAL_COUNT.load(storage)?);
+            let proposal = PROPOSALS.load(storage, self.payout)?;
+            let last = PROPOSAL_COUNT.load(storage)?;
             let ballots = BALLOTS.prefix(self.payout).range(storage, None, None, Order::Ascending);
             let ballots = ballots.collect::<Result<Vec<_>, _>>()?;
             for id in (last + 1..).take((nodes * PER_NODE) as usize) {
@@ -201,15 +205,16 @@ impl Seed {
 fn add_stakers(storage: &mut MockStorage, nodes: u32) -> Result<u128> {
     let seed = |numbers: [u32; 2]| <[u8; 32]>::from(Sha256::digest(numbers.map(u32::to_be_bytes).concat()));
     let account = |numbers| Addr::unchecked(nyxlet::address::encode(&seed(numbers)[..20]));
-    let (first, earned, mut added) = (bonds().load(storage, 1)?, REWARDING.load(storage, 1)?, 0);
+    let first = bonds().load(storage, 1)?;
+    let costs = REWARDING.load(storage, 1)?.cost_params;
+    let mut added = 0;
     for node_id in (LAST_NODE_ID.load(storage)? + 1..).take(nodes as usize) {
         let mut bond = first.clone();
         (bond.node_id, bond.owner) = (node_id, account([node_id, 0]));
         bond.node.identity_key = NodeIdentity::from_seed(seed([node_id, 0])).to_base58();
         bonds().save(storage, node_id, &bond)?;
         LAST_NODE_ID.save(storage, &node_id)?;
-        let mut rewarding =
-            nym_mixnet_contract::types::NodeRewarding::bonded(earned.cost_params.clone(), &bond.original_pledge, 0)?;
+        let mut rewarding = NodeRewarding::bonded(costs.clone(), &bond.original_pledge, 0)?;
         for number in 1..=PER_NODE {
             let delegation = Delegation {
                 owner: account([node_id, number]),
