@@ -14,7 +14,7 @@ mod leases;
 mod network;
 mod operators;
 mod query;
-mod quorum;
+pub(crate) mod quorum;
 mod signature;
 mod vested_nodes;
 mod vesting;

@@ -3,11 +3,13 @@
 
 #![allow(clippy::disallowed_methods, reason = "this module puts the gate before them")]
 
+mod code;
 mod consent;
 mod doubts;
 
 use std::sync::{Arc, Once};
 
+pub(crate) use code::doubt_code;
 pub(crate) use consent::{Allowed, Consent};
 use cosmwasm_std::Coin;
 pub(crate) use doubts::Doubt;
@@ -15,7 +17,7 @@ use doubts::{Facts, Review, doubts, max_interval_reward};
 use futures::FutureExt as _;
 use nym_files::Reach;
 use nym_mixnet_contract::events::{WITHDRAW_DELEGATOR_REWARD, WITHDRAW_OPERATOR_REWARD};
-use nym_network::NymNetworkDetails;
+use nym_network::Network;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{
     AccountId, AccountKey, Broadcasted, ClientError, OfflineTransaction, Payment, Preview, PublicKey, QueryClient,
@@ -30,6 +32,7 @@ use crate::output::{progress, say};
 pub(crate) struct Gate {
     consent: Arc<Consent>,
     journal: Arc<Journal>,
+    network: Option<Network>,
     /// What is known without the chain.
     facts: Facts,
 }
@@ -42,14 +45,14 @@ impl Gate {
     pub(crate) fn new(
         consent: Arc<Consent>,
         journal: Arc<Journal>,
-        network: Option<NymNetworkDetails>,
+        network: Option<Network>,
         is_fee_chosen: bool,
     ) -> Self {
-        let is_public = network.as_ref().is_some_and(|network| {
-            let mut servers = network.nym_apis().chain(network.endpoints.iter().map(|endpoint| &endpoint.nyxd_url));
+        let is_public = network.as_ref().is_some_and(|Network { details, .. }| {
+            let mut servers = details.nym_apis().chain(details.endpoints.iter().map(|endpoint| &endpoint.nyxd_url));
             servers.any(|url| Reach::of_url(url) == Reach::Everybody)
         });
-        let contracts = network.map(|network| network.contracts).unwrap_or_default();
+        let contracts = network.as_ref().map(|network| network.details.contracts.clone()).unwrap_or_default();
         let facts = Facts {
             mixnet: contracts.mixnet_contract_address,
             multisig: contracts.multisig_contract_address,
@@ -57,7 +60,7 @@ impl Gate {
             is_fee_chosen,
             ..Facts::default()
         };
-        Self { consent, journal, facts }
+        Self { consent, journal, network, facts }
     }
 
     /// A client that signs what passes, and records it in the journal.
@@ -106,6 +109,9 @@ impl Gate {
         let review = Review::of(unsigned);
         // First what needs no chain, so that the node is shown nothing of a transaction with a secret.
         self.consent.settle(doubts(&review, &self.facts))?;
+        if let Some((chain, network)) = chain.zip(self.network.as_ref()) {
+            self.consent.settle(code::check(chain, network, &review).await?)?;
+        }
         // Purchases repeat by nature, and a search for one would announce it to the node.
         let signing = unsigned.signing.as_ref().filter(|signing| !signing.is_held);
         let (Some(chain), Some(signing)) = (chain, signing) else { return Ok(()) };

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use cosmwasm_std::Coin;
+use nym_governance::Governance;
 use nym_net::{RelayOptions, Route};
 use nym_network::{ChainDetails, Network, NetworkChoice, NetworkError};
 use nym_topology::Entries;
@@ -22,6 +23,14 @@ use crate::{Amount, CliError, SecretSource, output};
 
 /// The chain, in the name of an account or of nobody.
 pub type AnyLedger = Arc<dyn Ledger>;
+
+/// The folder of the wasm files that were installed with this program, or else that of a checkout.
+pub(crate) fn installed_contracts() -> PathBuf {
+    let program = std::env::current_exe().and_then(std::fs::canonicalize).unwrap_or_default();
+    let beside = program.ancestors().nth(2).map(|prefix| prefix.join("share/nym/contracts"));
+    let installed = beside.into_iter().chain(["/usr/share/nym/contracts".into()]).find(|folder| folder.is_dir());
+    installed.unwrap_or_else(|| "target/contracts".into())
+}
 
 /// What happens to a command's transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -269,7 +278,7 @@ impl Session {
 
     /// A founding and an offline machine have no network.
     fn gate_with(&self, journal: Arc<Journal>, is_fee_chosen: bool) -> Gate {
-        let network = self.resolve().ok().map(|(network, _)| network.details);
+        let network = self.resolve().ok().map(|(network, _)| network);
         Gate::new(self.consent.clone(), journal, network, is_fee_chosen)
     }
 
@@ -288,6 +297,11 @@ impl Session {
             Err(CliError::Network(NetworkError::NotChosen)) => Ok(ChainDetails::nyx().bech32_account_prefix),
             named => Ok(named?.bech32_account_prefix),
         }
+    }
+
+    /// The proposals of the quorum and of the validators, with their code compared with the installed release's.
+    pub(crate) fn governance(&self) -> Result<Governance, CliError> {
+        Ok(Governance::new(self.queries()?, &self.network()?)?.with_release(installed_contracts()))
     }
 
     /// The mixnet contract, for reading.

@@ -13,8 +13,9 @@ use std::time::Duration;
 
 use clap::Args;
 use cosmwasm_std::Coin;
+use futures::future::join_all;
 use nym_files::shell_word;
-use nym_governance::{Governance, Pending};
+use nym_governance::{Governance, Members, Pending, PendingProposal, Voters};
 use nym_mixnet_contract::msg::NodeOffer;
 use nym_network::Network;
 use nyxd_client::mixnet::Mixnet;
@@ -25,7 +26,7 @@ use tokio::time::{Instant, timeout_at};
 use url::Url;
 
 use self::delegator::Delegator;
-use self::member::Member;
+use self::member::{Leaver, Member};
 use self::operator::Operator;
 use self::report::Commands;
 use crate::keys::{Keyring, address_or_key};
@@ -35,6 +36,8 @@ use crate::{CliError, Session};
 
 /// For all reads together. A nym-api or a signer gets less.
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// The votes of so many proposals are read, the most urgent first.
+const MAX_COUNTED: usize = 20;
 
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
@@ -66,6 +69,11 @@ struct Facts {
     delegator: Known<Option<Delegator>>,
     #[serde(serialize_with = "or_null")]
     member: Known<Option<Member>>,
+    #[serde(serialize_with = "or_null")]
+    departure: Known<Option<Leaver>>,
+    /// They are read only if a passed proposal lacks votes.
+    #[serde(skip)]
+    members: Option<Members>,
     #[serde(serialize_with = "or_null")]
     epoch: Known<Epoch>,
     /// It is read only for an account with stake.
@@ -133,9 +141,9 @@ async fn gather(session: &Session, network: Network, address: AccountId) -> Resu
     })??;
     let token = 10_u128.saturating_pow(network.details.chain_details.mix_denom.display_exponent);
     let (apis, time) = (network.details.nym_apis().cloned().collect(), time.unsigned_abs());
-    let governance = Governance::new(chain.clone(), &network)?;
+    let governance = session.governance()?;
     let reader = Reader { session, network, apis, address, time, deadline };
-    let ((pending, member), (operator, delegator, market), vesting, offers, epoch, other_admins) = tokio::join!(
+    let ((pending, member, departure, members), (operator, delegator, market), vesting, offers, epoch, other_admins) = tokio::join!(
         Box::pin(reader.quorum(&governance)),
         Box::pin(reader.stakes()),
         reader.in_time(reader.vesting()),
@@ -155,6 +163,8 @@ async fn gather(session: &Session, network: Network, address: AccountId) -> Resu
         operator,
         delegator,
         member,
+        departure,
+        members,
         epoch,
         market,
         token,
@@ -170,21 +180,33 @@ impl Reader<'_> {
         self.session.mixnet()
     }
 
-    async fn quorum(&self, governance: &Governance) -> (Pending, Known<Option<Member>>) {
+    async fn quorum(
+        &self,
+        governance: &Governance,
+    ) -> (Pending, Known<Option<Member>>, Known<Option<Leaver>>, Option<Members>) {
+        let role = async {
+            let member = self.in_time(Member::read(self)).await;
+            let leaver = if matches!(member, Ok(None)) { self.in_time(Leaver::read(self)).await } else { Ok(None) };
+            (member, leaver)
+        };
         // It has a time limit of its own, at which it keeps what it has read.
-        let (mut pending, mut member) = tokio::join!(governance.pending(), self.in_time(Member::read(self)));
+        let (mut pending, (mut member, leaver)) = tokio::join!(governance.pending(), role);
         if self.network.details.contracts.multisig_contract_address.is_none() {
             pending.gaps.push("the network file names no multisig, so the quorum's proposals are unknown".to_owned());
         }
+        // Votes cost more to read, so they come second: no flood of them hides a proposal.
+        let of_quorum = pending.proposals.iter_mut().filter(|proposal| proposal.voters == Voters::Quorum);
+        join_all(of_quorum.take(MAX_COUNTED).map(|proposal| async move {
+            let Some(id) = proposal.id else { return };
+            proposal.votes = self.in_time(governance.details(id, true)).await.ok().and_then(|details| details.votes);
+        }))
+        .await;
         if let Ok(Some(member)) = &mut member {
-            member.votes_owed = match self.in_time(governance.votes_owed(&pending, &member.address)).await {
-                Ok(owed) if owed.is_empty() && !pending.gaps.is_empty() => {
-                    Err("not all proposals are known".to_owned())
-                }
-                owed => owed,
-            };
+            member.note_votes(&pending);
         }
-        (pending, member)
+        let is_any_blocked = pending.proposals.iter().any(PendingProposal::is_blocked);
+        let members = if is_any_blocked { self.in_time(governance.members()).await.ok() } else { None };
+        (pending, member, leaver, members)
     }
 
     async fn stakes(&self) -> (Known<Option<Operator>>, Known<Option<Delegator>>, Known<Market>) {

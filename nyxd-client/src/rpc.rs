@@ -45,7 +45,7 @@ pub use later::{HeldPayment, Sequenced};
 pub use messages::{
     Instantiation, bank_send, execute_contract, instantiate2, migrate, multi_send, store_code, update_admin,
 };
-pub use offline::{Broadcasted, OfflineTransaction};
+pub use offline::{Broadcasted, OfflineTransaction, checksum_of_upload};
 pub use outcome::Outcome;
 pub use pending::PendingTransaction;
 pub use preview::Preview;

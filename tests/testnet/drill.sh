@@ -93,15 +93,16 @@ deployer_is_powerless() {
     refused "not a voting member" quorum propose price 1nym
 }
 
-# pass ARGUMENT…: s1 proposes, s2 and s3 vote. Prints the proposal's id.
+# pass ARGUMENT…: s1 proposes, s2 and s3 vote. Prints the proposal's id. With --force last, the votes have it too.
 pass() {
-    local id
+    local id force=()
+    if [ "${*: -1}" = --force ]; then force=(--force); fi
     id=$(govern s1 quorum propose "$@" | jq -e .proposal_id)
-    if on ps2 nym-cli -c "$(home coordinator)/network.env" --from s2 quorum vote "$id" yes >/dev/null 2>&1; then
+    if on ps2 nym-cli -c "$(home coordinator)/network.env" --from s2 quorum vote "$id" yes "${force[@]}" >/dev/null 2>&1; then
         fail "the key of a signer's server has cast a governance vote"
     fi
-    govern s2 quorum vote "$id" yes >/dev/null
-    govern s3 quorum vote "$id" yes >/dev/null
+    govern s2 quorum vote "$id" yes "${force[@]}" >/dev/null
+    govern s3 quorum vote "$id" yes "${force[@]}" >/dev/null
     echo "$id"
 }
 
@@ -109,7 +110,7 @@ propose_migration() {
     mkdir -p "$(home ps1)/next"
     # The same contract with an empty custom section, so that it has another checksum.
     { cat target/contracts/mixnet_contract.wasm && printf '\0\x02\x01x'; } >"$(home ps1)/next/mixnet_contract.wasm"
-    pass migrate mixnet --contracts next >"$lab/migration"
+    pass migrate mixnet --contracts next --force >"$lab/migration"
     if nym user quorum execute "$(cat "$lab/migration")" >/dev/null 2>&1; then fail "the migration did not wait"; fi
     eventually 170 "the alert of the migration" fires s1 ProposalReachesStakes
 }
@@ -149,6 +150,7 @@ replace_signer() {
     nym user quorum execute "$(pass replace-member "$(account_of s4)" "$(account_of s5)" --governance-key "$(account_of s4 s4-governance)")" >/dev/null
     eventually 600 "the new key shares" holds ".in_service | .epoch_id > $before and .verified_keys == 4" \
         ask COCONUT_DKG '{"get_key_generations":{}}'
+    holds '.departure | .until != null and (.awaits_resharing | not)' nym user status "$(account_of s4)" >/dev/null
     on s4 systemctl stop nym-api
 }
 

@@ -74,18 +74,14 @@ roll_signer_back() {
 release_pays() { eventually 300 "a payout by the release" holds '.paid > 0' node_earnings n1; }
 
 migrate_contracts() {
-    local id ids
+    local id
     install_on "$shared"/packages/nym-cli_*.deb coordinator "${signers[@]/#/p}"
     cp "$(home coordinator)/network.env" "$(home ps1)"
-    # A contract whose code has not changed is refused. `network code` fails if any other is left out.
-    paste_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null || true
-    ids=$(nym user quorum proposals --governance | jq '.[] | select(.status == "open") | .id' | sort -n)
-    for id in $ids; do
-        govern s2 quorum vote "$id" yes >/dev/null &
-        govern s3 quorum vote "$id" yes >/dev/null
-        wait $!
-    done
-    for id in $ids; do eventually 300 "the migration $id" govern s4 quorum execute "$id"; done
+    paste_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null
+    id=$(nym user quorum proposals --pending | jq -e '.proposals | select(length == 1) | .[0].id')
+    govern s2 quorum vote "$id" yes >/dev/null
+    govern s3 quorum vote "$id" yes >/dev/null
+    eventually 300 "the migration" govern s4 quorum execute "$id"
     on coordinator nym-cli -c network.env network code >&2 || fail "a contract was not migrated: $(tail -n 20 "$lab/ps1/typed.log")"
     still_serves
 }

@@ -3,14 +3,19 @@
 use cosmrs::proto::cosmos::base::query::v1beta1::PageRequest;
 use cosmrs::proto::cosmwasm::wasm::v1::{CodeInfoResponse, QueryCodesRequest, QueryCodesResponse};
 use cosmwasm_std::{BankMsg, Coin, CosmosMsg, WasmMsg};
+use futures::future::try_join_all;
 use nym_files::escape;
 use nym_network::ChainDetails;
 use nyxd_client::display_amount;
 use serde_json::Value;
 
-use crate::json::{fields, has_only_fields_of, parsed, unreadable, words};
+use crate::json::{changes_of, fields, has_only_fields_of, parsed, unreadable, words};
 use crate::meanings::meaning;
 use crate::{ContractKind, Governance, Message, Result};
+
+/// These messages leave alone what they do not give.
+const PARTIAL_UPDATES: [&str; 4] =
+    ["update_members", "update_rules", "update_rewarding_params", "update_contract_state_params"];
 
 impl Governance {
     /// One line for each message.
@@ -20,13 +25,9 @@ impl Governance {
 
     /// Those lines, and whether any message can reach stakes.
     pub(crate) async fn described(&self, messages: &[CosmosMsg]) -> Result<(Vec<String>, bool)> {
-        let (mut lines, mut reaches_stakes) = (Vec::new(), false);
-        for message in messages {
-            let (line, reaches) = self.action(message).await?;
-            lines.push(escape(&line).into_owned());
-            reaches_stakes |= reaches;
-        }
-        Ok((lines, reaches_stakes))
+        let actions = try_join_all(Vec::from_iter(messages.iter().map(|message| self.action(message)))).await?;
+        let lines = actions.iter().map(|(line, _)| escape(line).into_owned());
+        Ok((lines.collect(), actions.iter().any(|(_, reaches_stakes)| *reaches_stakes)))
     }
 
     pub(crate) async fn action(&self, message: &CosmosMsg) -> Result<(String, bool)> {
@@ -45,7 +46,9 @@ impl Governance {
             }
             CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, new_code_id, msg }) => {
                 let code = match self.stored_code(*new_code_id).await? {
-                    Some(code) => format!("SHA-256 {}, uploaded by {}", hex::encode(&code.data_hash), code.creator),
+                    Some(code) => {
+                        format!("{}, uploaded by {}", self.code_in_words(contract_addr, &code.data_hash), code.creator)
+                    }
                     None => "which DOES NOT EXIST YET, so it could become anything".to_owned(),
                 };
                 let (contract, arguments) = (self.name_of(contract_addr), self.arguments(msg));
@@ -76,7 +79,7 @@ impl Governance {
     }
 
     /// Reads one entry of the list, because anybody can make the list long, and the query for one code sends its wasm.
-    async fn stored_code(&self, id: u64) -> Result<Option<CodeInfoResponse>> {
+    pub(crate) async fn stored_code(&self, id: u64) -> Result<Option<CodeInfoResponse>> {
         let pagination = Some(PageRequest { key: id.to_be_bytes().to_vec(), limit: 1, ..PageRequest::default() });
         let request = QueryCodesRequest { pagination };
         let page: QueryCodesResponse = self.chain.service("/cosmwasm.wasm.v1.Query/Codes", &request).await?;
@@ -99,7 +102,9 @@ fn execution(contract: Option<ContractKind>, json: &[u8], units: &ChainDetails) 
     let understood = serde_json::to_value(message).unwrap_or_default();
     let understood = understood.as_object().and_then(|object| object.values().next());
     if understood.is_some_and(|understood| has_only_fields_of(arguments, understood)) {
-        (format!("{text}{arguments_shown}"), meaning.reaches_stakes)
+        let is_partial = PARTIAL_UPDATES.contains(&name.as_str());
+        let shown = if is_partial { fields(&changes_of(arguments), units) } else { arguments_shown };
+        (format!("{text}{shown}"), meaning.reaches_stakes)
     } else {
         (format!("{text}{arguments_shown}; WARNING: the contract ignores some of these fields"), true)
     }
@@ -149,7 +154,24 @@ mod tests {
                 false,
             ),
             ("mixnet", r#"{"undelegate":{"node_id":1}}"#, "undelegate (node id: 1)", true),
-            ("multisig", r#"{"update_rules":{"delay_secs":90}}"#, "change the rules of voting (delay: 1m 30s)", true),
+            (
+                "multisig",
+                r#"{"update_rules":{"delay_secs":90,"voting_period_secs":null}}"#,
+                "change the rules of voting (delay: 1m 30s)",
+                true,
+            ),
+            (
+                "group",
+                r#"{"update_members":{"add":[{"addr":"n1a","weight":1},{"addr":"n1b","weight":2}],"remove":[]}}"#,
+                "change the members (add: [n1a, (addr: n1b, weight: 2)])",
+                false,
+            ),
+            (
+                "mixnet",
+                r#"{"update_rewarding_params":{"force_immediately":true,"updated_params":{"reward_pool":"1500000","staking_supply":"2.5"}}}"#,
+                "change the rewards or places (force immediately: true, updated params: (reward pool: 1.5 nym, staking supply: 2.5 unym))",
+                true,
+            ),
             (
                 "vesting",
                 r#"{"update_members":{"add":[{"addr":"a), remove: (b"}]}}"#,

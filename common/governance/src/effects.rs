@@ -9,7 +9,6 @@ use nyxd_client::dkg::contract::msg as dkg;
 use nyxd_client::ecash::Ecash;
 use nyxd_client::ecash::contract::msg as ecash;
 use nyxd_client::group::Group;
-use nyxd_client::group::contract::msg as group;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::constants::NYM;
 use nyxd_client::mixnet::contract::directory::STAKES_KEY;
@@ -89,8 +88,9 @@ impl Governance {
     pub async fn effects(&self, messages: &[CosmosMsg]) -> Result<Effects<'_>> {
         let mut effects = Effects { governance: self, changes: vec![], doubts: vec![], harms: vec![] };
         for message in messages {
-            if let CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, msg, .. }) = message {
+            if let CosmosMsg::Wasm(WasmMsg::Migrate { contract_addr, msg, new_code_id }) = message {
                 effects.on_migration(contract_addr, &parsed(msg).unwrap_or_default());
+                effects.on_code(*new_code_id).await?;
             }
             let CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, .. }) = message else { continue };
             if parsed(msg).is_none() {
@@ -124,17 +124,21 @@ impl Effects<'_> {
         }
     }
 
+    /// A governance key would pass for a stranger.
+    async fn on_code(&mut self, id: u64) -> Result<()> {
+        let Some(code) = self.governance.stored_code(id).await? else { return Ok(()) };
+        let uploader = self.governance.chain.address(&code.creator)?;
+        let owner = self.governance.multisig()?.owner_of_governance_key(&uploader).await?;
+        let line = owner.map(|owner| format!("the uploader {uploader} is the governance key of {owner}"));
+        let line = line.filter(|line| !self.changes.contains(line));
+        self.changes.extend(line);
+        Ok(())
+    }
+
     async fn on_message(&mut self, message: Message) -> Result<()> {
         let governance = self.governance;
         match message {
             Message::Mixnet(message) => self.on_mixnet(&governance.contract(ContractKind::Mixnet)?, message).await?,
-            Message::Group(group::ExecuteMsg::UpdateMembers { remove, add }) => {
-                let members = governance.members().await?;
-                let leaving = members.0.iter().filter(|member| {
-                    remove.contains(&member.address) && add.iter().all(|added| added.addr != member.address)
-                });
-                self.changes.extend(leaving.map(|member| format!("the member {member} leaves")));
-            }
             Message::Monitors(monitors::ExecuteMsg::UpdateExitPolicy { open, close }) => {
                 let found = port_effects(governance.exit_policy().await?.as_ref(), open, close);
                 self.changes.extend(found.changes);

@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use cosmwasm_std::Coin;
+use cosmwasm_std::{Coin, Uint128};
 use nym_files::{format_duration, quote};
 use nym_network::ChainDetails;
 use nyxd_client::display_amount;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
-use serde_json::Value;
+use serde_json::{Map, Value};
+
+/// These fields hold base units without a denom.
+const AMOUNTS: [&str; 5] = ["reward_pool", "staking_supply", "layer", "entry", "exit"];
 
 /// `None` also if a key is repeated: a voter might be shown another value than the contract takes.
 pub(crate) fn parsed(message: &[u8]) -> Option<Value> {
@@ -32,6 +35,23 @@ pub(crate) fn has_only_fields_of(sent: &Value, understood: &Value) -> bool {
     }
 }
 
+/// An update without what it leaves alone. A member with one vote is its address.
+pub(crate) fn changes_of(update: &Value) -> Value {
+    match update {
+        Value::Array(items) => items.iter().map(changes_of).collect(),
+        Value::Object(member) if member.len() == 2 && update["weight"] == 1 && update["addr"].is_string() => {
+            update["addr"].clone()
+        }
+        Value::Object(fields) => {
+            let given =
+                fields.iter().filter(|(_, value)| !value.is_null() && !value.as_array().is_some_and(Vec::is_empty));
+            let given = Map::from_iter(given.map(|(key, value)| (key.clone(), changes_of(value))));
+            if given.is_empty() { update.clone() } else { given.into() }
+        }
+        other => other.clone(),
+    }
+}
+
 /// All arguments in brackets, or nothing if there are none.
 pub(crate) fn fields(arguments: &Value, units: &ChainDetails) -> String {
     Some(shown(arguments, units)).filter(|text| !text.is_empty()).map(|text| format!(" ({text})")).unwrap_or_default()
@@ -47,6 +67,9 @@ fn shown(value: &Value, units: &ChainDetails) -> String {
             || {
                 let entries = entries.iter().map(|(key, value)| match (key.strip_suffix("_secs"), value.as_u64()) {
                     (Some(key), Some(seconds)) => format!("{}: {}", words(key), format_duration(seconds)),
+                    _ if AMOUNTS.contains(&key.as_str()) && value.is_string() => {
+                        format!("{}: {}", words(key), amount(value, units))
+                    }
                     _ => format!("{}: {}", words(key), nested(value)),
                 });
                 entries.collect::<Vec<_>>().join(", ")
@@ -57,6 +80,14 @@ fn shown(value: &Value, units: &ChainDetails) -> String {
         Value::Null => "not given".to_owned(),
         Value::String(text) if is_word(text) => text.clone(),
         other => other.to_string(),
+    }
+}
+
+fn amount(value: &Value, units: &ChainDetails) -> String {
+    let denom = &units.mix_denom.base;
+    match value.as_str().and_then(|digits| digits.parse::<Uint128>().ok()) {
+        Some(amount) => display_amount(amount, denom, units),
+        None => format!("{} {denom}", shown(value, units)),
     }
 }
 

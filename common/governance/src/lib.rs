@@ -9,6 +9,8 @@
 
 mod actions;
 mod checks;
+mod consequences;
+mod departure;
 mod effects;
 mod exit_policy;
 mod explanation;
@@ -18,20 +20,25 @@ mod meanings;
 mod members;
 mod pending;
 mod quorum;
+mod release;
 mod stored;
 mod units;
 mod validators;
 
+use std::sync::Arc;
+
+pub use departure::Departure;
 pub use effects::{Effects, Scheduled};
 pub use exit_policy::USUAL_EXIT_PORTS;
 pub use explanation::{Explanation, standing};
 pub use json::check_unique_keys;
-pub use members::{Member, Members, Tally, host_name};
+pub use members::{Member, Members, count, host_name};
 use nym_network::{ChainDetails, Network, variable};
 use nyxd_client::multisig::Multisig;
 pub use nyxd_client::multisig::contract::details::{ProposalDetails, ProposalState, VoteCount, votes_needed};
 use nyxd_client::{AccountId, ClientError, Contract, QueryClient};
 pub use pending::{Pending, PendingProposal, State, Voters, one_line};
+pub use release::Comparison;
 pub use units::{relative, with_dates};
 
 use crate::founding::{Addresses, FoundingError, addresses_of};
@@ -45,6 +52,7 @@ pub struct Governance {
     chain: QueryClient,
     addresses: Addresses,
     units: ChainDetails,
+    release: Option<Arc<release::Release>>,
 }
 
 impl Governance {
@@ -54,7 +62,7 @@ impl Governance {
             FoundingError::Chain(error) => error,
             other => malformed("the network's contracts", other),
         })?;
-        Ok(Self { chain, addresses, units: network.details.chain_details.clone() })
+        Ok(Self { chain, addresses, units: network.details.chain_details.clone(), release: None })
     }
 
     /// The address of one of the network's contracts.

@@ -3,18 +3,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use cosmwasm_std::{Decimal, Uint128};
-use cw_utils::Threshold;
-use cw3::Vote;
 use futures::TryStreamExt;
-use nyxd_client::AccountId;
+use nym_files::format_time;
 use nyxd_client::dkg::Dkg;
-use nyxd_client::group::Group;
-use nyxd_client::group::contract::msg::QueryMsg;
-use nyxd_client::multisig::contract::state::PROPOSALS;
 use serde::Serialize;
 
-use crate::{ContractKind, Governance, Pending, Result, State, Voters, malformed};
+use crate::{ContractKind, Governance, ProposalDetails, ProposalState, Result, VoteCount};
 
 const MAX_NAME_BYTES: usize = 100;
 
@@ -35,7 +29,7 @@ impl fmt::Display for Member {
     }
 }
 
-pub(crate) fn labelled(address: &str, name: Option<&str>) -> String {
+fn labelled(address: &str, name: Option<&str>) -> String {
     name.map_or_else(|| address.to_owned(), |name| format!("{address} ({name})"))
 }
 
@@ -53,6 +47,49 @@ impl Members {
     pub fn label(&self, address: &str) -> String {
         labelled(address, self.name(address))
     }
+
+    /// What is missing, if a proposal has passed and today's members or threshold block it.
+    pub fn shortfall(&self, details: &ProposalDetails) -> Option<String> {
+        let votes = details.votes.as_ref().filter(|votes| details.state == ProposalState::Passed && !votes.passes)?;
+        Some(format!("the members or the threshold have changed, and {}", self.remedy(votes, details.voting_ends)))
+    }
+
+    /// Who can give the votes that a proposal lacks.
+    pub fn remedy(&self, votes: &VoteCount, voting_ends: Option<u64>) -> String {
+        let missing = votes.needed.saturating_sub(votes.yes_weight).max(1);
+        if self.weight_of(&votes.can_vote) < missing {
+            return "too few members can still vote on it, so it must be proposed again".to_owned();
+        }
+        let voters = Vec::from_iter(votes.can_vote.iter().map(|address| self.label(address)));
+        let voters = voters.join(if missing == 1 { " or " } else { ", " });
+        let end = voting_ends.map(|end| format!(" until {}", format_time(end)));
+        format!("it needs {missing} more yes, which {voters} can give{}", end.unwrap_or_default())
+    }
+
+    /// 0 for others than members.
+    pub(crate) fn weight(&self, address: &str) -> u64 {
+        self.0.iter().find(|member| member.address == address).map_or(0, |member| member.weight)
+    }
+
+    pub(crate) fn weight_of(&self, addresses: &[String]) -> u64 {
+        addresses.iter().fold(0, |sum, address| self.weight(address).saturating_add(sum))
+    }
+
+    /// As the group does it: whoever is in both lists leaves.
+    pub(crate) fn update(&mut self, add: Vec<cw4::Member>, remove: &[String]) {
+        for cw4::Member { addr: address, weight } in add {
+            match self.0.iter_mut().find(|member| member.address == address) {
+                Some(member) => member.weight = weight,
+                None => self.0.push(Member { address, name: None, weight }),
+            }
+        }
+        self.0.retain(|member| !remove.contains(&member.address));
+    }
+}
+
+/// Like `2 yes of 4, 3 needed`.
+pub fn count(votes: &VoteCount) -> String {
+    format!("{} yes of {}, {} needed", votes.yes_weight, votes.total_weight, votes.needed)
 }
 
 /// The host and port of the URL that a signer has announced. `None` if it could pass for other text.
@@ -62,25 +99,6 @@ pub fn host_name(announced_url: &str) -> Option<String> {
     let name = url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
     let is_plain = name.chars().all(|letter| letter.is_ascii_alphanumeric() || ".-_:[]".contains(letter));
     (is_plain && name.len() <= MAX_NAME_BYTES).then_some(name)
-}
-
-/// The votes on one of the quorum's proposals, by address.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Tally {
-    /// Who is for it.
-    pub yes: Vec<String>,
-    /// Who is against it.
-    pub no: Vec<String>,
-    /// Who has abstained.
-    pub abstain: Vec<String>,
-    /// Members who have no ballot and are entitled to one, because they were members when it was made.
-    pub yet_to_vote: Vec<String>,
-    /// The weight of those who are for it.
-    pub yes_weight: u64,
-    /// The weight that passes it.
-    pub needed: u64,
-    /// The weight of all members when it was made.
-    pub total_weight: u64,
 }
 
 impl Governance {
@@ -108,77 +126,6 @@ impl Governance {
         let named =
             dealers.iter().map(|dealer| Some((dealer.address.to_string(), host_name(&dealer.announce_address)?)));
         Ok(named.flatten().collect())
-    }
-
-    /// Who has voted on a proposal, and who has not.
-    pub async fn tally(&self, id: u64) -> Result<Tally> {
-        self.tally_among(id, &self.members().await?).await
-    }
-
-    pub(crate) async fn tally_among(&self, id: u64, members: &Members) -> Result<Tally> {
-        let proposal = self.stored_proposal(id).await?;
-        let ballots: Vec<_> = self.multisig()?.votes(id).try_collect().await?;
-        let mut tally = Tally {
-            yes_weight: proposal.votes.yes,
-            needed: needed(&proposal.threshold, proposal.total_weight),
-            total_weight: proposal.total_weight,
-            ..Tally::default()
-        };
-        for member in &members.0 {
-            let has_voted = ballots.iter().any(|ballot| ballot.voter == member.address);
-            if !has_voted && self.was_member(&member.address, proposal.start_height).await? {
-                tally.yet_to_vote.push(member.address.clone());
-            }
-        }
-        for ballot in ballots.into_iter().filter(|ballot| ballot.weight > 0) {
-            match ballot.vote {
-                Vote::Yes => tally.yes.push(ballot.voter),
-                Vote::No | Vote::Veto => tally.no.push(ballot.voter),
-                Vote::Abstain => tally.abstain.push(ballot.voter),
-            }
-        }
-        Ok(tally)
-    }
-
-    /// The quorum's open proposals on which this member can vote, and has not.
-    pub async fn votes_owed(&self, pending: &Pending, member: &AccountId) -> Result<Vec<u64>> {
-        let mut owed = Vec::new();
-        for proposal in &pending.proposals {
-            if let (Voters::Quorum, State::Open, Some(id)) = (proposal.voters, proposal.state, proposal.id)
-                && self.multisig()?.vote_of(id, member).await?.is_none()
-                && self.was_member(member.as_ref(), self.stored_proposal(id).await?.start_height).await?
-            {
-                owed.push(id);
-            }
-        }
-        Ok(owed)
-    }
-
-    /// The contract's answer lacks the height at which a proposal was made.
-    async fn stored_proposal(&self, id: u64) -> Result<cw3::Proposal> {
-        let key = PROPOSALS.key(id).to_vec();
-        let stored = self.chain.raw_query(self.multisig()?.address(), &key).await?;
-        serde_json::from_slice(&stored).map_err(|reason| malformed("a stored proposal", reason))
-    }
-
-    async fn was_member(&self, address: &str, height: u64) -> Result<bool> {
-        let group: Group = self.contract(ContractKind::Group)?;
-        let question = QueryMsg::Member { addr: address.to_owned(), at_height: Some(height) };
-        Ok(group.ask::<cw4::MemberResponse>(&question).await?.weight.is_some_and(|weight| weight > 0))
-    }
-}
-
-/// The yes votes that pass a proposal whatever the others do. cw3 rounds a share down to nine decimals, and then up.
-fn needed(threshold: &Threshold, total_weight: u64) -> u64 {
-    const SCALE: u128 = 1_000_000_000;
-    let share_of_all = |share: Decimal| {
-        let scaled = Uint128::new(SCALE * u128::from(total_weight)).mul_floor(share.min(Decimal::one()));
-        u64::try_from(scaled.u128().div_ceil(SCALE)).unwrap_or(total_weight)
-    };
-    match *threshold {
-        Threshold::AbsoluteCount { weight } => weight,
-        Threshold::AbsolutePercentage { percentage } => share_of_all(percentage),
-        Threshold::ThresholdQuorum { threshold, quorum } => share_of_all(threshold.max(quorum)),
     }
 }
 

@@ -10,7 +10,7 @@ use nym_files::{escape, format_duration, format_time};
 use nyxd_client::multisig::contract::constants::MAX_LEADING_PER_PROPOSER;
 use serde::{Deserialize, Serialize};
 
-use crate::{Governance, VoteCount};
+use crate::{Governance, VoteCount, count};
 
 /// For each of the two steps that read the quorum's proposals. The validators' are read meanwhile.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -105,6 +105,11 @@ impl PendingProposal {
         format!("{} {state}{stakes}{verb}{time}: {}", self.name, self.effect())
     }
 
+    /// Whether it has passed, and its votes were read and do not reach today's threshold.
+    pub fn is_blocked(&self) -> bool {
+        self.state == State::Passed && self.votes.as_ref().is_some_and(|votes| !votes.passes)
+    }
+
     /// The beginning of every action, in one line.
     pub fn effect(&self) -> String {
         one_line(&self.actions)
@@ -141,6 +146,7 @@ impl fmt::Display for PendingProposal {
         write!(f, "{}: {}", self.name, self.state)?;
         match (self.state, self.voting_ends, self.earliest.zip(self.latest)) {
             (State::Open, Some(end), _) => write!(f, " until {}", format_time(end))?,
+            (State::Passed, ..) if self.is_blocked() => write!(f, ", but lacks votes today")?,
             (State::Passed, _, Some((from, until))) => {
                 write!(f, ", can be executed from {} to {}", format_time(from), format_time(until))?;
             }
@@ -157,6 +163,9 @@ impl fmt::Display for PendingProposal {
         self.actions.iter().try_for_each(|action| write!(f, "\n  {action}"))?;
         if !self.description.is_empty() {
             write!(f, "\n  the proposer says: {}", escape(&nym_files::shorten(&self.description, 200)))?;
+        }
+        if let Some(votes) = &self.votes {
+            write!(f, "\n  votes: {}", count(votes))?;
         }
         write!(f, "\n  details: {}", self.command())
     }

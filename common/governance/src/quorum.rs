@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cw_utils::Expiration;
-use cw3::Status;
 use futures::{StreamExt, TryStreamExt, stream};
 use nym_files::format_span;
 use nyxd_client::MAX_CLOCK_SKEW;
+use nyxd_client::multisig::Multisig;
 use nyxd_client::multisig::contract::state::Schedule;
-use nyxd_client::multisig::{Multisig, Proposal};
 use tokio::time::timeout;
 
 use crate::stored::{candidates, find_schedules};
@@ -147,12 +145,6 @@ impl Governance {
             messages: proposal.msgs,
         })
     }
-
-    /// As [`Self::recent`], each with its schedule and whether it is pending.
-    pub async fn proposals(&self, _now: u64, finished: usize) -> Result<Vec<(Proposal, Schedule, bool)>> {
-        let parts = |found: ProposalDetails| Some((found.proposal, found.schedule?, found.state.is_pending()));
-        Ok(self.recent(finished).await?.into_iter().filter_map(parts).collect())
-    }
 }
 
 /// Stops after about `max` proposals, and returns whether it has found all. A refusal never means that nothing is pending: the
@@ -189,13 +181,4 @@ async fn list(mut multisig: Multisig, with_votes: bool, max: usize, listed: &mut
 async fn within<T>(limit: Duration, read: impl Future<Output = Result<T>>) -> Result<T, String> {
     let answer = timeout(limit, read).await.map_err(|_| "the chain did not answer in time".to_owned())?;
     answer.map_err(|error| error.to_string())
-}
-
-/// The first and the last second in which it can be executed. With a quorum threshold, it can pass by the end of its vote.
-pub(crate) fn window(proposal: &Proposal, schedule: &Schedule) -> Option<(u64, u64)> {
-    let mut schedule = *schedule;
-    if let (Expiration::AtTime(end), Status::Passed) = (proposal.expires, proposal.status) {
-        schedule.passed_at = schedule.passed_at.or(Some(end.seconds()));
-    }
-    schedule.window()
 }

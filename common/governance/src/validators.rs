@@ -8,7 +8,7 @@ use cosmrs::proto::cosmwasm::wasm::v1 as wasm;
 use cosmrs::proto::traits::Message;
 use cosmwasm_std::WasmMsg;
 use nym_files::{escape, quote, shorten};
-use nyxd_client::ChainProposal;
+use nyxd_client::{ChainProposal, checksum_of_upload};
 use tokio::time::timeout;
 
 use crate::{Governance, Pending, PendingProposal, Result, State, Voters};
@@ -97,6 +97,11 @@ impl Governance {
             WasmMsg::Migrate { contract_addr: contract, new_code_id: code_id, msg: msg.into() }
         } else if let Some(update) = decoded::<wasm::MsgUpdateAdmin>(message, "MsgUpdateAdmin") {
             WasmMsg::UpdateAdmin { contract_addr: update.contract, admin: update.new_admin }
+        } else if let Some(upload) = decoded::<wasm::MsgStoreAndMigrateContract>(message, "MsgStoreAndMigrateContract")
+        {
+            let code = self.code_in_words(&upload.contract, &checksum_of_upload(&upload.wasm_byte_code));
+            let (contract, arguments) = (self.name_of(&upload.contract), self.arguments(&upload.msg));
+            return Ok(format!("{contract}: replace its code by new code, {code}{arguments}"));
         } else if let Some(sudo) = decoded::<wasm::MsgSudoContract>(message, "MsgSudoContract") {
             let (contract, arguments) = (self.name_of(&sudo.contract), self.arguments(&sudo.msg));
             return Ok(format!("{contract}: obey the validators' order{arguments}"));
@@ -137,10 +142,24 @@ mod tests {
         network.details.contracts.mixnet_contract_address = Some(mixnet.clone());
         // None of these messages needs a query.
         let chain = QueryClient::connect(Config::new("http://127.0.0.1:1/".parse().unwrap())).unwrap();
-        let governance = Governance::new(chain, &network).unwrap();
+        let release = tempfile::tempdir().unwrap();
+        std::fs::write(release.path().join("mixnet_contract.wasm"), b"\0asm1").unwrap();
+        let governance = Governance::new(chain, &network).unwrap().with_release(release.path().to_owned());
 
         let any = |name: &str, value: Vec<u8>| Any { type_url: name.to_owned(), value };
         let admin = wasm::MsgUpdateAdmin { contract: mixnet.clone(), new_admin: "n1x".into(), ..Default::default() };
+        for (code, verdict) in
+            [(b"\0asm1", "the same as in the installed "), (b"\0asm2", "which DIFFERS from the installed ")]
+        {
+            let upload = wasm::MsgStoreAndMigrateContract {
+                contract: mixnet.clone(),
+                wasm_byte_code: code.to_vec(),
+                ..Default::default()
+            };
+            let message = any("/cosmwasm.wasm.v1.MsgStoreAndMigrateContract", upload.encode_to_vec());
+            let action = governance.chain_action(&message).await.unwrap();
+            assert!(action.starts_with(&format!("mixnet: replace its code by new code, {verdict}")), "{action}");
+        }
         let sudo = wasm::MsgSudoContract { contract: mixnet, msg: br#"{"a":1}"#.to_vec(), ..Default::default() };
         let plan = Some(upgrade::Plan { name: "v2".into(), height: 900, ..Default::default() });
         let upgrade = upgrade::MsgSoftwareUpgrade { plan, ..Default::default() };

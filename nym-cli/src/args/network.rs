@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime};
 use clap::{Args, Subcommand};
 use nym_files::{Kind, failed, format_time, write_public};
 use nym_governance::founding::{
-    Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, Wasm, advice, duration, renewed,
+    Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, advice, duration, renewed,
 };
 use nym_io::http::{BodyError, read_body, send};
 use nym_net::Route;
@@ -26,6 +26,7 @@ use self::proposals::Notices;
 use super::Ran;
 use crate::keys::{Keyring, address_or_key};
 use crate::output::{Output, progress, say, say_whole, table};
+use crate::session::installed_contracts;
 use crate::unused::GlobalOption;
 use crate::{CliError, Receipt, Session, account};
 
@@ -260,16 +261,8 @@ impl Joining {
 }
 
 impl Contracts {
-    fn folder(self) -> PathBuf {
-        let program = std::env::current_exe().and_then(std::fs::canonicalize).unwrap_or_default();
-        let beside = program.ancestors().nth(2).map(|prefix| prefix.join("share/nym/contracts"));
-        let installed = beside.into_iter().chain(["/usr/share/nym/contracts".into()]).find(|folder| folder.is_dir());
-        self.contracts.or(installed).unwrap_or_else(|| "target/contracts".into())
-    }
-
-    /// A contract's code in this folder.
-    pub(super) fn read(self, contract: &nym_governance::founding::Contract) -> Result<Wasm, CliError> {
-        Ok(Wasm::read(&self.folder().join(contract.file))?)
+    pub(super) fn folder(self) -> PathBuf {
+        self.contracts.unwrap_or_else(installed_contracts)
     }
 }
 

@@ -4,18 +4,19 @@ mod changes;
 mod exit_policy;
 mod governance;
 mod listing;
+mod migration;
 pub(super) mod refusals;
 
 use clap::{Subcommand, ValueEnum};
-use cw3::{Status, Vote};
-use nym_governance::{Governance, standing};
+use cw3::Vote;
+use nym_governance::{Explanation, Governance, ProposalDetails, ProposalState, count, standing};
 use nyxd_client::ecash::contract::msg::Pardon;
 use nyxd_client::multisig::{Multisig, Proposal};
 use nyxd_client::{ClientError, Ledger, QuorumContracts, SigningClient};
 use serde::Serialize;
 
 use super::{NodeArgs, Ran};
-use crate::output::{Output, once_sent, progress};
+use crate::output::{Output, fit, once_sent, progress};
 use crate::{CliError, Done, Receipt, Session};
 
 #[derive(Debug, Subcommand)]
@@ -122,65 +123,101 @@ impl Command {
             Self::Proposals { pending: true, .. } => return listing::pending(session).await,
             Self::Proposals { limit, governance: true, .. } => return listing::governance(session, limit).await,
             Self::Proposals { limit, .. } => return listing::latest(session, limit).await,
-            Self::Show { proposal } => {
-                let proposal = known(&reading()?.multisig, proposal).await?;
-                return Output::of(&governance_of(session)?.explain(proposal).await?);
-            }
+            Self::Show { proposal } => return show(session, &reading()?.multisig, proposal).await,
             Self::GovernanceKey { account, yes } => return governance::name_key(session, &account, yes).await,
             Self::ExitPolicy => return exit_policy::show(session).await,
             Self::Sweep => return Output::json(&reading()?.ecash.sweep().await?),
             Self::Propose { description, matter } => return matter.propose(session, description).await,
             Self::Vote { proposal, ballot } => return vote(session, &signing()?.multisig, proposal, ballot).await,
-            Self::Execute { proposal } => {
-                let multisig = signing()?.multisig;
-                let found = known(&multisig, proposal).await?;
-                if let Some(schedule) = multisig.schedule(proposal).await? {
-                    let now = multisig.ledger().queries().latest_block().await?.time;
-                    progress(&format!("proposal {proposal}: {}", standing(&found, Some(&schedule), now)));
-                }
-                multisig.execute_proposal(proposal).await?
-            }
+            Self::Execute { proposal } => return execute(session, &signing()?.multisig, proposal).await,
             Self::FinishSweep => signing()?.ecash.finish_sweep().await?,
         };
         Output::of(&Receipt::from(&sent))
     }
 }
 
-fn governance_of(session: &Session) -> Result<Governance, CliError> {
-    Ok(Governance::new(session.queries()?, &session.network()?)?)
+#[derive(Serialize)]
+struct Shown {
+    #[serde(flatten)]
+    explanation: Explanation,
+    /// The command that tries it on a copy of the chain.
+    rehearsal: Option<String>,
+}
+
+async fn show(session: &Session, multisig: &Multisig, id: u64) -> Ran {
+    known(multisig, id).await?;
+    let governance = session.governance()?;
+    let details = governance.details(id, true).await?;
+    let rehearsal = (details.state.is_pending() && details.schedule.is_some()).then(|| {
+        let file = session.network.env_file.as_deref().map_or_else(|| "network.env".to_owned(), nym_program::quoted);
+        format!("localnet rehearse {id} -c {file}")
+    });
+    let explanation = governance.explain(details).await?;
+    let next = rehearsal.as_ref().map(|command| format!("\ntry it on a copy of the chain: {command}"));
+    let text = fit::text(&explanation.to_string()) + &next.unwrap_or_default();
+    Ok(Output::json(&Shown { explanation, rehearsal })?.with_text(text))
+}
+
+async fn execute(session: &Session, multisig: &Multisig<SigningClient>, id: u64) -> Ran {
+    let (governance, messages) = (session.governance()?, known(multisig, id).await?.msgs);
+    let details = governance.details(id, true).await?;
+    if details.schedule.is_some() {
+        progress(&format!("proposal {id}: {}", standing(&details)));
+        if let Some(shortfall) = shortfall(&governance, &details).await? {
+            return Err(CliError::Refused(format!("proposal {id} cannot be executed: {shortfall}")));
+        }
+        if details.state == ProposalState::Passed {
+            governance.consequences(&messages, Some(id)).await.iter().for_each(|line| progress(line));
+        }
+    }
+    Output::of(&Receipt::from(&multisig.execute_proposal(id).await?))
+}
+
+/// What a passed proposal lacks, if today's members or threshold block it.
+async fn shortfall(governance: &Governance, details: &ProposalDetails) -> Result<Option<String>, ClientError> {
+    if details.votes.as_ref().is_none_or(|votes| votes.passes) {
+        return Ok(None);
+    }
+    Ok(governance.members().await?.shortfall(details))
 }
 
 async fn vote(session: &Session, multisig: &Multisig<SigningClient>, id: u64, ballot: Ballot) -> Ran {
-    let (reader, messages) = (governance_of(session)?, known(multisig, id).await?.msgs);
+    let (reader, messages) = (session.governance()?, known(multisig, id).await?.msgs);
     if matches!(ballot, Ballot::Yes) {
         governance::require_code(&reader, &messages).await?;
     }
     for action in reader.actions(&messages).await? {
         progress(&format!("voting on: {action}"));
     }
-    reader.effects(&messages).await?.lines().iter().for_each(|line| progress(line));
+    let effects = [reader.effects(&messages).await?.lines(), reader.consequences(&messages, Some(id)).await];
+    effects.iter().flatten().for_each(|line| progress(line));
     let sent = match multisig.vote(id, if matches!(ballot, Ballot::Yes) { Vote::Yes } else { Vote::No }).await {
         Err(error) if refusals::is_about_sender(&error) => {
             return Err(refusals::with_advice(error, refusals::on_vote(multisig, id).await).into());
         }
         sent => sent?,
     };
-    let read = async { Ok::<_, ClientError>((multisig.proposal(id).await?, multisig.schedule(id).await?)) };
-    let outcome = match once_sent("the proposal cannot be read back", read.await) {
-        Some((proposal, Some(schedule))) if proposal.status == Status::Passed && schedule.delay_secs > 0 => {
-            format!("proposal {id} has {}: nym-cli quorum execute {id}", standing(&proposal, Some(&schedule), 0))
-        }
-        Some((proposal, _)) if proposal.status == Status::Passed => {
-            format!("proposal {id} has passed: nym-cli quorum execute {id}")
-        }
-        Some((proposal, _)) => format!("the vote is counted, and proposal {id} is {}", standing(&proposal, None, 0)),
+    let outcome = match once_sent("the proposal cannot be read back", reader.details(id, true).await) {
+        Some(details) => match (details.state, &details.votes) {
+            (ProposalState::Passed, Some(votes)) if !votes.passes => {
+                format!("the vote is counted, but proposal {id} has only {}", count(votes))
+            }
+            (ProposalState::Passed, _) if details.schedule.is_some_and(|schedule| schedule.delay_secs > 0) => {
+                format!("proposal {id} has {}: nym-cli quorum execute {id}", standing(&details))
+            }
+            (ProposalState::Passed, _) => format!("proposal {id} has passed: nym-cli quorum execute {id}"),
+            (ProposalState::Open, Some(votes)) => {
+                format!("the vote is counted, and proposal {id} is open with {}", count(votes))
+            }
+            (state, _) => format!("the vote is counted, and proposal {id} is {state}"),
+        },
         None => "the vote is counted".to_owned(),
     };
     Output::of(&Done::new(outcome, &sent))
 }
 
 /// Of an unknown proposal the contract names only the key in its storage.
-pub(super) async fn known(multisig: &Multisig<impl Ledger>, id: u64) -> Result<Proposal, CliError> {
+pub(crate) async fn known(multisig: &Multisig<impl Ledger>, id: u64) -> Result<Proposal, CliError> {
     multisig.proposal(id).await.map_err(|error| {
         let is_unknown = error.chain_failure().is_some_and(|failure| failure.log.contains("] not found"));
         if is_unknown { CliError::NoProposal(id) } else { error.into() }

@@ -59,6 +59,11 @@ pub(crate) enum Doubt {
     Clock(i64),
     #[error("the fee is {}, but {gas} gas usually cost {} base units", for_people(fee), fee_for_gas(*gas))]
     HighFee { fee: Coin, gas: u64 },
+    #[error(
+        "this is a yes for other code than the installed release's, in: {0}. New code can take all funds, so first install the \
+         release that it belongs to, or compare it with its source"
+    )]
+    OtherCode(String),
 }
 
 /// A finished transaction, in the form in which it is judged.
@@ -144,6 +149,29 @@ impl Review {
         let costs = self.of_node("interval_operating_cost").into_iter();
         let mut costs = costs.filter_map(|cost| serde_json::from_value::<Coin>(cost.clone()).ok());
         costs.find(|cost| cost.amount.u128() > DEFAULT_OPERATING_COST)
+    }
+
+    /// The contract and the code ID of each migration that it proposes to this multisig.
+    pub(super) fn proposed_migrations(&self, multisig: &str) -> Vec<(String, u64)> {
+        let proposed = self.calls_of(multisig).filter_map(|call| call["propose_governance"]["msgs"].as_array());
+        let migrations = proposed.flatten().filter_map(|message| {
+            let migration = &message["wasm"]["migrate"];
+            Some((migration["contract_addr"].as_str()?.to_owned(), migration["new_code_id"].as_u64()?))
+        });
+        migrations.collect()
+    }
+
+    /// The proposals of this multisig that it votes for.
+    pub(super) fn yes_votes(&self, multisig: &str) -> Vec<u64> {
+        let votes = self.calls_of(multisig).map(|call| &call["vote"]);
+        votes.filter(|vote| vote["vote"] == "yes").filter_map(|vote| vote["proposal_id"].as_u64()).collect()
+    }
+
+    fn calls_of(&self, contract: &str) -> impl Iterator<Item = &Value> {
+        let is_called = move |message: &&Value| {
+            message["contract"].as_str().is_some_and(|called| called.eq_ignore_ascii_case(contract))
+        };
+        self.messages.iter().filter(is_called).map(|message| &message["msg"])
     }
 
     /// The values under `key` in the messages that bond a node or change its settings.

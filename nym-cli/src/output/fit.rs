@@ -7,7 +7,7 @@ use comfy_table::Table;
 use super::{STYLE, draw};
 
 /// Headers of the columns that may be hidden, the least important first.
-const OPTIONAL: [&str; 26] = [
+const OPTIONAL: [&str; 25] = [
     "Transaction",
     "Other account",
     "Fee",
@@ -31,7 +31,6 @@ const OPTIONAL: [&str; 26] = [
     "Height",
     "Chain",
     "Signed",
-    "Title",
     "address",
     "owner",
 ];
@@ -57,14 +56,19 @@ pub(super) fn measure() -> Option<usize> {
 /// The table is still wider than `width` if its essential columns are.
 pub(super) fn fitted(mut heads: Vec<&str>, mut rows: Vec<Vec<String>>, width: usize) -> String {
     let mut widths: Vec<_> = draw(&heads, &rows).column_max_content_widths().into_iter().map(usize::from).collect();
-    let wraps = heads.last().is_some_and(|head| WRAPPED.contains(head));
-    if wraps && let Some(last) = widths.last_mut() {
+    let wraps = |heads: &[&str]| heads.last().is_some_and(|head| WRAPPED.contains(head));
+    if wraps(&heads)
+        && let Some(last) = widths.last_mut()
+    {
         *last = WRAP_WIDTH.min(*last);
     }
     // Cells have a space on each side, and one between them.
     let total = |widths: &[usize]| (widths.iter().sum::<usize>() + 3 * widths.len()).saturating_sub(1);
     let all = heads.len();
-    for optional in OPTIONAL {
+    let is_empty =
+        |index: &usize| !rows.is_empty() && rows.iter().all(|row| row.get(*index).is_none_or(String::is_empty));
+    let empty = Vec::from_iter((0..all).filter(is_empty).map(|index| heads[index]));
+    for optional in empty.into_iter().chain(OPTIONAL) {
         // The first column names the row.
         let Some(index) = heads.iter().position(|head| *head == optional).filter(|index| *index > 0) else { continue };
         if total(&widths) <= width {
@@ -76,10 +80,12 @@ pub(super) fn fitted(mut heads: Vec<&str>, mut rows: Vec<Vec<String>>, width: us
             row.remove(index);
         }
     }
-    if wraps && let Some(last) = widths.last() {
+    if wraps(&heads)
+        && let Some(last) = widths.last()
+    {
         let room = width.saturating_add(*last).saturating_sub(total(&widths));
         for cell in rows.iter_mut().filter_map(|row| row.last_mut()) {
-            *cell = wrapped(cell, room);
+            *cell = wrap(cell, room).join("\n");
         }
     }
     let table = draw(&heads, &rows);
@@ -89,7 +95,24 @@ pub(super) fn fitted(mut heads: Vec<&str>, mut rows: Vec<Vec<String>>, width: us
     }
 }
 
-fn wrapped(text: &str, width: usize) -> String {
+/// Lines fitted into the terminal. What continues a line is indented further than any line, so that it cannot pass for one.
+pub(crate) fn text(lines: &str) -> String {
+    width().map_or_else(|| lines.to_owned(), |width| indented(lines, width))
+}
+
+fn indented(lines: &str, width: usize) -> String {
+    const CONTINUED: &str = "\n    ";
+    let fitted = lines.lines().map(|line| {
+        if line.chars().count() <= width {
+            return line.to_owned();
+        }
+        wrap(line, width.saturating_sub(CONTINUED.len() - 1)).join(CONTINUED)
+    });
+    fitted.collect::<Vec<_>>().join("\n")
+}
+
+/// Breaks at spaces only, so that addresses stay whole.
+pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines = Vec::<String>::new();
     for word in text.split(' ') {
         match lines.last_mut() {
@@ -97,12 +120,12 @@ fn wrapped(text: &str, width: usize) -> String {
             _ => lines.push(word.to_owned()),
         }
     }
-    lines.join("\n")
+    lines
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{draw, fitted};
+    use super::{draw, fitted, indented};
 
     #[test]
     fn columns_are_hidden_and_sentences_wrapped_but_no_value_is_cut() {
@@ -114,5 +137,17 @@ mod tests {
         assert!(narrow.lines().all(|line| line.chars().count() <= 56), "{narrow}");
         assert!(narrow.contains("1 of 4 columns hidden") && narrow.contains("epoch"), "{narrow}");
         assert!(fitted(heads, rows, 5).contains(row[1]));
+    }
+
+    #[test]
+    fn an_empty_column_is_hidden_before_one_with_values() {
+        let rows = vec![["7", "1234567", "", ""].map(str::to_owned).to_vec()];
+        let narrow = fitted(vec!["Node Id", "Stake", "Score", "Name"], rows, 20);
+        assert!(narrow.contains("1234567") && narrow.contains("2 of 4 columns hidden"), "{narrow}");
+    }
+
+    #[test]
+    fn a_long_line_goes_on_behind_an_indent() {
+        assert_eq!(indented("one: open\n  says: two three four", 16), "one: open\n  says: two\n    three four");
     }
 }

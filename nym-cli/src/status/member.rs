@@ -7,7 +7,7 @@ use ed25519_dalek::VerifyingKey;
 use futures::future::join_all;
 use nym_api_requests::quorum::Signer;
 use nym_api_requests::{KeyGeneration, NymApiClient};
-use nym_governance::host_name;
+use nym_governance::{Departure, Pending, PendingProposal, Voters, host_name};
 use nym_net::Route;
 use nym_program::Check;
 use nyxd_client::dkg::Dkg;
@@ -29,7 +29,7 @@ const CEREMONY: &str = "nym-api dkg status  # on the signer's machine";
 #[derive(Serialize)]
 pub(super) struct Member {
     /// The signer's account, also if its governance key was asked for.
-    pub(super) address: AccountId,
+    address: AccountId,
     governance_key: Option<AccountId>,
     balance: Coin,
     is_in_ceremony: bool,
@@ -37,7 +37,15 @@ pub(super) struct Member {
     #[serde(serialize_with = "or_null")]
     keys: Known<Option<Keys>>,
     #[serde(serialize_with = "or_null")]
-    pub(super) votes_owed: Known<Vec<u64>>,
+    votes_owed: Known<Vec<u64>>,
+}
+
+/// A signer that the quorum has removed.
+#[derive(Serialize)]
+pub(super) struct Leaver {
+    pub(super) address: AccountId,
+    #[serde(flatten)]
+    pub(super) departure: Departure,
 }
 
 /// The keys in service.
@@ -58,7 +66,7 @@ struct Holder {
 }
 
 impl Member {
-    /// The votes that it owes are left to the caller, which has the pending proposals.
+    /// The votes that it owes are left to [`Self::note_votes`].
     pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
         if reader.network.details.contracts.group_contract_address.is_none() {
             return Ok(None);
@@ -67,7 +75,7 @@ impl Member {
         let QuorumContracts { group, multisig, dkg, .. } = QuorumContracts::of(&reader.network, chain.clone())?;
         let owner = multisig.owner_of_governance_key(&reader.address).await?;
         let address = owner.unwrap_or_else(|| reader.address.clone());
-        if group.member(&address).await?.is_none() {
+        if group.member(&address).await?.unwrap_or(0) == 0 {
             return Ok(None);
         }
         let (governance_key, balance, epoch) = tokio::try_join!(
@@ -77,6 +85,32 @@ impl Member {
         )?;
         let (is_in_ceremony, keys) = (epoch.state.resharing().is_some(), Keys::read(&dkg, reader.time).await);
         Ok(Some(Self { address, governance_key, balance, is_in_ceremony, keys, votes_owed: Err(String::new()) }))
+    }
+
+    /// A vote is also owed on a passed proposal that today's members or threshold block.
+    pub(super) fn note_votes(&mut self, pending: &Pending) {
+        let own = self.address.to_string();
+        let owed = pending.proposals.iter().filter_map(|proposal| {
+            let votes = proposal.votes.as_ref()?;
+            proposal.id.filter(|_| !votes.passes && votes.can_vote.contains(&own))
+        });
+        let owed = Vec::from_iter(owed);
+        let is_uncounted = |proposal: &PendingProposal| proposal.voters == Voters::Quorum && proposal.votes.is_none();
+        let is_known = !owed.is_empty() || (pending.gaps.is_empty() && !pending.proposals.iter().any(is_uncounted));
+        self.votes_owed = if is_known { Ok(owed) } else { Err("not all proposals are known".to_owned()) };
+    }
+}
+
+impl Leaver {
+    /// For an account that is no member.
+    pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
+        if reader.network.details.contracts.group_contract_address.is_none() {
+            return Ok(None);
+        }
+        let QuorumContracts { multisig, dkg, .. } = QuorumContracts::of(&reader.network, reader.session.queries()?)?;
+        let owner = multisig.owner_of_governance_key(&reader.address).await?;
+        let address = owner.unwrap_or_else(|| reader.address.clone());
+        Ok(Departure::read(&dkg, &address).await?.map(|departure| Self { address, departure }))
     }
 }
 

@@ -6,6 +6,7 @@ use nym_governance::Governance;
 
 use crate::Session;
 use crate::output::{progress, say};
+use crate::session::installed_contracts;
 
 const TIMEOUT: Duration = Duration::from_secs(4);
 const MAX_PROPOSALS: usize = 3;
@@ -14,7 +15,7 @@ const MAX_PROPOSALS: usize = 3;
 pub(crate) async fn warn_staker(session: &Session) {
     let (Ok(chain), Ok(network)) = (session.queries(), session.network_using(&[])) else { return };
     let pending = match Governance::new(chain, &network) {
-        Ok(governance) => Some(governance.pending_within(TIMEOUT).await),
+        Ok(governance) => Some(governance.with_release(installed_contracts()).pending_within(TIMEOUT).await),
         Err(_) => None,
     };
     let proposals = Vec::from_iter(pending.iter().flat_map(|pending| pending.reaching_stakes()));

@@ -4,7 +4,7 @@ use std::fmt;
 
 use cosmwasm_std::coin;
 use nym_files::{escape, shell_word};
-use nym_governance::{PendingProposal, relative};
+use nym_governance::{PendingProposal, count, relative};
 use nym_mixnet_contract::msg::NodeOffer;
 use nym_program::{Check, Verdict};
 use serde::{Serialize, Serializer};
@@ -86,6 +86,10 @@ pub(super) fn judge<'a>(facts: &'a Facts, commands: &'a Commands) -> Report<'a> 
             Section::Member,
             of_role(&facts.member, "membership", commands, |it| member::judge(it, facts.token, commands)),
         ),
+        (
+            Section::Member,
+            of_role(&facts.departure, "membership", commands, |it| vec![it.departure.check(&it.address)]),
+        ),
     ];
     let placed = |(section, checks): (Section, Vec<Check>)| checks.into_iter().map(move |check| (section, check));
     let checks = Vec::from_iter(sections.into_iter().flat_map(placed));
@@ -113,7 +117,8 @@ fn governance(facts: &Facts, commands: &Commands) -> Vec<Check> {
         let when = earliest.map(|earliest| format!("; at the earliest {}", relative(earliest, pending.time)));
         let command = proposal.command();
         let next = command.strip_prefix("nym-cli ").map_or_else(|| command.clone(), |words| commands.query(words));
-        Check::doubtful("governance", proposal.summary() + &when.unwrap_or_default()).with_next(next)
+        Check::doubtful("governance", proposal.summary() + &when.unwrap_or_default() + &votes(proposal, facts))
+            .with_next(next)
     };
     let concerning = pending.proposals.iter().filter(|proposal| is_member || proposal.reaches_stakes);
     let mut checks = Vec::from_iter(concerning.map(warning));
@@ -123,8 +128,10 @@ fn governance(facts: &Facts, commands: &Commands) -> Vec<Check> {
     if checks.is_empty() {
         let detail = match pending.proposals.len() {
             0 => "no proposal is pending".to_owned(),
-            count => {
-                format!("no pending proposal can reach stakes; `nym-cli quorum proposals` shows {count} of other kinds")
+            others => {
+                format!(
+                    "no pending proposal can reach stakes; `nym-cli quorum proposals` shows {others} of other kinds"
+                )
             }
         };
         checks.push(Check::good("governance", detail));
@@ -140,6 +147,16 @@ fn governance(facts: &Facts, commands: &Commands) -> Vec<Check> {
         Err(reason) => checks.push(commands.unread("admins", reason)),
     }
     checks
+}
+
+/// Today's count, and who can complete a passed proposal that lacks votes.
+fn votes(proposal: &PendingProposal, facts: &Facts) -> String {
+    let Some(votes) = &proposal.votes else { return String::new() };
+    match &facts.members {
+        _ if !proposal.is_blocked() => format!("; {}", count(votes)),
+        Some(members) => format!("; today only {}: {}", count(votes), members.remedy(votes, proposal.voting_ends)),
+        None => format!("; today only {}", count(votes)),
+    }
 }
 
 fn account(facts: &Facts, commands: &Commands) -> Vec<Check> {
@@ -221,7 +238,7 @@ impl Report<'_> {
         let width = fit::width().map_or(usize::MAX, |width| width.saturating_sub(indent.len()));
         for alike in checks.chunk_by(|one, other| one.name == other.name) {
             for check in alike.iter().take(MAX_REPEATS) {
-                let detail = wrap(&escape(&check.detail), width).join(&format!("\n{indent}"));
+                let detail = fit::wrap(&escape(&check.detail), width).join(&format!("\n{indent}"));
                 writeln!(f, "{}", check.result.line(check.name, NAME_WIDTH, &detail))?;
                 if let Some(next) = &check.next {
                     writeln!(f, "{indent}next: {}", escape(next))?;
@@ -259,16 +276,4 @@ impl fmt::Display for Report<'_> {
         }
         Ok(())
     }
-}
-
-/// Breaks at spaces only, so that addresses stay whole.
-fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match lines.last_mut() {
-            Some(line) if line.chars().count() + word.chars().count() < width => line.extend([" ", word]),
-            _ => lines.push(word.to_owned()),
-        }
-    }
-    lines
 }

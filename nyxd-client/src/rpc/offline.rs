@@ -15,6 +15,7 @@ use flate2::read::GzDecoder;
 use futures::future::BoxFuture;
 use nym_files::Kind;
 use serde_json::json;
+use sha2::digest::Output;
 use sha2::{Digest, Sha256};
 
 use super::outcome::used_sequence;
@@ -307,13 +308,17 @@ pub(super) fn shown(message: &Any) -> Result<String, String> {
     upload_summary(message).map_or_else(|| sdk_json::message_to_json(message), Ok)
 }
 
-fn upload_summary(message: &Any) -> Option<String> {
-    let MsgStoreCode { sender, wasm_byte_code: mut wasm, .. } = message.to_msg().ok()?;
+/// The SHA-256 that the chain gives to uploaded code, which may be compressed.
+#[doc(hidden)]
+pub fn checksum_of_upload(wasm: &[u8]) -> Output<Sha256> {
     let mut unzipped = Vec::new();
-    if GzDecoder::new(&*wasm).take(Kind::Wasm.limit() as u64).read_to_end(&mut unzipped).is_ok() {
-        wasm = unzipped;
-    }
-    let checksum = format!("{:x}", Sha256::digest(wasm));
+    let is_zipped = GzDecoder::new(wasm).take(Kind::Wasm.limit() as u64).read_to_end(&mut unzipped).is_ok();
+    Sha256::digest(if is_zipped { &unzipped[..] } else { wasm })
+}
+
+fn upload_summary(message: &Any) -> Option<String> {
+    let MsgStoreCode { sender, wasm_byte_code, .. } = message.to_msg().ok()?;
+    let checksum = format!("{:x}", checksum_of_upload(&wasm_byte_code));
     Some(json!({"@type": message.type_url, "sender": sender, "checksum": checksum}).to_string())
 }
 

@@ -9,6 +9,7 @@ use nym_api::identity;
 use nym_api_requests::KeyGeneration;
 use nym_api_requests::client::http_client;
 use nym_api_requests::quorum::Signer;
+use nym_governance::Departure;
 use nym_net::Route;
 use nym_program::Verdict;
 use nym_server::doctor::{self as report, Checks};
@@ -56,7 +57,19 @@ pub(super) async fn check_membership(api: &Api, checks: &mut Checks) -> anyhow::
     let account = &api.member()?.account;
     let mut reader = api.reader()?;
     let multisig = reader.multisig().await?;
-    checks.add(doctor::check_membership(&reader.group().await?, multisig.address(), account).await);
+    let group = reader.group().await?;
+    let mut membership = doctor::check_membership(&group, multisig.address(), account).await;
+    if group.member(account).await?.unwrap_or(0) == 0
+        && let Some(departure) = Departure::read(&api.dkg()?, account).await?
+    {
+        let left = departure.check(account);
+        if departure.until.is_some() {
+            checks.add(left);
+            return Ok(());
+        }
+        membership.detail = format!("{}. If it is to return: {}", left.detail, membership.detail);
+    }
+    checks.add(membership);
     checks.extend(doctor::check_governance_key(&multisig, account).await);
     Ok(())
 }

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use cosmwasm_std::{CosmosMsg, WasmMsg};
-use futures::TryStreamExt;
+use nym_governance::Comparison;
 use nym_governance::founding::{CONTRACTS, Wasm, addresses_of};
-use nyxd_client::{Code, QuorumContracts};
+use nyxd_client::QuorumContracts;
 use serde::Serialize;
 use serde_json::json;
 
@@ -15,15 +15,10 @@ use crate::output::Output;
 use crate::{CliError, Session};
 
 #[derive(Serialize)]
-struct Comparison {
-    /// Its name, or its address if the network file does not name it.
-    contract: String,
+struct Row {
     code_id: u64,
-    /// `None` if no code has this ID yet.
-    checksum: Option<String>,
-    /// `None` if the network file does not name the contract.
-    local_checksum: Option<String>,
-    matches: bool,
+    #[serde(flatten)]
+    code: Comparison,
 }
 
 pub(super) async fn compare(session: &Session, folder: &Path, proposal: Option<u64>) -> Ran {
@@ -53,35 +48,35 @@ pub(super) async fn compare(session: &Session, folder: &Path, proposal: Option<u
         });
     }
 
-    let codes: Vec<Code> = chain.codes().try_collect().await?;
+    let governance = session.governance()?.with_release(folder.to_owned());
     let mut comparisons = Vec::new();
     for (address, code_id) in used {
-        let checksum = codes.iter().find(|code| code.id == code_id).map(|code| hex::encode(&code.checksum));
-        let ours = CONTRACTS.iter().find(|one| addresses.get(one.name).is_some_and(|own| own.as_ref() == address));
-        let local = ours.map(|one| Wasm::read(&folder.join(one.file))).transpose()?;
-        let local_checksum = local.map(|wasm| hex::encode(wasm.checksum));
-        let matches = checksum.is_some() && checksum == local_checksum;
-        let contract = ours.map_or(address, |one| one.name.to_owned());
-        comparisons.push(Comparison { contract, code_id, checksum, local_checksum, matches });
+        let code = governance.compare(&address, code_id).await?;
+        if let (Some(kind), None) = (governance.kind_of(&address), &code.local_checksum) {
+            // Its error says what is wrong with the file.
+            Wasm::read(&folder.join(kind.contract().file))?;
+        }
+        comparisons.push(Row { code_id, code });
     }
-    let mut lines: Vec<String> = comparisons.iter().map(Comparison::line).collect();
+    let mut lines: Vec<String> = comparisons.iter().map(Row::line).collect();
     lines.extend(unchecked.iter().map(|what| format!("not compared: {what}")));
     if let Some(id) = proposal {
         lines.push(format!("only the code was compared: `nym-cli quorum show {id}` lists all that the proposal does"));
     }
     let result = Output::json(&json!({"contracts": comparisons, "not_compared": unchecked}))?;
-    result.with_text(lines.join("\n")).if_it_holds(comparisons.iter().all(|one| one.matches))
+    result.with_text(lines.join("\n")).if_it_holds(comparisons.iter().all(|one| one.code.matches))
 }
 
-impl Comparison {
+impl Row {
     fn line(&self) -> String {
-        let detail = match (&self.checksum, &self.local_checksum) {
+        let Comparison { contract, checksum, local_checksum, matches } = &self.code;
+        let detail = match (checksum, local_checksum) {
             (None, _) => "does not exist yet".to_owned(),
-            (Some(checksum), _) if self.matches => checksum.clone(),
+            (Some(checksum), _) if *matches => checksum.clone(),
             (Some(checksum), Some(local)) => format!("{checksum}, but the file is {local}"),
             (Some(checksum), None) => format!("{checksum}, for a contract that the network file does not name"),
         };
-        let verdict = if self.matches { "same" } else { "DIFFERS" };
-        format!("{verdict:8} {:9} code {}: {detail}", nym_files::escape(&self.contract), self.code_id)
+        let verdict = if *matches { "same" } else { "DIFFERS" };
+        format!("{verdict:8} {:9} code {}: {detail}", nym_files::escape(contract), self.code_id)
     }
 }

@@ -8,6 +8,8 @@ use nym_program::{Check, Verdict};
 use nyxd_client::QueryClient;
 use tokio::time::timeout;
 
+use crate::session::installed_contracts;
+
 const NAMES_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Rows that warn, and never fail.
@@ -27,7 +29,7 @@ impl Notices {
             ..Self::default()
         };
         let governance = match QueryClient::from_network(network).and_then(|chain| Governance::new(chain, network)) {
-            Ok(governance) if has_endpoint => governance,
+            Ok(governance) if has_endpoint => governance.with_release(installed_contracts()),
             Ok(_) => return unread("the check of the RPC endpoints has failed".to_owned()),
             Err(error) => return unread(error.to_string()),
         };

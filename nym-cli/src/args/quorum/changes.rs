@@ -6,10 +6,9 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand, ValueEnum};
 use cosmwasm_std::{BankMsg, Binary, CosmosMsg, Decimal, WasmMsg};
 use cw_utils::Threshold;
-use futures::TryStreamExt;
 use nym_contracts_common::Percent;
 use nym_governance::founding::{
-    Addresses, addresses_of, advice, duration, longest_epoch, migrate_message, objection_to_threshold, share,
+    Addresses, addresses_of, advice, duration, longest_epoch, objection_to_threshold, share,
 };
 use nym_governance::{ContractKind, Message, Scheduled};
 use nym_mixnet_contract::msg as mixnet;
@@ -21,12 +20,12 @@ use nyxd_client::dkg::contract::msg::ExecuteMsg as DkgMsg;
 use nyxd_client::dkg::contract::types::EpochState;
 use nyxd_client::ecash::contract::msg as ecash;
 use nyxd_client::group::contract::msg as group;
-use nyxd_client::{AccountId, Code, Config, QueryClient, QuorumContracts};
+use nyxd_client::{AccountId, Config, QueryClient, QuorumContracts};
 use url::Url;
 
 use super::exit_policy::PortChange;
 use super::governance::governance_key;
-use crate::args::network::Contracts;
+use super::migration::Migration;
 use crate::output::progress;
 use crate::{Amount, CliError, Session, message};
 
@@ -103,17 +102,8 @@ pub(in crate::args) enum Change {
         #[arg(value_enum, default_value = "reshare")]
         kind: Ceremony,
     },
-    /// Propose to replace a contract's code. Uploads the code first, unless the chain has it
-    Migrate {
-        /// The contract
-        #[arg(value_parser = contract_names())]
-        contract: ContractKind,
-        /// Code that is uploaded already
-        #[arg(long, value_name = "ID", conflicts_with = "contracts")]
-        code_id: Option<u64>,
-        #[command(flatten)]
-        contracts: Contracts,
-    },
+    /// Propose to migrate all contracts to the installed release, or only some. Uploads the code first, unless the chain has it
+    Migrate(Migration),
     /// Propose the price of a ticketbook
     Price {
         /// Like 75nym
@@ -247,7 +237,7 @@ pub(in crate::args) struct Parameters {
     emission: Option<Decimal>,
 }
 
-fn contract_names() -> impl TypedValueParser<Value = ContractKind> {
+pub(super) fn contract_names() -> impl TypedValueParser<Value = ContractKind> {
     let names = PossibleValuesParser::new(ContractKind::ALL.map(ContractKind::name));
     names.try_map(|name| ContractKind::named(&name).ok_or("there is no such contract"))
 }
@@ -308,7 +298,7 @@ impl Change {
                 one(MultisigMsg::UpdateRules { voting_period_secs, delay_secs, threshold: None }.into())
             }
             Self::Ceremony { kind } => builder.ceremony(kind).await,
-            Self::Migrate { contract, code_id, contracts } => builder.migration(contract, code_id, contracts).await,
+            Self::Migrate(migration) => migration.messages(session).await,
             Self::Price { amount } => {
                 one(ecash::ExecuteMsg::UpdateDefaultDepositValue { new_deposit: session.coin(&amount)? }.into())
             }
@@ -489,42 +479,6 @@ impl Builder<'_> {
             Ceremony::NewKey => vec![DkgMsg::TriggerReset {}],
         };
         messages.into_iter().map(|message| self.execute(message)).collect()
-    }
-
-    async fn migration(&self, kind: ContractKind, code_id: Option<u64>, folder: Contracts) -> Messages {
-        let address = self.address(kind)?;
-        let current = self.chain.contract_info(address).await?;
-        // Before the upload, which costs a fee.
-        if current.admin.as_ref() != Some(self.address(ContractKind::Multisig)?) {
-            return Err(CliError::Refused(format!("the multisig is not the wasm admin of the {kind} contract")));
-        }
-        let new_code_id = match code_id {
-            Some(code_id) => code_id,
-            None => {
-                let contract = kind.contract();
-                let (wasm, stored) = (folder.read(contract)?, self.chain.codes().try_collect::<Vec<Code>>().await?);
-                match stored.iter().find(|code| code.checksum == wasm.checksum) {
-                    Some(code) => code.id,
-                    None => {
-                        self.session
-                            .refuse_preview("the code is not on the chain yet: `nym-cli cosmwasm upload` it first")?;
-                        progress(&format!("uploading {}", contract.file));
-                        let code_id = self.session.signing()?.upload(&wasm.bytes, "contract upload").await?.0;
-                        progress(&format!(
-                            "uploaded as code {code_id}: its fee is paid even if the proposal is refused, and another \
-                             attempt reuses the code"
-                        ));
-                        code_id
-                    }
-                }
-            }
-        };
-        // Only a migration links these two to other contracts, so theirs can be useful with the same code.
-        if !matches!(kind, ContractKind::Mixnet | ContractKind::Multisig) && current.code_id == new_code_id {
-            return Err(CliError::Refused(format!("the {kind} contract runs this code already")));
-        }
-        let msg = Binary::from(migrate_message(kind.name(), &self.addresses).to_string().into_bytes());
-        Ok(vec![WasmMsg::Migrate { contract_addr: address.to_string(), new_code_id, msg }.into()])
     }
 
     async fn parameters(&self, given: Parameters) -> Messages {

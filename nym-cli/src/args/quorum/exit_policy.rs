@@ -6,7 +6,6 @@ use nyxd_client::network_monitors::contract::Ports;
 use nyxd_client::network_monitors::contract::msg::ExecuteMsg;
 use serde_json::json;
 
-use super::governance_of;
 use crate::args::Ran;
 use crate::output::Output;
 use crate::{CliError, Session};
@@ -25,7 +24,7 @@ pub(in crate::args) struct PortChange {
 impl PortChange {
     /// It names only the ports that change, so that it cannot undo a proposal that is pending now.
     pub(super) async fn message(self, session: &Session) -> Result<Message, CliError> {
-        let governance = governance_of(session)?;
+        let governance = session.governance()?;
         if !governance.takes_exit_policy().await? {
             let reason =
                 "the monitors contract is too old for an exit policy: first pass `quorum propose migrate monitors`";
@@ -45,7 +44,7 @@ impl PortChange {
 }
 
 pub(super) async fn show(session: &Session) -> Ran {
-    let ports = governance_of(session)?.exit_policy().await?;
+    let ports = session.governance()?.exit_policy().await?;
     let text = match &ports {
         None => "the chain has no exit policy: each exit uses its own, or the network's URL".to_owned(),
         Some(ports) if ports.is_empty() => "none".to_owned(),

@@ -4,14 +4,12 @@ use cosmwasm_std::{BankMsg, CosmosMsg, WasmMsg};
 use nym_governance::{Governance, standing, with_dates};
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
 use nyxd_client::multisig::{Multisig, Proposal};
-use nyxd_client::{
-    AccountId, Any, ClientError, QueryClient, QuorumContracts, SigningClient, bank_send, execute_contract, migrate,
-};
+use nyxd_client::{AccountId, Any, QueryClient, QuorumContracts, SigningClient, bank_send, execute_contract, migrate};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
 use super::changes::{ACCOUNT_BYTES, Change};
-use super::{governance_of, refusals};
+use super::refusals;
 use crate::args::Ran;
 use crate::keys::address_or_key;
 use crate::output::{Output, confirm, once_sent, progress, say};
@@ -23,29 +21,28 @@ pub(super) async fn propose(session: &Session, change: Change, reason: String) -
     member_of(&multisig).await?;
     let is_raw = matches!(change, Change::Message { .. });
     let messages = change.messages(session).await?;
-    let governance = governance_of(session)?;
+    let governance = session.governance()?;
     simulate(session, &governance, multisig.address(), &messages).await?;
     let effects = governance.effects(&messages).await?;
     if let Some(harm) = effects.harms.first().filter(|_| !is_raw) {
         return Err(CliError::Refused(format!("{harm}; if that is intended, use `quorum propose message`")));
     }
     // Before it is sent, so that a dry run shows them too.
-    effects.lines().iter().for_each(|line| progress(line));
-    warn_of_rivals(session, &governance, &messages).await?;
+    let effects = [effects.lines(), governance.consequences(&messages, None).await].concat();
+    effects.iter().for_each(|line| progress(line));
+    warn_of_rivals(&governance, &messages).await?;
     let actions = governance.actions(&messages).await?;
     let (id, sent) = multisig.propose_governance(reason, messages).await?;
 
-    let read = async {
-        Ok::<_, ClientError>(standing(&multisig.proposal(id).await?, multisig.schedule(id).await?.as_ref(), 0))
-    };
-    let standing = once_sent("the proposal cannot be read back", read.await).unwrap_or_else(|| "made".to_owned());
+    let made = once_sent("the proposal cannot be read back", governance.details(id, false).await);
+    let standing = made.as_ref().map_or_else(|| "made".to_owned(), standing);
     let receipt = Receipt::from(&sent);
     let text = format!(
         "proposal {id}: {standing}\n  {}\nyour vote is counted; the others run: nym-cli quorum vote {id} yes\n{receipt}",
         actions.join("\n  ")
     );
     let mut result = json!(receipt);
-    (result["proposal_id"], result["actions"], result["effects"]) = (id.into(), actions.into(), effects.lines().into());
+    (result["proposal_id"], result["actions"], result["effects"]) = (id.into(), actions.into(), effects.into());
     Ok(Output::json(&result)?.with_text(text))
 }
 
@@ -133,7 +130,7 @@ async fn simulate(
 }
 
 /// Anybody can execute what has passed, in any order, so a correction has to cancel what it corrects.
-async fn warn_of_rivals(session: &Session, governance: &Governance, messages: &[CosmosMsg]) -> Result<(), CliError> {
+async fn warn_of_rivals(governance: &Governance, messages: &[CosmosMsg]) -> Result<(), CliError> {
     let subject = |message: &CosmosMsg| match message {
         CosmosMsg::Wasm(WasmMsg::Execute { contract_addr, msg, .. }) => {
             let name =
@@ -145,8 +142,8 @@ async fn warn_of_rivals(session: &Session, governance: &Governance, messages: &[
         _ => None,
     };
     let subjects: Vec<_> = messages.iter().filter_map(subject).collect();
-    let now = session.queries()?.latest_block().await?.time;
-    for (Proposal { id, msgs, .. }, ..) in governance.proposals(now, 0).await? {
+    for details in governance.recent(0).await? {
+        let Proposal { id, msgs, .. } = details.proposal;
         if msgs.iter().filter_map(subject).any(|other| subjects.contains(&other)) {
             say(&format!(
                 "warning: proposal {id} is about the same and can still take effect; to withdraw it: nym-cli quorum propose \

@@ -1,15 +1,21 @@
 //! `quorum proposals`. What is pending leads every list.
 
+use cw3::Status;
+use futures::future::{join_all, try_join_all};
 use futures::{StreamExt, TryStreamExt};
-use nym_governance::{Governance, Pending, PendingProposal, Voters, standing};
+use nym_governance::{
+    Governance, Pending, PendingProposal, ProposalDetails, ProposalState, Voters, one_line, standing,
+};
+use nyxd_client::ClientError;
+use nyxd_client::mixnet::contract::constants::REMOVAL_PROPOSAL_TITLE;
 use nyxd_client::multisig::Proposal;
 use nyxd_client::multisig::contract::constants::GOVERNANCE_PROPOSAL_TITLE;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::{contracts, governance_of};
+use super::contracts;
 use crate::Session;
 use crate::args::Ran;
-use crate::output::{Output, say, table};
+use crate::output::{Output, fit, say, shows_progress, table};
 
 /// More pending proposals would push the first off the screen.
 const MAX_LEADING: usize = 10;
@@ -17,75 +23,100 @@ const MAX_LEADING: usize = 10;
 pub(super) async fn pending(session: &Session) -> Ran {
     // Without the quorum's contracts, the list would look empty.
     contracts(session, session.queries()?)?;
-    let pending = governance_of(session)?.pending().await;
+    let governance = session.governance()?;
+    let pending = governance.pending_with_votes().await;
     // A script must not take a chain that does not answer for one without proposals.
     if pending.time == 0 {
         session.queries()?.latest_block().await?;
     }
-    Output::of(&pending)
+    let output = Output::of(&pending)?;
+    Ok(output.with_text(fit::text(&with_present_values(&governance, pending).await.to_string())))
 }
 
 /// The latest proposals of every kind.
 pub(super) async fn latest(session: &Session, limit: usize) -> Ran {
-    let (governance, multisig) = (governance_of(session)?, contracts(session, session.queries()?)?.multisig);
+    let (governance, multisig) = (session.governance()?, contracts(session, session.queries()?)?.multisig);
     let found: Vec<Proposal> = multisig.latest_proposals().take(limit).try_collect().await?;
     let pending = read_pending(&governance).await;
     let (mut entries, mut rows) = (Vec::new(), Vec::new());
-    for proposal in found {
-        let (mut entry, mut matter) = (json!(proposal), proposal.description);
-        if proposal.title == GOVERNANCE_PROPOSAL_TITLE {
-            let actions = governance.actions(&proposal.msgs).await?;
-            matter = nym_governance::one_line(&actions) + &proposers_words(&matter);
-            (entry["actions"], entry["pending"]) = (actions.into(), has(&pending, proposal.id).into());
+    for some in found.chunks(MAX_LEADING) {
+        let read = try_join_all(some.iter().map(|proposal| row(&governance, proposal))).await?;
+        for (entry, row) in read {
+            entries.push(entry);
+            rows.push(row);
         }
-        entries.push(entry);
-        rows.push([proposal.id.to_string(), format!("{:?}", proposal.status).to_lowercase(), proposal.title, matter]);
     }
-    let table = table(&["Proposal", "Status", "Title", "Description"], rows);
-    Output::list(&entries, format!("{}\n\nThe latest proposals:\n{table}", pending.text(MAX_LEADING)))
+    let table = table(&["Proposal", "Status", "Description"], rows);
+    Output::list(&entries, format!("{}\n\nThe latest proposals:\n{table}", fit::text(&pending.text(MAX_LEADING))))
+}
+
+/// A proposal in JSON and in the table.
+async fn row(governance: &Governance, proposal: &Proposal) -> Result<(Value, [String; 3]), ClientError> {
+    let state = match proposal.status {
+        Status::Executed => ProposalState::Executed,
+        // Each of cw3's other statuses stands for several states.
+        _ => governance.details(proposal.id, false).await?.state,
+    };
+    let actions = governance.actions(&proposal.msgs).await?;
+    let mut matter = one_line(&actions);
+    // The other descriptions are contracts' hashes and keys.
+    let has_words = [GOVERNANCE_PROPOSAL_TITLE, REMOVAL_PROPOSAL_TITLE].contains(&proposal.title.as_str());
+    if has_words && !proposal.description.is_empty() {
+        matter = format!("{matter}; the proposer says {}", nym_files::quote(&proposal.description));
+    }
+    let mut entry = json!(proposal);
+    (entry["actions"], entry["state"]) = (actions.into(), json!(state));
+    if proposal.title == GOVERNANCE_PROPOSAL_TITLE {
+        entry["pending"] = state.is_pending().into();
+    }
+    Ok((entry, [proposal.id.to_string(), state.to_string(), matter]))
 }
 
 /// Every governance proposal that is pending, however many there are, and the latest `finished` others.
 pub(super) async fn governance(session: &Session, finished: usize) -> Ran {
-    let (governance, now) = (governance_of(session)?, session.queries()?.latest_block().await?.time);
-    let found = governance.proposals(now, finished).await?;
+    let governance = session.governance()?;
+    let found = governance.recent(finished).await?;
     let pending = read_pending(&governance).await;
     let mut entries = Vec::new();
     let mut lines: Vec<String> = pending.proposals.iter().map(ToString::to_string).collect();
-    for (proposal, schedule, is_pending) in found {
+    for details in &found {
+        let ProposalDetails { proposal, state, schedule, .. } = details;
         let actions = governance.actions(&proposal.msgs).await?;
-        if !has(&pending, proposal.id) {
-            let standing = standing(&proposal, Some(&schedule), now);
-            lines.push(format!("proposal {}: {standing}\n  {}", proposal.id, actions.join("\n  ")));
+        if !pending.proposals.iter().any(|listed| listed.voters == Voters::Quorum && listed.id == Some(proposal.id)) {
+            lines.push(format!("proposal {}: {}\n  {}", proposal.id, standing(details), actions.join("\n  ")));
         }
         let mut entry = json!(proposal);
-        (entry["actions"], entry["schedule"], entry["pending"]) = (actions.into(), json!(schedule), is_pending.into());
+        (entry["actions"], entry["schedule"]) = (actions.into(), json!(schedule));
+        (entry["state"], entry["pending"]) = (json!(state), state.is_pending().into());
         entries.push(entry);
     }
-    Output::list(&entries, if lines.is_empty() { "No governance proposals".to_owned() } else { lines.join("\n") })
+    let text = if lines.is_empty() { "No governance proposals".to_owned() } else { fit::text(&lines.join("\n")) };
+    Output::list(&entries, text)
 }
 
 /// The lists in JSON have no place for the validators' proposals or for gaps, so these are warnings in every format. A script
 /// is also warned of what reaches stakes, which the latest proposals may not include.
 async fn read_pending(governance: &Governance) -> Pending {
-    let pending = governance.pending().await;
-    let warned = pending.proposals.iter().filter(|proposal| {
-        proposal.voters == Voters::Validators || (proposal.reaches_stakes && !crate::output::shows_progress())
-    });
+    let pending = governance.pending_with_votes().await;
+    let warned = pending
+        .proposals
+        .iter()
+        .filter(|proposal| proposal.voters == Voters::Validators || (proposal.reaches_stakes && !shows_progress()));
     for line in warned.map(PendingProposal::summary).chain(pending.gaps.iter().cloned()) {
         say(&format!("warning: {line}"));
     }
+    with_present_values(governance, pending).await
+}
+
+/// For people, the actions of the leading proposals are followed by the values that they replace.
+async fn with_present_values(governance: &Governance, mut pending: Pending) -> Pending {
+    let leading = pending.proposals.iter_mut().take(if shows_progress() { MAX_LEADING } else { 0 });
+    join_all(leading.map(|proposal| async move {
+        proposal.actions.extend(match governance.effects(&proposal.messages).await {
+            Ok(effects) => effects.lines(),
+            Err(_) => vec!["the present values cannot be read".to_owned()],
+        });
+    }))
+    .await;
     pending
-}
-
-fn has(pending: &Pending, id: u64) -> bool {
-    pending.proposals.iter().any(|proposal| proposal.voters == Voters::Quorum && proposal.id == Some(id))
-}
-
-fn proposers_words(description: &str) -> String {
-    if description.is_empty() {
-        String::new()
-    } else {
-        format!("; the proposer says {}", nym_files::quote(description))
-    }
 }

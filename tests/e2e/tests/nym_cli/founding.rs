@@ -1,6 +1,7 @@
 //! A network is founded and governed with the program, on nyxlet. `scripts/testnet` does it on nyxd, with signers and nodes.
 
 mod proposals;
+mod votes;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -107,7 +108,8 @@ impl Founders {
     fn pass(&self, change: &str, shown: &str) -> String {
         let made = self.on_chain(COLD[0], &format!("-o json quorum propose {change}"), 0, shown);
         let id = &serde_json::from_str::<Value>(&made).unwrap()["proposal_id"];
-        self.on_chain(COLD[1], &format!("quorum vote {id} yes"), 0, shown);
+        let force = if change.ends_with(" --force") { " --force" } else { "" };
+        self.on_chain(COLD[1], &format!("quorum vote {id} yes{force}"), 0, shown);
         format!("quorum execute {id}")
     }
 
@@ -317,7 +319,7 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     code.extend(b"\0\x02\x01x");
     fs::write(founders.path("cw4_group.wasm"), code).unwrap();
     let delayed = [
-        founders.pass("migrate group --contracts .", "group: replace its code by code 10, SHA-256"),
+        founders.pass("migrate group --contracts . --force", "group: replace its code by code 10, which DIFFERS"),
         founders.pass("price 60nym --description cheaper", "set the price of a ticketbook (new deposit: 60 nym)"),
         founders.pass("payouts anyone", "pay anyone for tickets"),
         founders.pass("places --standby 7 --immediately", "standby: 7"),
@@ -328,7 +330,7 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
         ),
         founders.pass(&format!("offer-admin names {}", founders.address(5)), "names: offer its administration"),
         founders.pass(r#"message mixnet {"update_multisig":{"address":null}}"#, "whose votes can remove nodes"),
-        founders.pass(&format!("message mixnet {LARGER_POOL}"), "reward pool: 260000000000000"),
+        founders.pass(&format!("message mixnet {LARGER_POOL}"), "reward pool: 260000000 nym"),
         founders.pass("periods --delay 2h", "delay: 2h"),
         founders.pass(r#"message multisig {"update_rules":{"delay_secs":60}}"#, "delay: 1m"),
         founders.pass(&format!("message multisig {ALL_THREE}"), "percentage: 0.67"),
@@ -345,7 +347,7 @@ async fn the_quorum_takes_over_and_governs_and_the_check_sees_its_mistakes() {
     let payment =
         json!({"bank": {"send": {"to_address": founders.address(5), "amount": [{"denom": "unym", "amount": "1"}]}}});
     let proposal = json!({"propose_governance": {"description": "", "msgs": [future_code, payment]}});
-    founders.on_chain(COLD[0], &format!("cosmwasm execute {multisig} {proposal}"), 0, "");
+    founders.on_chain(COLD[0], &format!("cosmwasm execute {multisig} {proposal} --force"), 0, "");
     founders.on_chain(COLD[1], &format!("quorum vote {} yes", delayed.len() + 2), 6, "does not exist yet");
     let premature = format!("network code --proposal {} --contracts target/contracts", delayed.len() + 2);
     founders.on_chain(5, &premature, 11, "code 11: does not exist yet\nnot compared: message 2");

@@ -196,6 +196,8 @@ async fn leaked_key(rehearsal: &mut Rehearsal, spare: localnet::LocalSigner) {
     let [old, new] = [&rehearsal.network.signers[2], &spare].map(|signer| signer.account.address.to_string());
     let key = rehearsal.network.governance_key(3).address.to_string();
     rehearsal.pass("replace-member", &[("OLD", &old), ("NEW", &new), ("KEY", &key)], false).await;
+    let status = format!("nym-cli -c network.env status {old}");
+    answers(&mut rehearsal.shell.command(&status), 0, "at least (22 days after the next resharing)");
     // The new signer starts late, so that the resharing is still running.
     assert_ne!(rehearsal.network.quorum.dkg.current_epoch().await.unwrap().state, EpochState::InProgress);
     std::mem::replace(&mut rehearsal.network.signers[2], spare).stop().await;
@@ -207,6 +209,11 @@ async fn leaked_key(rehearsal: &mut Rehearsal, spare: localnet::LocalSigner) {
     let dkg = rehearsal.network.quorum.dkg.clone();
     let is_accepted = async || dkg.key_generations().await.unwrap().outgoing.iter().any(|keys| keys.epoch_id == leaked);
     assert!(is_accepted().await);
+    let retired = dkg.key_generations().await.unwrap().outgoing[0].retired_at.unwrap();
+    let until = format!("must keep running until {}, because", nym_files::format_time(retired.plus_days(22).seconds()));
+    answers(&mut rehearsal.shell.command(&status), 0, &format!("{old} has left the quorum, but {until}"));
+    let second = format!("nym-cli -c network.env quorum propose remove-member {new} --from alice --dry-run");
+    answers(&mut rehearsal.shell.command(&second), 0, &format!("{old} has left already, and {until}"));
     rehearsal.pass("revoke-key", &[("EPOCH", &leaked.to_string())], false).await;
     assert!(!is_accepted().await);
     rehearsal.pass("pause-payouts 0s", &[], false).await;
