@@ -38,8 +38,8 @@ const POWERS: [(&str, &[&str]); 7] = [
     ("vesting", &["mix"]),
     ("monitors", &["authorised-orchestrators", "authorised-network-monitors"]),
 ];
-/// With these maps of the multisig, a migration could plant a proposal that has passed.
-const VOTES: [&str; 3] = ["proposals", "votes", "governance_schedules"];
+/// With these keys of the multisig, a migration could plant a proposal that has passed, or revive one.
+const VOTES: [&str; 5] = ["proposals", "votes", "governance_schedules", "governance_passed_at", "expiry_since"];
 /// What code says of itself.
 const SELF_DESCRIPTIONS: [&str; 2] = ["contract_info", "contract_build_info"];
 /// Of a map with more changed entries, only their number is given.

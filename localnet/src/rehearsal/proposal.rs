@@ -6,11 +6,11 @@ use cosmrs::Any;
 use cosmrs::proto::cosmos::gov::v1 as gov;
 use cosmrs::proto::cosmwasm::wasm::v1::MsgMigrateContract;
 use cosmrs::proto::traits::Message;
-use cosmwasm_std::{CosmosMsg, WasmMsg, from_json};
-use cw3::Status;
+use cosmwasm_std::{BlockInfo, CosmosMsg, Timestamp, WasmMsg, from_json};
+use nym_governance::ProposalDetails;
 use nym_network::Network;
 use nym_program::Exit;
-use nyxd_client::multisig::contract::state::PROPOSALS;
+use nyxd_client::multisig::contract::state::{PROPOSALS, SCHEDULES};
 use nyxd_client::{AccountId, ClientError, MAX_TRANSACTION_GAS, QueryClient};
 
 use super::stage::{Contracts, Done, MULTISIG, Stage};
@@ -87,8 +87,14 @@ impl Proposal {
 
     /// The quorum's proposal may have been pending at an earlier height, so the fork decides.
     pub(super) fn ensure_pending(&self, stage: &Stage<'_>) -> Result<(), LocalnetError> {
-        let stored = PROPOSALS.load(&stage.stored(MULTISIG), self.id);
-        let is_alive = stored.is_ok_and(|proposal| matches!(proposal.status, Status::Open | Status::Passed));
+        let multisig = stage.stored(MULTISIG);
+        let now = stage.sandbox.block();
+        let block =
+            BlockInfo { height: now.height, time: Timestamp::from_nanos(now.time_nanos), chain_id: String::new() };
+        let schedule = SCHEDULES.load(&multisig, self.id).ok();
+        let stored = PROPOSALS.load(&multisig, self.id);
+        let is_alive = stored
+            .is_ok_and(|stored| ProposalDetails::new(self.id, &stored, schedule, None, &block).state.is_pending());
         if is_alive || self.of_validators.is_some() { Ok(()) } else { Err(not_pending(self.id)) }
     }
 
