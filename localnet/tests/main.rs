@@ -5,6 +5,7 @@ mod directory;
 mod exit_policy;
 mod gateways;
 mod history;
+mod hostile;
 mod installed;
 mod library;
 mod moving;
