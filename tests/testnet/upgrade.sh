@@ -34,19 +34,14 @@ still_serves() {
 # finding_is_ok CHECK
 finding_is_ok() { on coordinator nym-cli network check genesis.json | grep "^ok  *$1 "; }
 
-own_height() { on "$1" curl -fsS http://127.0.0.1:26657/abci_info | jq -e '.result.response.last_block_height | tonumber'; }
-
 # The signer s3 has no chain node.
-switch_chain_nodes() {
-    local host program
-    program=$(scripts/nyxd build)
-    for host in "${validators[@]}" "${rpcs[@]}" s1 s2 s4; do
-        cp "$shared"/packages/nyxd_*.deb "$(home "$host")"
-        type_on "chain node: switch without a vote" "$host"
-        eventually 120 "the chain node of $host" own_height "$host"
-        eventually 120 "new blocks on $host" holds ". > $last_output + 3" own_height "$host"
-        on "$host" cmp -s /var/lib/nyxd/releases/current/nyxd - <"$program" || fail "$host does not run the new nyxd"
-    done
+upgrade_chain_nodes() {
+    local at version followers=("${validators[@]}" "${rpcs[@]}" s1 s2 s4)
+    version=$(cat deploy/nyxd/VERSION)
+    install_on "$shared"/packages/nyxd_*.deb "${followers[@]}"
+    at=$(($(height) + 120))
+    validators_vote "validator: propose an upgrade" VERSION="$version" HEIGHT=$at
+    await_upgrade "$version" $at "${followers[@]}"
     still_serves
 }
 
@@ -284,7 +279,7 @@ upgrade_from_release() {
     stage "all nodes but one are upgraded" upgrade_nodes n1 n2 n3 n5 n6
     stage "the proxy is upgraded" upgrade_proxy
     stage "the contracts are migrated" migrate_contracts
-    stage "the chain nodes are switched" switch_chain_nodes
+    stage "the chain is upgraded" upgrade_chain_nodes
     stage "the release's clients pay an old and a new gateway" released_clients_pay
     stage "upgraded clients pay a new and an old gateway" upgraded_clients_pay
     stage "a new and an old gateway are paid" gateways_are_paid

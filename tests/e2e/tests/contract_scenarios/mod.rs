@@ -56,6 +56,11 @@ fn names_and_services_as_wasm_do_what_their_scenarios_say() {
     assert!(failed.is_empty(), "{}", failed.join("\n"));
 }
 
+#[test]
+fn ambiguous_contract_messages_are_refused() {
+    assert_eq!(attempt(&engines::ambiguity::scenario(), &mut on_nyxlet()), None);
+}
+
 /// Signers ask within the gas of one question whether a ceremony may go on, in the largest group there can be.
 #[test]
 fn a_ceremony_of_three_hundred_members_goes_on() {
