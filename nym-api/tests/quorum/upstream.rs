@@ -1,4 +1,4 @@
-//! A signer whose database is that of upstream's nym-api. Its tables are written from `docs/protocol/nym-api.md` §8.
+//! A signer whose database is that of upstream's nym-api.
 
 use std::path::Path;
 
@@ -41,19 +41,20 @@ async fn as_upstream(database: &Path) {
     // Under another name, because a connection of the stopped signer that closes late removes the log of this one.
     let theirs = database.with_file_name("theirs.sqlite");
     let statements = format!(
-        "ATTACH '{}' AS ours;
-         PRAGMA main.journal_mode = WAL;
-         CREATE TABLE _sqlx_migrations AS SELECT 20250805120000 AS version;
-         CREATE TABLE issued_ticketbook AS SELECT * FROM ours.issued_ticketbook WHERE deposit_id = 0;
-         CREATE TABLE issued_ticketbooks_count AS SELECT * FROM ours.issued_ticketbooks_count;
+        "PRAGMA journal_mode = WAL;
+         {}
+         ATTACH '{}' AS ours;
+         CREATE TABLE _sqlx_migrations AS SELECT 20260903120000 AS version;
+         INSERT INTO main.issued_ticketbook SELECT deposit_id, dkg_epoch_id, blinded_partial_credential,
+            joined_private_commitments, expiration_date, ticketbook_type_repr, merkle_leaf, merkle_index
+            FROM ours.issued_ticketbook WHERE deposit_id = 0;
+         INSERT INTO main.used_deposit SELECT deposit_id FROM main.issued_ticketbook;
+         INSERT INTO main.issued_ticketbooks_count SELECT * FROM ours.issued_ticketbooks_count;
          INSERT INTO main.issued_ticketbooks_count VALUES ('2020-01-01', '2020-01-07', 1);
-         CREATE TABLE ticket_providers (id INTEGER PRIMARY KEY, gateway_address TEXT UNIQUE, last_batch_verification);
-         INSERT INTO ticket_providers VALUES (1, '{GATEWAY}', NULL);
-         CREATE TABLE verified_tickets AS SELECT id, ticket_data, serial_number, spending_date,
-            strftime('%Y-%m-%dT%H:%M:%fZ', verified_at, 'unixepoch') AS verified_at, 1 AS gateway_id FROM ours.ticket;
-         CREATE UNIQUE INDEX deposits ON issued_ticketbook (deposit_id);
-         CREATE UNIQUE INDEX days ON issued_ticketbooks_count (issuance_date, expiration_date);
-         CREATE UNIQUE INDEX serials ON verified_tickets (serial_number);",
+         INSERT INTO main.ticket_providers VALUES (1, '{GATEWAY}', NULL);
+         INSERT INTO main.verified_tickets SELECT id, ticket_data, serial_number, spending_date,
+            strftime('%Y-%m-%dT%H:%M:%fZ', verified_at, 'unixepoch'), 1 FROM ours.ticket;",
+        include_str!("upstream.sql"),
         database.display()
     );
     execute(&theirs, &statements).await;
@@ -262,8 +263,7 @@ async fn only_a_named_proxy_can_use_its_reserve_of_old_deposits_and_only_once() 
     network.stop_signer(1).await;
     let (database, config) = (network.database(1), config(&network.folders[0], 1));
     as_upstream(&database).await;
-    let record = "CREATE TABLE used_deposit (deposit_id INTEGER PRIMARY KEY); INSERT INTO used_deposit VALUES (0), (1)";
-    execute(&database, record).await;
+    execute(&database, "INSERT INTO used_deposit VALUES (1)").await;
     QuorumKind::Upstream.store(&config).unwrap();
     std::fs::write(Options::file(&config), format!("[priority]\naddresses = ['{PROXY}']\n")).unwrap();
     network.start_signer(1).await;
