@@ -54,17 +54,17 @@ async fn rival_requests(quorum: &MixedQuorum) -> [BlindSignRequestBody; 2] {
     })
 }
 
-/// The signer changes its program while a client buys, and forgets no deposit and no ticket.
+/// In DKG epoch 1, the signer changes its program while a client buys, and forgets no deposit and no ticket.
 async fn switch(quorum: &mut MixedQuorum, index: usize) {
     let (user, [first, second]) = (user(quorum, 1).await, rival_requests(quorum).await);
     user.buy(TYPE).await.unwrap();
     let (signer, ticket) = (&mut quorum.signers[index], user.pay(TYPE, &[7; 32]).await.unwrap());
-    let signature = signer.api().blind_sign(&first).await.unwrap();
+    let signature = signer.api().blind_sign_with(1, &first).await.unwrap();
     assert_eq!(verdict(signer, &ticket).await, Ok(()));
     let (other, is_done) = (if signer.program == Ours { Upstream } else { Ours }, Cell::new(false));
     let switching = async {
         signer.switch_to(other).await;
-        until("it signs", async || signer.api().blind_sign(&first).await.is_ok()).await;
+        until("it signs", async || signer.api().blind_sign_with(1, &first).await.is_ok()).await;
         is_done.set(true);
     };
     let buying = async {
@@ -74,7 +74,7 @@ async fn switch(quorum: &mut MixedQuorum, index: usize) {
     };
     tokio::join!(switching, buying);
     // Upstream's program repeats its first answer to any request, and ours refuses another one.
-    assert_eq!(signer.api().blind_sign(&second).await.ok(), (other == Upstream).then_some(signature));
+    assert_eq!(signer.api().blind_sign_with(1, &second).await.ok(), (other == Upstream).then_some(signature));
     assert_eq!(verdict(signer, &ticket).await, Err(TicketRejection::ReplayedTicket));
 }
 
