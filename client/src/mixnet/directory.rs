@@ -15,7 +15,6 @@ use nym_topology::{
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
-use url::Host;
 
 use super::NodeIdentity;
 use super::gateway::Access;
@@ -275,14 +274,13 @@ impl Gateway {
     pub(super) fn endpoints(&self, access: &Access) -> Vec<(String, Option<String>)> {
         let plain = self.addresses.iter().map(|address| (address.to_string(), None));
         let Some(tls) = &self.tls else { return plain.filter(|_| !self.uses_tls(access)).collect() };
-        // A port that is only offered costs no look-up of a name.
+        // For a port that is only offered, nothing but the gateway's own addresses is called. Its name may be any address, too.
         let avoids_names = access.no_hostname || !self.uses_tls(access);
-        let secure = tls.hosts().iter().zip(tls.authorities()).flat_map(|(host, called)| match host {
-            Host::Domain(_) if avoids_names => {
-                let at = |address: &SocketAddr| SocketAddr::new(address.ip(), tls.port).to_string();
-                self.addresses.iter().map(|address| (at(address), Some(called.clone()))).collect()
-            }
-            _ => vec![(called.clone(), Some(called))],
+        let at = |address: &SocketAddr| SocketAddr::new(address.ip().to_canonical(), tls.port).to_string();
+        let own: Vec<String> = self.addresses.iter().map(at).collect();
+        let secure = tls.authorities().flat_map(|called| {
+            let addresses = if avoids_names && !own.contains(&called) { own.clone() } else { vec![called.clone()] };
+            addresses.into_iter().map(move |address| (address, Some(called.clone())))
         });
         if self.uses_tls(access) {
             return secure.collect();

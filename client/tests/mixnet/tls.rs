@@ -83,7 +83,9 @@ async fn a_signed_port_is_the_only_one(network: &TestMixnet, port: u16) {
         quiet().follow_topology(tokio::sync::watch::channel(Some(Arc::new(nodes))).1)
     };
     network.connect(signed("localhost")).await.unwrap();
-    network.connect(signed("gateway.invalid").no_hostname(true)).await.unwrap();
+    for name in ["gateway.invalid", "127.0.0.2"] {
+        network.connect(signed(name).no_hostname(true)).await.unwrap();
+    }
     let error = network.connect(signed("127.0.0.1")).await.unwrap_err();
     assert!(error.to_string().contains("certificate"), "{error}");
     assert!(plain.accept().now_or_never().is_none());
