@@ -59,9 +59,10 @@ upgrade_signers() {
 }
 
 roll_signer_back() {
-    type_block s2 "signer: roll back" PACKAGE="$(echo "$shared"/released/nym-api_*.deb)" </dev/null
+    keeps_omitted_files type_block s2 "signer: roll back" PACKAGE="$(echo "$shared"/released/nym-api_*.deb)" </dev/null
     runs_release s2 nym-api || fail "s2 does not run the release"
     s2_issues
+    on s2 rm -r /var/backups/nym-api-before-upgrade
     upgrade_signers s2
 }
 
