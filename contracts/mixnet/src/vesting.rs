@@ -171,6 +171,9 @@ fn stake(deps: Deps, info: &MessageInfo, owner: &str) -> Result<Party, ContractE
 pub(crate) fn replace_contract(deps: DepsMut, address: &str) -> StdResult<()> {
     let mut state = STATE.load(deps.storage)?;
     let new = deps.api.addr_validate(address)?;
+    if new == state.vesting_contract_address {
+        return Ok(());
+    }
     let former = std::mem::replace(&mut state.vesting_contract_address, new);
     FORMER_VESTING.save(deps.storage, former, &Empty {})?;
     STATE.save(deps.storage, &state)
