@@ -71,7 +71,7 @@ impl Fork {
         let fetched = std::thread::scope(|scope| {
             // Compiled while the storage is read. Bad code is refused when the state is loaded.
             scope.spawn(|| codes.into_iter().for_each(|wasm| drop(engine.store_code(&wasm, u64::MAX, true))));
-            self.fetch(&[], Some(compile))
+            self.fetch(&[], Some(compile)).inspect(|_| tracing::info!("compiling the code"))
         });
         let fetched = fetched.map_err(NyxletError::Fork)?;
         Sandbox::new(engine, fetched).map_err(|error| NyxletError::Fork(error.to_string()))

@@ -138,11 +138,13 @@ impl Findings {
             .extend(without.0.iter().map(|(step, failed)| format!("without the proposal, {step} {}", told(failed))));
     }
 
-    /// Known code moves the contracts' own funds, and sets prices, only as the proposal's messages say.
+    /// Known code moves the contracts' own funds, and sets prices, only as the proposal's messages say. After a step that fails only
+    /// without the proposal, those funds differ in any case.
     pub(super) fn note_balances(&mut self, mut balances: Vec<Balance>, migrates: bool) {
+        let counts_all = migrates && self.incomplete.is_empty();
         balances.sort_by_key(|balance| Reverse(balance.without.abs_diff(balance.with)));
         for Balance { holder, is_staker, denom, without, with } in balances {
-            let is_loss = with < without && (is_staker || migrates);
+            let is_loss = with < without && (is_staker || counts_all);
             let (kind, list) =
                 if is_loss { (Kind::Funds, &mut self.losses) } else { (Kind::Balance, &mut self.changes) };
             list.push(Difference {

@@ -93,13 +93,14 @@ fn run(stage: &mut Stage<'_>, stakers: &Stakers, cast: &Cast, tell: fn(&str)) ->
         failures.note("ending a lease", stage.call(&lease.owner, contract, &message));
     }
 
-    tell("an epoch pays rewards");
+    tell("an epoch pays rewards, and a ticketbook is bought and redeemed");
     let node_id = stakers.operators[0].node_id;
     let newcomer = Stake { owner: cast.delegator.clone(), node_id, is_vested: false };
     failures.note("delegating", delegate(stage, &newcomer, &stakers.denom));
     failures.note("ending an epoch", epoch::turn(stage));
     failures.note("leaving while no epoch ends", leave_out_of_turn(stage, &newcomer));
     claim(stage, stakers, &mut failures);
+    failures.note("buying and redeeming a ticketbook", use_tickets(stage, cast, &stakers.operators[0].owner));
 
     tell("every staker leaves");
     for stake in &stakers.delegators {
@@ -113,8 +114,7 @@ fn run(stage: &mut Stage<'_>, stakers: &Stakers, cast: &Cast, tell: fn(&str)) ->
     failures.note("ending an epoch", epoch::turn(stage));
     failures.note("withdrawing what was not paid", withdraw_unpaid(stage));
 
-    tell("tickets, another proposal, and vested coins");
-    failures.note("buying and redeeming a ticketbook", use_tickets(stage, cast));
+    tell("another proposal passes, and vested coins are withdrawn");
     failures.note("passing another proposal", govern(stage));
     withdraw_vested(stage, stakers, &mut failures);
 
@@ -182,7 +182,7 @@ fn withdraw_unpaid(stage: &mut Stage<'_>) -> Done {
 }
 
 /// The contracts see the deposit and the payout. The tickets between them need the signers' keys.
-fn use_tickets(stage: &mut Stage<'_>, cast: &Cast) -> Done {
+fn use_tickets(stage: &mut Stage<'_>, cast: &Cast, operator: &Addr) -> Done {
     #[derive(Deserialize)]
     struct Limit {
         payable_from: u64,
@@ -195,11 +195,19 @@ fn use_tickets(stage: &mut Stage<'_>, cast: &Cast) -> Done {
     let Limit { payable_from } = stage.query(ECASH, &json!({"get_payout_limit": {}}))?;
     stage.wait_until(payable_from.min(stage.now() + MAX_PAYOUT_WAIT));
     let commitment = bs58::encode(rand::random::<[u8; 32]>()).into_string();
-    let payout = json!({"commitment_bs58": commitment, "number_of_tickets": TICKETBOOK_SIZE, "payee": cast.gateway});
+    let payout = json!({"commitment_bs58": commitment, "number_of_tickets": TICKETBOOK_SIZE, "payee": operator});
     stage.call(&stage.members()?[0], ECASH, &json!({ "request_payout_to": payout }))?;
     let id = PROPOSAL_COUNT.load(&stage.stored(MULTISIG))?;
     stage.vote(id)?;
-    stage.execute_proposal(id)
+
+    // A network may pay only operators. The payout is set apart, because a lower price is no loss of this one's stake.
+    let held = |stage: &Stage<'_>| holdings(stage, &price.denom).remove(operator.as_str()).unwrap_or(0);
+    let before = held(stage);
+    stage.execute_proposal(id)?;
+    for (account, amount) in [(&cast.gateway, held(stage).saturating_sub(before)), (operator, before)] {
+        stage.sandbox.set_balance(account.as_str(), &bank::Coin::new(amount, &price.denom))?;
+    }
+    Ok(())
 }
 
 /// The quorum can still decide, and stakers still get their time to leave. The proposal changes no rule.
