@@ -6,8 +6,11 @@ use std::time::Duration;
 use futures::TryStreamExt as _;
 use localnet::{Localnet, Setup};
 use nym_network::{Network, TrustAnchor};
+use nym_topology::VotedPorts;
+use nyxd_client::network_monitors::contract::msg::ExecuteMsg;
 use nyxd_client::{Config, LightClient, Proven, QueryClient, QuorumContracts};
 use serde_json::{Value, json};
+use test_support::eventually;
 use url::Url;
 
 use super::{Between, caches, follower, forge, forge_digest, read, settled, sources};
@@ -45,6 +48,12 @@ async fn a_sole_endpoint_or_a_server_that_forges_is_detected_on_nyxd() {
     super::approved::a_gateway_proves_the_list_and_cannot_forge_it(&network, with(anchor, &endpoint.url), &endpoint)
         .await;
 
+    let voted = VotedPorts::new(&with(anchor, &endpoint.url).chain.unwrap(), None).unwrap().unwrap();
+    eventually("a proof that there is no exit policy", async || voted.is_absent().await.unwrap()).await;
+    let change = ExecuteMsg::UpdateExitPolicy { open: "443".to_owned(), close: String::new() };
+    network.monitors_admin().execute(&change, vec![], "").await.unwrap();
+    eventually("a proof of the exit policy", async || voted.read().await.unwrap().1 == "443".parse().ok()).await;
+
     let mut expired = anchor;
     expired.period = Duration::from_secs(1);
     assert!(refusal(expired).await.contains("run `nym-cli block trust-anchor`"));
@@ -59,6 +68,8 @@ async fn a_sole_endpoint_or_a_server_that_forges_is_detected_on_nyxd() {
         Some(answer)
     });
     assert!(refusal(anchor).await.contains("does not verify against the trust anchor"));
+    let fresh = VotedPorts::new(&with(anchor, &endpoint.url).chain.unwrap(), None).unwrap().unwrap();
+    assert!(fresh.read().await.unwrap_err().to_string().contains("does not verify against the trust anchor"));
 
     // What a signer reads: the node's answer is forged, and the proofs of the storage behind it are not.
     endpoint.says(|_, mut answer| {
