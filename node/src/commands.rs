@@ -13,7 +13,6 @@ mod files;
 mod help;
 mod identity;
 mod ignored;
-mod later;
 mod maintenance;
 mod naming;
 mod network;
@@ -29,7 +28,7 @@ use std::process::ExitCode;
 use std::sync::LazyLock;
 
 use anyhow::{Context, ensure};
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{Args, Parser, Subcommand};
 use exits::{Alone, Kind};
 use identity::{Sign, node_details};
 use network::NetworkArguments;
@@ -147,23 +146,6 @@ struct Instance {
 }
 
 impl Cli {
-    /// The arguments of this process. In upstream's folder, `run` also takes harmless flags of that program's later releases.
-    pub(crate) fn of_process() -> Self {
-        let mut program = Self::command();
-        program.build();
-        let mut words: Vec<_> = std::env::args_os().collect();
-        let flags = later::take_flags(&program, &mut words);
-        if let Ok(mut cli) = Self::try_parse_from(words)
-            && let Command::Run(run) = &mut cli.command
-            && run.instance.config_file().is_ok_and(|file| upstream::has_written(&file))
-        {
-            let variables = later::unknown_variables(&program, std::env::vars_os().map(|(name, _)| name));
-            run.unknown = [flags, variables].concat();
-            return cli;
-        }
-        nym_program::parse()
-    }
-
     pub(crate) async fn run(self) -> anyhow::Result<ExitCode> {
         match &self.command {
             Command::Run(run) if !run.init_only => self.common.start_service_log("info"),

@@ -14,7 +14,7 @@ use nyxd_client::ClientError;
 async fn main() -> std::process::ExitCode {
     // Every key rotation frees a replay filter.
     nym_program::heap::return_large_blocks();
-    let cli = commands::Cli::of_process();
+    let cli: commands::Cli = nym_program::parse();
     let output = cli.common.output;
     cli.run().await.unwrap_or_else(|error| output.fail(error.as_ref(), exit_of(&error)))
 }

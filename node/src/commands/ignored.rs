@@ -4,7 +4,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, Error, FromArgMatches};
 
 /// Flags with their variables. Whoever builds one of these things takes its arguments out.
-const NAMES: [(&str, &str); 9] = [
+const NAMES: [(&str, &str); 13] = [
     ("enable-console-logging", "NYMNODE_ENABLE_CONSOLE_LOGGING"),
     ("unsafe-disable-replay-protection", "UNSAFE_DISABLE_REPLAY_PROTECTION"),
     ("wireguard-private-network-prefix", "NYMNODE_WG_PRIVATE_NETWORK_PREFIX"),
@@ -14,6 +14,10 @@ const NAMES: [(&str, &str); 9] = [
     ("upgrade-mode-attester-public-key", "NYMNODE_UPGRADE_MODE_ATTESTER_PUBKEY"),
     ("lp-data-bind-address", "NYMNODE_LP_DATA_BIND_ADDRESS"),
     ("lp-data-announce-port", "NYMNODE_LP_DATA_ANNOUNCE_PORT"),
+    ("directory-submission-reconcile-sweep-interval", "NYMNODE_DIRECTORY_RECONCILE_SWEEP_INTERVAL"),
+    ("directory-submission-dormant-backoff-interval", "NYMNODE_DIRECTORY_DORMANT_BACKOFF_INTERVAL"),
+    ("directory-submission-write-retry-count", "NYMNODE_WRITE_RETRY_COUNT"),
+    ("directory-submission-event-write-max-jitter", "NYMNODE_DIRECTORY_EVENT_WRITE_MAX_JITTER"),
 ];
 
 /// The flags and variables that were given.

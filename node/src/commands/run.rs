@@ -17,7 +17,6 @@ use super::Instance;
 use super::arguments::Arguments;
 use super::bonding::Terms;
 use super::ignored::Ignored;
-use super::later::{GUARDED, is_guarded};
 use super::network::NetworkArguments;
 use super::payment::needs_credential;
 use super::start_checks::{self, LOCK_FILE};
@@ -33,7 +32,7 @@ pub(super) const NO_TICKETS: &str =
 #[derive(Debug, Args)]
 pub(super) struct Run {
     #[command(flatten)]
-    pub(super) instance: Instance,
+    instance: Instance,
     #[command(flatten)]
     arguments: Arguments,
     #[command(flatten)]
@@ -55,19 +54,12 @@ pub(super) struct Run {
     until_stdin_ends: bool,
     #[command(flatten)]
     ignored: Ignored,
-    /// Flags and variables that this release lacks, if the folder is upstream's.
-    #[arg(skip)]
-    pub(super) unknown: Vec<String>,
 }
 
 impl Run {
     pub(super) async fn run(self, choice: &NetworkArguments, output: Format) -> anyhow::Result<()> {
         for name in self.ignored.0 {
             tracing::warn!("{name} has no effect: this node does not implement that feature");
-        }
-        for name in self.unknown {
-            ensure!(!is_guarded(&name), "{name} {GUARDED}: upgrade this program, or unset it");
-            tracing::warn!("{name} has no effect: this node has no such setting");
         }
         let (data, file) = (self.instance.data()?, self.instance.config_file()?);
         start_checks::before_start(&data, &file, self.init_only, self.deny_init)?;

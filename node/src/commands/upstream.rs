@@ -1,20 +1,16 @@
 //! The keys of upstream's `config.toml` that are none of our settings: where its files are, and what cannot be honoured (5.6).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use nym_files::settings::Unknown;
 use nym_files::shorten;
 use nym_node::NodeFiles;
 use nym_server::Location;
-use serde::de::IgnoredAny;
 use toml::{Table, Value};
 
 use super::identity::IDENTITY_FILE;
-use super::later::{GUARDED, is_guarded};
 
-/// Only upstream's program writes this section.
-const OWN_SECTION: &str = "storage_paths";
 /// Keys that name a file which this node uses, with its usual name.
 const FILES: [(&str, &str); 19] = [
     ("storage_paths.description", "description.toml"),
@@ -71,6 +67,9 @@ const FIXED: [(&str, &str, bool, &str); 12] = [
 ];
 /// Keys of our section `mixnet` that upstream's later releases have in their section `nyx`.
 pub(super) const CHAIN_KEYS: [&str; 2] = ["nyxd_urls", "nyxd_fallback_urls"];
+/// Words in the names of keys that can restrict exits or access, or concern secrets or money.
+const GUARDED_WORDS: &str = "access allow allowed auth block blocked deny enforce exit fee key keys mnemonic modes \
+     passphrase password payee policy providers proxy reject require secret token";
 const TUNNEL: &str = "tunnels always use 10.1.0.1/16, fc01::1/112 and port 51830";
 const EXITS: &str = "choose the exits with --exits";
 /// Characters of a key that are shown.
@@ -98,7 +97,7 @@ impl Review {
         let text = |key: &str| Some(lookup(written, key)?.as_str()?.to_owned());
         let attester = text("gateway_tasks.upgrade_mode.attester_public_key");
         let mut review = Self {
-            is_upstream: written.contains_key(OWN_SECTION),
+            is_upstream: written.contains_key("storage_paths"),
             upgrade_mode: text("gateway_tasks.upgrade_mode.attestation_url").zip(attester),
             ..Self::default()
         };
@@ -151,7 +150,10 @@ impl Review {
         } else if is_path && (last.contains("key") || last.contains("mnemonic")) {
             self.unknown_secrets.push(shown.into_owned());
         } else if is_guarded(if is_path { last } else { key }) && !["", "[]"].contains(&plain(value).as_str()) {
-            self.obstacles.push(format!("{shown} {GUARDED}: upgrade this program, or comment it out"));
+            self.obstacles.push(format!(
+                "{shown} is unknown to this release, and may concern exits, access, keys or money: upgrade this \
+                 program, or comment it out"
+            ));
         } else if last == "current_bloomfilters_directory" {
             self.warnings.push(format!("{shown} has no effect: this node keeps its own replay filter"));
         } else {
@@ -181,12 +183,6 @@ impl Review {
     }
 }
 
-/// Whether this file is a configuration of upstream's program.
-pub(super) fn has_written(file: &Path) -> bool {
-    let sections = nym_files::settings::read::<BTreeMap<String, IgnoredAny>>(file);
-    sections.is_ok_and(|sections| sections.contains_key(OWN_SECTION))
-}
-
 /// The usual names of the files that a configuration can put elsewhere.
 pub(super) fn usual_names() -> impl Iterator<Item = &'static str> {
     BTreeSet::from(FILES.map(|(_, name)| name)).into_iter()
@@ -210,6 +206,12 @@ pub(super) fn leaves(name: &str, value: &Value, visit: &mut dyn FnMut(&str, &Val
         Value::Table(table) => table.iter().for_each(|(key, value)| leaves(&format!("{name}.{key}"), value, visit)),
         _ => visit(name, value),
     }
+}
+
+/// Whether the node must not run without knowing what this key means. Upstream keeps its tuning in `debug` sections.
+fn is_guarded(key: &str) -> bool {
+    let has = |wanted: &str| key.split(['.', '_']).any(|word| word == wanted);
+    !has("debug") && GUARDED_WORDS.split(' ').any(has)
 }
 
 /// Without quotes, and without a fraction of zero.

@@ -313,21 +313,12 @@ async fn a_setting_about_keys_money_or_exits_stops_the_start_and_any_other_gets_
     let (code, log) = home.output(&["run", "--init-only"]).await;
     assert!(code == Some(9) && log.contains("no known key names the file cosmos_mnemonic"), "{log}");
     home.edit(|_| config.clone());
-    for (flag, variable, expected, said) in [
-        ("--directory-submission-write-retry-count=5", "OTHER", 0, "-retry-count has no effect"),
-        ("--exit-profile=strict", "OTHER", 2, "unexpected argument"),
-        ("--local", "NYMNODE_WRITE_RETRY_COUNT", 0, "NYMNODE_WRITE_RETRY_COUNT has no effect"),
-        ("--local", "NYMNODE_EXIT_PROFILE", 1, "NYMNODE_EXIT_PROFILE is unknown"),
-    ] {
-        let output = home.command(&["run", "--init-only", flag]).env(variable, "5").output().await.unwrap();
-        let log = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(expected) && log.contains(said), "{log}");
-    }
-    let (code, log) = home.output(&["run", "--init-only", "--id", "ours", "--lp-workers", "2"]).await;
-    assert_eq!(code, Some(2), "our own folders take no unknown flag: {log}");
+    let (code, log) = home.output(&["run", "--init-only", "--dry-run"]).await;
+    assert_eq!(code, Some(2), "an unknown flag may be meant to prevent something: {log}");
     for arguments in [
         &["--mode", "mixnode", "entry-gateway", "--accept-operator-terms"][..],
         &["--mode", "exit-providers-only"],
+        &["--accept-t&c", "--directory-submission-write-retry-count", "5"],
         &["--modes", "mixnode", "--wireguard-enabled", "true"],
     ] {
         let (code, log) = home.output(&[&["run", "--init-only"], arguments].concat()).await;
