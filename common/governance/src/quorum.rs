@@ -147,7 +147,7 @@ impl Governance {
     }
 }
 
-/// Stops after about `max` proposals, and returns whether it has found all. A refusal never means that nothing is pending: the
+/// Stops after `max` proposals, and returns whether it has found all. A refusal never means that nothing is pending: the
 /// multisig may be older than the query, its index incomplete, or the node's gas too little.
 async fn find(multisig: &Multisig, with_votes: bool, max: usize, found: &mut Found) -> Result<bool> {
     match list(multisig.clone(), with_votes, max, &mut found.listed).await {
@@ -174,6 +174,7 @@ async fn list(mut multisig: Multisig, with_votes: bool, max: usize, listed: &mut
         start_after = page.start_next_after;
         multisig = Multisig::new(multisig.ledger().at(page.height)?, multisig.address().clone());
     }
+    listed.truncate(max);
     Ok(false)
 }
 
