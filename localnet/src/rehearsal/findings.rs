@@ -97,7 +97,9 @@ impl Findings {
     }
 
     /// Voters can read a change of powers in a proposal's messages, but not in its code.
-    pub(super) fn note_execution(&mut self, changes: Vec<Change>, migrates: bool) {
+    pub(super) fn note_execution(&mut self, mut changes: Vec<Change>, migrates: bool) {
+        // Bookkeeping must not push a change of powers off the screen.
+        changes.sort_by_key(|change| change.reach == Reach::Ordinary);
         for Change { difference, reach } in changes {
             if reach == Reach::Handover || migrates && reach != Reach::Ordinary {
                 self.losses.push(Difference { kind: Kind::Control, ..difference.clone() });
@@ -178,11 +180,16 @@ impl Findings {
                 Kind::Funds => "LOSS: who ends with less",
             };
             writeln!(f, "\n{heading}")?;
+            let is_code = group[0].kind == Kind::Code;
+            let max_lines = if is_code { group.len() } else { max_lines };
             for difference in group.iter().take(max_lines) {
                 self.line(f, difference)?;
             }
             if group.len() > max_lines {
                 writeln!(f, "  and {} more, which `-o json` lists", group.len() - max_lines)?;
+            }
+            if let (true, Some(id)) = (is_code, self.proposal.strip_prefix("proposal ")) {
+                writeln!(f, "  Not compared with a release here: `nym-cli quorum show {id}` does that")?;
             }
         }
         Ok(())

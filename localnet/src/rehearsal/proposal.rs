@@ -65,7 +65,11 @@ impl Proposal {
         let proposal =
             match chain.service::<gov::QueryProposalResponse>("/cosmos.gov.v1.Query/Proposal", &request).await {
                 Ok(answer) => answer.proposal,
-                Err(ClientError::Chain(failure)) => return Err(refusal(Exit::NotFound, failure)),
+                Err(ClientError::Chain(failure)) => {
+                    let advice = "for a proposal of the quorum, leave out --validators";
+                    let reason = format!("the node has no proposal {id} of validators ({failure}); {advice}");
+                    return Err(refusal(Exit::NotFound, reason));
+                }
                 Err(error) => return Err(unanswered(error)),
             };
         let pending = [gov::ProposalStatus::DepositPeriod, gov::ProposalStatus::VotingPeriod].map(i32::from);
