@@ -1,5 +1,6 @@
 //! What a change of members or of the threshold does to those who leave, and to the proposals that have passed.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use cosmwasm_std::{CosmosMsg, WasmMsg};
@@ -9,7 +10,7 @@ use nyxd_client::group::contract::msg::ExecuteMsg as GroupMsg;
 use nyxd_client::multisig::contract::msg::AnyExecuteMsg;
 
 use crate::{
-    ContractKind, Departure, Governance, Members, Message, PendingProposal, Result, State, VoteCount, count,
+    ContractKind, Departure, Governance, Members, Message, Pending, PendingProposal, Result, State, VoteCount, count,
     votes_needed,
 };
 
@@ -17,11 +18,21 @@ impl Governance {
     /// Lines for the voters on these messages, which are those of the proposal `own` if it exists yet. It never fails, so that
     /// nothing holds up the removal of a stolen server.
     pub async fn consequences(&self, messages: &[CosmosMsg], own: Option<u64>) -> Vec<String> {
+        self.consequences_among(messages, own, None).await
+    }
+
+    /// The same, for a caller that may have read [`Self::pending_with_votes`] already.
+    pub async fn consequences_among(
+        &self,
+        messages: &[CosmosMsg],
+        own: Option<u64>,
+        pending: Option<&Pending>,
+    ) -> Vec<String> {
         let changes = Vec::from_iter(messages.iter().filter_map(|message| self.change_of_voters(message)));
         if changes.is_empty() {
             return Vec::new();
         }
-        let lines = self.read_consequences(changes, own).await.unwrap_or_else(|error| {
+        let lines = self.read_consequences(changes, own, pending).await.unwrap_or_else(|error| {
             vec![format!("WARNING: what this does to members and to passed proposals cannot be read: {error}")]
         });
         lines.iter().map(|line| escape(line).into_owned()).collect()
@@ -38,7 +49,12 @@ impl Governance {
         })
     }
 
-    async fn read_consequences(&self, changes: Vec<Message>, own: Option<u64>) -> Result<Vec<String>> {
+    async fn read_consequences(
+        &self,
+        changes: Vec<Message>,
+        own: Option<u64>,
+        pending: Option<&Pending>,
+    ) -> Result<Vec<String>> {
         let before = self.members().await?;
         let mut after = before.clone();
         let mut threshold = self.multisig()?.config().await?.threshold;
@@ -51,7 +67,10 @@ impl Governance {
         }
         let needed = Departure::of_all(&self.contract(ContractKind::Dkg)?).await?;
         let mut lines = leavers(&before, &after, &needed);
-        let pending = self.pending_with_votes().await;
+        let pending = match pending {
+            Some(pending) => Cow::Borrowed(pending),
+            None => Cow::Owned(self.pending_with_votes().await),
+        };
         let others = pending.proposals.iter().filter(|proposal| proposal.id != own);
         lines.extend(others.filter_map(|proposal| blocked(proposal, &after, &threshold)));
         if !pending.gaps.is_empty() {

@@ -99,7 +99,7 @@ impl std::fmt::Display for Explanation {
         if let Some(refusal) = &self.refusal {
             writeln!(f, "executing it now would fail: {}", escape(refusal))?;
         } else if is_delayed && *state == ProposalState::Passed {
-            writeln!(f, "queued exits or a chain halt can postpone the execution")?;
+            writeln!(f, "stakers who wait to leave, or a chain halt, can postpone the execution")?;
         }
         if !proposal.description.is_empty() {
             writeln!(f, "the proposer says: {}", escape(&proposal.description))?;

@@ -146,8 +146,8 @@ async fn warn_of_rivals(governance: &Governance, messages: &[CosmosMsg]) -> Resu
         let Proposal { id, msgs, .. } = details.proposal;
         if msgs.iter().filter_map(subject).any(|other| subjects.contains(&other)) {
             say(&format!(
-                "warning: proposal {id} is about the same and can still take effect; to withdraw it: nym-cli quorum propose \
-                 cancel {id}"
+                "warning: proposal {id} is about the same setting. Both can take effect, in either order. Only if yours \
+                 replaces it: nym-cli quorum propose cancel {id}"
             ));
         }
     }

@@ -108,15 +108,21 @@ async fn read_pending(governance: &Governance) -> Pending {
     with_present_values(governance, pending).await
 }
 
-/// For people, the actions of the leading proposals are followed by the values that they replace.
+/// For people, the actions of the leading proposals are followed by the values that they replace, and by what they block.
 async fn with_present_values(governance: &Governance, mut pending: Pending) -> Pending {
-    let leading = pending.proposals.iter_mut().take(if shows_progress() { MAX_LEADING } else { 0 });
-    join_all(leading.map(|proposal| async move {
-        proposal.actions.extend(match governance.effects(&proposal.messages).await {
+    let all = &pending;
+    let leading = all.proposals.iter().take(if shows_progress() { MAX_LEADING } else { 0 });
+    let added = join_all(leading.map(|proposal| async move {
+        let mut lines = match governance.effects(&proposal.messages).await {
             Ok(effects) => effects.lines(),
             Err(_) => vec!["the present values cannot be read".to_owned()],
-        });
+        };
+        lines.extend(governance.consequences_among(&proposal.messages, proposal.id, Some(all)).await);
+        lines
     }))
     .await;
+    for (proposal, lines) in pending.proposals.iter_mut().zip(added) {
+        proposal.actions.extend(lines);
+    }
     pending
 }

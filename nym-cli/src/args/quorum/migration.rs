@@ -53,6 +53,11 @@ impl Migration {
             }
             let code = match self.code_id {
                 Some(id) => NewCode::Stored(id),
+                None if !folder.is_dir() => {
+                    let reason =
+                        "it does not exist: install a release, or name a folder of wasm files with --contracts";
+                    return Err(CliError::value("the contracts' folder", folder.display(), reason));
+                }
                 None => NewCode::File(Wasm::read(&folder.join(kind.contract().file))?),
             };
             // Only a migration links these two to other contracts, so theirs can be useful with the same code.
