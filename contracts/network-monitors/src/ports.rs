@@ -133,7 +133,8 @@ impl FromStr for Ports {
         }
         for range in text.split(',') {
             let range = read_range(&range.split('-').map(str::trim).collect::<Vec<_>>().join("-"));
-            ports = ports.with(&Self::new([range.ok_or("write ports within 1-65535, like 22,80,8000-8080")?]));
+            let range = range.ok_or("write ports within 1-65535, and a range's lower port first, like 22,8000-8080")?;
+            ports = ports.with(&Self::new([range]));
             if ports.0.len() > MAX_PORT_RANGES {
                 return Err(format!("write at most {MAX_PORT_RANGES} ports or ranges"));
             }

@@ -48,6 +48,7 @@ pub(super) async fn show(session: &Session) -> Ran {
     let text = match &ports {
         None => "the chain has no exit policy: each exit uses its own, or the network's URL".to_owned(),
         Some(ports) if ports.is_empty() => "none".to_owned(),
+        Some(ports) if ports.contains(25) => format!("{ports}\nexits refuse port 25 unless their operators allow it"),
         Some(ports) => ports.to_string(),
     };
     Ok(Output::json(&json!({ "ports": ports }))?.with_text(text))
