@@ -14,6 +14,9 @@ export class Missing extends Refusal {}
 /** The addresses of the network's contracts, as far as they are known. */
 export const known = { ...settings.contracts };
 
+/** The last block that the node has claimed, and the block of the reader's last transaction, before which every answer is outdated. */
+export const heights = { tip: 0, needed: 0 };
+
 /** Which of the network's contracts it is. @param {string} address */
 export const nameOf = (address) => Object.keys(known).find((name) => known[name] === address);
 
@@ -25,6 +28,8 @@ export class Reading {
   caveats = new Set();
   /** The oldest state that an answer is of. */
   height = Infinity;
+  /** The most blocks by which the node's answers were behind the height that it had claimed. */
+  lag = 0;
   #newest = 0;
   /** The block whose state is asked for, if not the latest. @type {string | undefined} */
   #pinned;
@@ -36,13 +41,13 @@ export class Reading {
    */
   async atOneHeight(load) {
     if (this.#pinned) return load(this);
-    const ask = Object.assign(new Reading(), { sources: this.sources, caveats: this.caveats });
+    const ask = new Reading();
     let answer = await load(ask);
     if (ask.#newest > ask.height) {
       ask.#pinned = String(ask.height);
       answer = await load(ask);
     }
-    this.#saw(ask.height);
+    this.include(ask);
     return answer;
   }
 
@@ -57,9 +62,12 @@ export class Reading {
 
   /** A query of a module. @param {string} path @param {Fields} request @param {string} source */
   async module(path, request, source) {
+    const { tip } = heights;
     const { response } = await this.rpc("abci_query", { path, data: hex(encode(request)), height: this.#pinned }, source);
     if (response.code) throw new Refusal(`Chain error: ${response.log}`);
-    this.#saw(Number(response.height));
+    const height = Number(response.height);
+    this.saw(height);
+    if (height > 0 && !this.#pinned) this.lag = Math.max(this.lag, tip - height);
     return new Message(fromBase64(response.value ?? ""));
   }
 
@@ -124,8 +132,16 @@ export class Reading {
     this.sources.set(host, (this.sources.get(host) ?? new Set()).add(source));
   }
 
-  /** @param {number} height */
-  #saw(height) {
+  /** Takes over the sources, caveats and age of another reading's answer. @param {Reading} other */
+  include(other) {
+    for (const [host, sources] of other.sources) this.sources.set(host, new Set([...(this.sources.get(host) ?? []), ...sources]));
+    for (const caveat of other.caveats) this.caveats.add(caveat);
+    this.saw(other.height);
+    this.lag = Math.max(this.lag, other.lag);
+  }
+
+  /** An answer is of this block's state. @param {number} height */
+  saw(height) {
     if (!(height > 0 && height < Infinity)) return;
     this.height = Math.min(this.height, height);
     this.#newest = Math.max(this.#newest, height);
@@ -143,22 +159,24 @@ export class Reading {
 }
 
 /**
- * One answer for several parts of a page, each of which gets its sources and caveats.
+ * One answer for several parts of a page, each of which gets its sources, caveats and height. An outdated one is read again.
  * @template T @param {number} ms how long it is kept @param {(ask: Reading) => Promise<T>} load @returns {(ask: Reading) => Promise<T>}
  */
 export function shared(ms, load) {
-  const read = remembered(ms, async () => {
+  const anew = () => remembered(ms, async () => {
     const own = new Reading();
-    return { own, began: performance.now(), answer: await load(own) };
+    return { own, answer: await load(own) };
   });
+  let read = anew();
   return async (ask) => {
-    const now = performance.now();
-    const { own, began, answer } = await read();
-    for (const [host, sources] of own.sources) ask.sources.set(host, new Set([...(ask.sources.get(host) ?? []), ...sources]));
-    for (const caveat of own.caveats) ask.caveats.add(caveat);
-    // The height of a kept answer would make the node seem to lag.
-    if (began >= now) ask.height = Math.min(ask.height, own.height);
-    return answer;
+    const used = read;
+    let kept = await used();
+    if (kept.own.height < heights.needed) {
+      if (read === used) read = anew();
+      kept = await read();
+    }
+    ask.include(kept.own);
+    return kept.answer;
   };
 }
 

@@ -1,60 +1,110 @@
-// A part of a page. It loads and fails by itself, says where its figures come from and how old they are, and keeps them fresh.
+// A part of a page. It shows the answer to its present question, with its sources and age, or says that it is loading or has failed.
 import { SLACK } from "../read/blocks.js";
 import { reason } from "../read/http.js";
-import { Missing, Reading } from "../read/reading.js";
+import { Missing, Reading, heights } from "../read/reading.js";
 import { button, fill, h, set } from "./elements.js";
 import { ago, count } from "./format.js";
+import { keepFocus, replace } from "./replace.js";
 
-const FOCUSABLE = "a, button, summary, [tabindex]";
 /** Without a new block only signers can have news. */
 const IDLE_SECONDS = 20;
-/** After one failure, two of the same, and so on. */
-const RETRY_SECONDS = [3, 3, 6, 15, 60];
+/** After one failure or outdated answer, two in a row, and so on. */
+const RETRY_SECONDS = [1, 3, 3, 6, 15, 30];
+const LONGEST_PRESS_MS = 2000;
+const TYPING_MS = 400;
+const NOTICES = { loading: "Loading…", updating: "Updating…", failed: "", shown: "" };
 
 /** @typedef {{ every?: number, half?: boolean, controls?: Content }} Options `every`: seconds between readings; 0 for one only */
 
-/** @type {WeakMap<Element, { read: () => Promise<void>, isDue: () => boolean }>} */
+/** @type {WeakMap<Element, { restart: (waitMs: number) => void, update: () => void, refresh: () => void }>} */
 const panels = new WeakMap();
-let tip = 0;
 
-/** @param {string} title @param {(ask: Reading) => Promise<Content>} load @param {Options} options */
+/** A click is lost if its button is replaced between press and release. */
+let released = Promise.resolve();
+addEventListener("pointerdown", () => (released = new Promise((resolve) => {
+  addEventListener("pointerup", () => setTimeout(resolve, 50), { once: true });
+  setTimeout(resolve, LONGEST_PRESS_MS);
+})));
+
+/**
+ * Only the latest reading counts. An earlier one runs to its end, so `load` should change nothing outside its result.
+ * @param {string} title @param {(ask: Reading) => Promise<Content>} load @param {Options} options
+ */
 export function panel(title, load, { every = 5, half, controls } = {}) {
-  const [problem, body, source] = [set(h("p.problem"), { hidden: "" }), h("div.stack"), h("p.source")];
-  const section = h(half ? "section.half" : "section", h("div.row", h("h2", title), controls), problem, body, source);
-  let last = { began: 0, took: 0, height: 0 };
-  let failure = { words: "", repeated: 0 };
+  const [notice, problem, body, source] = [h("span.notice"), h("p.problem"), h("div.stack"), h("p.source")];
+  const section = h(half ? "section.half" : "section", h("div.row", h("div.row", h("h2", title), notice), controls), problem, body, source);
+  let last = { began: 0, ended: Infinity, tip: 0 };
+  let setbacks = 0;
+  let refocus = () => {};
 
-  async function read() {
+  /** @param {keyof typeof NOTICES} state */
+  function enter(state) {
+    set(section, { "data-state": state, "aria-busy": String(Boolean(NOTICES[state])) });
+    fill(notice, NOTICES[state]);
+    problem.hidden = state !== "failed";
+  }
+
+  async function read(waitMs = 0) {
+    const mine = (last = { began: Date.now() + waitMs, ended: Infinity, tip: heights.tip });
+    if (waitMs) await new Promise((resolve) => setTimeout(resolve, waitMs));
+    if (mine !== last || (waitMs && !section.isConnected)) return;
     const ask = new Reading();
-    const mine = (last = { began: Date.now(), took: Infinity, height: tip });
     try {
       const content = await load(ask).catch((error) => (error instanceof Missing ? h("p.quiet", error.message) : Promise.reject(error)));
-      if (mine !== last) return;
-      if (ask.height + SLACK < mine.height) ask.caveats.add(`The node claims height ${count(mine.height)}, but answers from block ${count(ask.height)}.`);
-      replace(body, h("div.stack", [...ask.caveats].map((caveat) => h("p.warn", caveat)), content));
-      fill(source, ask.sources.size > 0 && [origin(ask), " · read ", ago(mine.began, "own")]);
-      problem.hidden = true;
+      await released;
+      if (mine === last) show(ask, content);
     } catch (error) {
-      if (mine !== last) return;
-      const words = reason(error);
-      failure = { words, repeated: !problem.hidden && words === failure.words ? Math.min(failure.repeated + 1, RETRY_SECONDS.length - 1) : 0 };
-      fill(problem, words, body.hasChildNodes() && " Showing the last data received.").hidden = false;
+      if (mine === last) fail(error);
     }
-    mine.took = Date.now() - mine.began;
-    section.ariaBusy = "false";
+    mine.ended = Date.now();
   }
 
-  function isDue() {
-    const pause = problem.hidden ? Math.max(every || Infinity, tip === last.height ? IDLE_SECONDS : 0) : RETRY_SECONDS[failure.repeated];
-    const selection = getSelection();
-    const inUse = body.querySelector("details[open]") || (selection?.type === "Range" && selection.containsNode(body, true));
+  /** @param {Reading} ask @param {Content} content */
+  function show(ask, content) {
+    if (ask.lag > SLACK) ask.caveats.add(`The node answers from a block that is ${count(ask.lag)} before the height that it claims.`);
+    replace(body, h("div.stack", [...ask.caveats].map((caveat) => h("p.warn", caveat)), content));
+    if (document.activeElement === body) refocus();
+    fill(source, ask.sources.size > 0 && [origin(ask), " · read ", ago(last.began, "own")]);
+    set(section, { "data-height": ask.height < Infinity ? ask.height : "" });
+    const isOutdated = ask.height < heights.needed;
+    setbacks = isOutdated ? setbacks + 1 : 0;
+    enter(isOutdated ? "updating" : "shown");
+    if (isOutdated) read(retryMs());
+  }
+
+  /** @param {unknown} error */
+  function fail(error) {
+    setbacks++;
+    fill(problem, reason(error), body.hasChildNodes() && " Showing the last data received.", " ", button("Try again", () => update(), "button.small"));
+    enter("failed");
+  }
+
+  const retryMs = () => 1000 * RETRY_SECONDS[Math.min(setbacks, RETRY_SECONDS.length) - 1];
+
+  /** @param {number} waitMs */
+  function restart(waitMs) {
+    if (document.activeElement !== body) refocus = keepFocus(body);
+    replace(body, h("div"));
+    fill(source);
+    set(section, { "data-height": "" });
+    update(waitMs);
+  }
+
+  function update(waitMs = 0) {
+    setbacks = 0;
+    enter(body.hasChildNodes() ? "updating" : "loading");
+    read(waitMs);
+  }
+
+  function refresh() {
     // What is slow to answer is asked for less often.
-    return !inUse && Date.now() - last.began > pause * 1000 + 3 * last.took;
+    const usual = 1000 * Math.max(every || Infinity, heights.tip === last.tip ? IDLE_SECONDS : 0) + 2 * (last.ended - last.began);
+    if (Date.now() - last.ended > (setbacks ? retryMs() : usual)) read();
   }
 
-  panels.set(section, { read, isDue });
-  read();
-  return set(section, { "aria-label": title, "aria-busy": "true" });
+  panels.set(section, { restart, update, refresh });
+  update();
+  return set(section, { "aria-label": title });
 }
 
 /**
@@ -78,27 +128,26 @@ export function pagedPanel(title, first, load, options) {
   return section;
 }
 
-/** @param {Element} section */
+/** The panel's question has changed, so its answer goes at once. @param {Element} section */
 export function reload(section) {
-  panels.get(section)?.read();
+  panels.get(section)?.restart(0);
+}
+
+/** The same for a field in which the reader may go on typing. @param {Element} section */
+export function reloadSoon(section) {
+  panels.get(section)?.restart(TYPING_MS);
+}
+
+/** The reader's transaction is in this block. Every panel says that it is updating until its data includes that block. @param {number} height */
+export function outdate(height) {
+  heights.needed = Math.max(heights.needed, height);
+  for (const section of document.querySelectorAll("section")) panels.get(section)?.update();
 }
 
 /** Reads again what is due. @param {number} height of the chain */
 export function refresh(height) {
-  tip = height;
-  for (const section of document.querySelectorAll("section")) if (panels.get(section)?.isDue()) reload(section);
-}
-
-/** Takes over the children of `fresh`. The keyboard's place stays, and how far tables are scrolled. @param {HTMLElement} old @param {HTMLElement} fresh */
-export function replace(old, fresh) {
-  const focused = old.contains(document.activeElement) && document.activeElement;
-  const scrolled = [...old.querySelectorAll(".scrolls")].map((table) => table.scrollLeft);
-  const name = (/** @type {Element} */ control) => control.ariaLabel ?? control.getAttribute("href") ?? control.textContent;
-  const twins = () => [...old.querySelectorAll(FOCUSABLE)].filter((control) => focused && name(control) === name(focused));
-  const place = focused ? twins().indexOf(focused) : -1;
-  old.replaceChildren(...fresh.childNodes);
-  old.querySelectorAll(".scrolls").forEach((table, at) => scrolled[at] && (table.scrollLeft = scrolled[at]));
-  if (focused) /** @type {HTMLElement} */ (twins()[place] ?? set(old, { tabindex: "-1" })).focus({ preventScroll: true });
+  heights.tip = height;
+  for (const section of document.querySelectorAll("section")) panels.get(section)?.refresh();
 }
 
 /** @param {Reading} ask */

@@ -20,9 +20,12 @@ export const facts = (list) => h("dl.facts", list.map(([name, value]) => (value 
 /** @param {Content} label @param {Tone} tone */
 export const badge = (label, tone) => h(`span.badge.${tone}`, label);
 
-/** Content that is made when somebody opens it. @param {Content} summary @param {() => Content} content */
-export function folded(summary, content) {
-  const details = h("details", h("summary", summary));
+/**
+ * Content that is made when somebody opens it.
+ * @param {Content} summary @param {() => Content} content @param {string} [key] keeps it open when its panel is read again and the summary changes
+ */
+export function folded(summary, content, key) {
+  const details = h("details", set(h("summary", summary), key ? { "data-key": key } : {}));
   details.addEventListener("toggle", () => details.append(h("div.stack", content())), { once: true });
   return details;
 }

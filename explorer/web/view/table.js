@@ -1,7 +1,7 @@
 // Tables that sort by values, not by how they are written.
 import { button, h, set } from "./elements.js";
 import { count } from "./format.js";
-import { replace } from "./panel.js";
+import { replace } from "./replace.js";
 
 const ROWS_AT_ONCE = 100;
 
