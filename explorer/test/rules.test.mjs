@@ -219,7 +219,7 @@ test("a call is put into a sentence only for the network's contracts, and the se
 
 test("new floors are described with their unit", () => {
   assert.match(meaning("mixnet", btoa('{"update_stake_floors":{"layer":"5000000","entry":"7","exit":"0"}}')),
-    /^set the least stake .* \(layer: 5 NYM, entry: 0\.000007 NYM, exit: 0 NYM\)$/);
+    /^set the least stake .* \(layer: 5 NYM, entry: 0\.000007 NYM, exit: derived from the stakes\)$/);
 });
 
 test("only a rise of costs counts, within the contract's limits; moves are asked for from version 1.7.0", async () => {

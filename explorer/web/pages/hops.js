@@ -1,5 +1,6 @@
 // `#/hops`: how much stake protects each hop, who holds it, and what it costs to watch users.
 import { hops, standing, weightOf } from "../read/hops.js";
+import { stored } from "../read/values.js";
 import { clip, h } from "../view/elements.js";
 import { count, countryName } from "../view/format.js";
 import { hopName, smallPercent, wholeNym } from "../view/hops.js";
@@ -23,8 +24,21 @@ export default () => ({
   title: "Hops",
   lead: "Clients choose every hop in proportion to stake, so watching users costs stake. Each node's stake is capped at saturation. "
     + "One nym-api computes these figures, and the explorer does not check them.",
-  parts: [panel("Price of watching", prices, { every: 30 }), panel("Stake and floors", floors, { every: 30 }), panel("Concentration", concentration, { every: 30 })],
+  parts: [
+    panel("Price of watching", prices, { every: 30 }), panel("Stake and floors", floors, { every: 30 }), panel("Concentration", concentration, { every: 30 }),
+    panel("Exit policy", exitPolicy, { every: 60 }),
+  ],
 });
+
+/** @param {Reading} ask */
+async function exitPolicy(ask) {
+  const ports = await stored(ask, "monitors", "exit_policy");
+  if (typeof ports !== "string") return h("p.quiet", "The chain has no list of ports. Each exit follows its own policy, or the one at the network's URL.");
+  return [
+    h("p", "Exits connect to these ports: ", h("code", ports.replaceAll(",", ", ") || "none")),
+    h("p.quiet", "The quorum sets this list by vote. An exit may have a policy of its own: its page shows the ports that it has stated."),
+  ];
+}
 
 /** @param {Reading} ask */
 async function prices(ask) {

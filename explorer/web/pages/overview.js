@@ -3,19 +3,19 @@ import { chainNow, head, headers } from "../read/blocks.js";
 import { absent, reason } from "../read/http.js";
 import { ROLES, funding, roles, stakeOf, sum, units } from "../read/mixnet.js";
 import { inTime } from "../read/profiles.js";
-import { blockWithTransactions } from "../read/transactions.js";
+import { BLOCKS_BACK, recentTransactions } from "../read/transactions.js";
 import { h } from "../view/elements.js";
 import { ago, count, duration, nym } from "../view/format.js";
 import { fundingWarning } from "../view/funding.js";
 import { networkHistory } from "../view/history.js";
 import { blockLink, link } from "../view/links.js";
+import { marginNotice } from "../view/margin.js";
 import { transactionTable } from "../view/messages.js";
 import { namedNode } from "../view/named.js";
 import { panel } from "../view/panel.js";
 import { figures, roleBadge } from "../view/parts.js";
 
 const TRANSACTIONS = 8;
-const BLOCKS_BACK = 100;
 const NODES_OF_A_ROLE = 5;
 
 /** @returns {Page} */
@@ -30,7 +30,7 @@ export default () => ({
     panel("Supply", supply, { half: true, every: 30 }),
     panel("Solvency", solvency, { half: true, every: 30 }),
     networkHistory(),
-    panel("Latest transactions", transactions),
+    panel("Latest transactions", async (ask) => transactionTable(await recentTransactions(ask, TRANSACTIONS), `None in the last ${BLOCKS_BACK} blocks.`)),
   ],
 });
 
@@ -114,31 +114,10 @@ async function solvency(ask) {
 
 /** @param {Reading} ask */
 async function quorum(ask) {
-  const [{ in_service: keys, ceremony }, sold] = await Promise.all([ask.query("dkg").getKeyGenerations(), ask.query("ecash").getDepositsStatistics()]);
-  return figures(
+  const [{ in_service: keys, ceremony }, sold, notice] = await Promise.all([ask.query("dkg").getKeyGenerations(), ask.query("ecash").getDepositsStatistics(), marginNotice(ask)]);
+  return [figures(
     ["Key generation", link("quorum", "", keys?.epoch_id ?? "none yet"), ceremony && "ceremony in progress"],
     ["Signers needed", keys ? `${keys.threshold} of ${keys.verified_keys}` : "–"],
     ["Ticketbooks sold", link("tickets", "", count(sold.total_deposits_made))],
-  );
-}
-
-/** Blocks of the last reading, by hash. @type {Map<string, Transaction[]>} */
-let read = new Map();
-
-/** From blocks, which a node without an index has as well. @param {Reading} ask */
-async function transactions(ask) {
-  const tip = await head(ask);
-  const oldest = Math.max(tip.earliest, tip.height - BLOCKS_BACK + 1);
-  const wanted = [];
-  for (let last = tip.height, found = 0; last >= oldest && found < TRANSACTIONS; last -= 20) {
-    for (const block of await headers(ask, Math.max(oldest, last - 19), last)) {
-      if (block.txs && found < TRANSACTIONS) wanted.push(block);
-      found += block.txs;
-    }
-  }
-  // A node shows a block a moment before its outcomes.
-  for (const [hash, [first]] of read) if (!first?.outcome) read.delete(hash);
-  read = new Map(await Promise.all(wanted.map(async ({ hash, height }) =>
-    /** @type {const} */ ([hash, read.get(hash) ?? (await blockWithTransactions(ask, height)).txs.reverse()]))));
-  return transactionTable([...read.values()].flat().slice(0, TRANSACTIONS), `None in the last ${BLOCKS_BACK} blocks.`);
+  ), notice];
 }

@@ -1,5 +1,6 @@
 // `#/sources`: whom the page believes, and how to ask somebody else.
 import { head } from "../read/blocks.js";
+import { coverage } from "../read/history.js";
 import { reason } from "../read/http.js";
 import { api, contracts } from "../read/reading.js";
 import { settings, stored } from "../read/settings.js";
@@ -17,7 +18,7 @@ export default () => ({
 
 /** @param {Reading} ask */
 async function inUse(ask) {
-  const [tip, known, signer] = await Promise.all([head(ask), contracts(), api().then(String, reason)]);
+  const [tip, known, signer, history] = await Promise.all([head(ask), contracts(), api().then(String, reason), coverage(ask, "").catch(() => undefined)]);
   return [
     facts([
       ["Node", settings.rpc?.href],
@@ -25,6 +26,7 @@ async function inUse(ask) {
       ["Available blocks", [blockLink(tip.earliest), " to ", blockLink(tip.height)]],
       ["nym-api", signer],
       ["History server", settings.history?.href],
+      ["Corrections", Boolean(history?.differences) && `The history server has corrected ${history?.differences} of its values to the chain's. Statements mark them.`],
       ["Contracts", h("div.row", Object.values(known).map((address) => address && addressLink(address)))],
       ["Contract addresses", settings.contracts.mixnet ? "configured by explorer.json or the nym-api" : "the oldest on the chain with the expected cw2 names"],
     ]),

@@ -1,6 +1,10 @@
 // `#/tickets`: the chain knows what is sold and paid; only signers know what is spent.
+import { chainNow, head } from "../read/blocks.js";
+import { absent } from "../read/http.js";
 import { events } from "../read/transactions.js";
-import { coins, count, nym } from "../view/format.js";
+import { stored } from "../read/values.js";
+import { h } from "../view/elements.js";
+import { ago, coins, count, date, nym } from "../view/format.js";
 import { addressLink, blockLink, link, short, txLink } from "../view/links.js";
 import { pagedPanel, panel } from "../view/panel.js";
 import { figures } from "../view/parts.js";
@@ -34,12 +38,19 @@ async function sold(ask) {
 
 /** @param {Reading} ask */
 async function paid(ask) {
-  const pool = await ask.query("ecash").getPool();
-  return figures(
+  const ecash = ask.query("ecash");
+  const [pool, pause, limit, sweeping] = await Promise.all([ecash.getPool(), stored(ask, "ecash", "payout_pause"), ecash.getPayoutLimit().catch(absent), ecash.getSweep().catch(absent), head(ask)]);
+  const isAhead = (/** @type {number} */ seconds) => seconds * 1000 > chainNow();
+  const until = (/** @type {number} */ seconds) => [`until ${date(seconds * 1000)} (`, ago(seconds * 1000), ")"];
+  return [figures(
     ["Tickets", count(pool.tickets_paid)],
     ["To providers", coins([pool.total_paid])],
     ["Remaining", coins([pool.left]), `for ${count(pool.tickets_payable)} tickets`],
-  );
+  ),
+  pause && isAhead(pause.until) && h("p.warn", "The quorum has paused payouts ", until(pause.until), "."),
+  limit && isAhead(limit.payable_from) && limit.payable_from !== pause?.until && h("p.warn", "The daily limit holds payouts back ", until(limit.payable_from), "."),
+  sweeping?.sweep && h("p.warn", `The quorum lets the deposits from before ${date(Number(sweeping.sweep.begun_at) / 1e6)} expire. What is unredeemed, now `, coins([sweeping.amount]),
+    ", can go to ", addressLink(sweeping.sweep.recipient), ` from ${date(Number(sweeping.sweep.due_at) / 1e6)}.`)];
 }
 
 /** @param {Reading} ask */

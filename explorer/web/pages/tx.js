@@ -1,7 +1,9 @@
 // `#/tx/HASH`: the error first, if it failed; then messages, and events in their order.
 import { block, contradiction } from "../read/blocks.js";
 import { hex, sha256 } from "../read/bytes.js";
-import { absent } from "../read/http.js";
+import { failureIn, wasSurplus } from "../read/failures.js";
+import { Refusal, absent } from "../read/http.js";
+import { known } from "../read/reading.js";
 import { byHash } from "../read/transactions.js";
 import { copyable } from "../view/copy.js";
 import { h } from "../view/elements.js";
@@ -9,7 +11,7 @@ import { ago, coins, count, date } from "../view/format.js";
 import { ADDRESS, HASH, addressLink, blockLink, expect } from "../view/links.js";
 import { action, messageFacts, outcomeBadge } from "../view/messages.js";
 import { panel } from "../view/panel.js";
-import { facts, folded } from "../view/parts.js";
+import { badge, facts, folded } from "../view/parts.js";
 import { table } from "../view/table.js";
 
 const OPEN_MESSAGES = 3;
@@ -23,13 +25,19 @@ export default (hash) => ({
 
 /** @param {Reading} ask @param {string} hash */
 async function transaction(ask, hash) {
-  const tx = await byHash(ask, hash);
+  const tx = await byHash(ask, hash).catch(notFound);
   const { time, txs } = (await block(ask, tx.height).catch(absent)) ?? {};
   if (!txs) ask.caveats.add("The node did not return the block that it reports for this transaction.");
   else if (!txs.some((bytes) => hex(sha256(bytes)) === tx.hash)) throw contradiction(`it puts this transaction into block ${tx.height}, which does not have it`);
   const events = tx.outcome?.events ?? [];
+  const failure = tx.outcome?.code ? failureIn(tx.outcome.log) : undefined;
+  const isSurplus = wasSurplus(tx, known.mixnet);
   return [
-    Boolean(tx.outcome?.code) && h("pre.bad", `Error ${tx.outcome?.code}: ${tx.outcome?.log}`),
+    failure && [
+      h(isSurplus ? "p" : "p.bad", isSurplus ? "Other signers had already completed this step of the epoch, which is normal."
+        : `${failure.at === undefined ? "It" : `Message ${failure.at + 1}`} failed, so no message of this transaction has taken effect.`),
+      h(isSurplus ? "pre" : "pre.bad", `Error ${tx.outcome?.code}: ${failure.cause}`),
+    ],
     facts([
       ["Result", outcomeBadge(tx)],
       ["Block", [blockLink(tx.height), time && [" · ", date(time), ", ", ago(time)]]],
@@ -38,8 +46,8 @@ async function transaction(ask, hash) {
       ["Memo", tx.memo],
     ]),
     tx.messages.map((message, at) => {
-      const title = [`Message ${at + 1}: `, action(message)];
-      return at < OPEN_MESSAGES ? [h("h3", title), messageFacts(message)] : folded(title, () => messageFacts(message));
+      const title = [`Message ${at + 1}: `, action(message), failure && !isSurplus && [" ", fate(at, failure.at)]];
+      return at < OPEN_MESSAGES || at === failure?.at ? [h("h3", title), messageFacts(message)] : folded(title, () => messageFacts(message));
     }),
     folded(`Events (${events.length})`, () => table(events, "None.", [
       { head: "Event", cell: ({ type }) => h("code", type) },
@@ -49,4 +57,13 @@ async function transaction(ask, hash) {
       },
     ])),
   ];
+}
+
+/** Of a message in a transaction that failed. @param {number} at @param {number} [failed] */
+const fate = (at, failed = Infinity) => (at === failed ? badge("Failed", "bad") : badge(at > failed ? "Not run" : failed < Infinity ? "Undone" : "No effect", "quiet"));
+
+/** For `catch`. It stays a failure, so that the page asks again. @param {unknown} error @returns {never} */
+function notFound(error) {
+  if (!(error instanceof Refusal && /not found/.test(error.message))) throw error;
+  throw new Error("This RPC node has no such transaction. It may not be in a block yet, or be older than the node's index.");
 }

@@ -23,11 +23,13 @@ export default function () {
 async function validators(ask, order) {
   const tip = await head(ask);
   // Signatures of the last block are still arriving.
-  const heights = Array.from({ length: Math.min(BLOCKS, tip.height - tip.earliest) }, (_, back) => tip.height - 1 - back);
-  const [powers, staked, signers] = await Promise.all([active(ask), described(ask), Promise.all(heights.map((height) => signersOf(ask, height)))]);
+  const wanted = Array.from({ length: Math.min(BLOCKS, tip.height - tip.earliest) }, (_, back) => tip.height - 1 - back);
+  const [powers, staked, signers] = await Promise.all([active(ask), described(ask), Promise.all(wanted.map((height) => signersOf(ask, height).catch(absent)))]);
+  // A node may prune its oldest blocks meanwhile.
+  const heights = wanted.filter((_, at) => signers[at]);
   const whole = [...powers.values()].reduce((a, b) => a + b, 0);
   const rows = [...new Set([...powers.keys(), ...staked.keys()])].map((address) =>
-    ({ address, ...staked.get(address), power: powers.get(address) ?? 0, missed: heights.filter((_, at) => !signers[at].has(address)) }));
+    ({ address, ...staked.get(address), power: powers.get(address) ?? 0, missed: wanted.filter((_, at) => signers[at]?.has(address) === false) }));
   return [
     table(rows, "None.", [
       { head: "Validator", cell: ({ address, moniker }) => [short(address), " ", clip(moniker ?? "", 40)], by: ({ moniker }) => moniker ?? "" },
@@ -63,7 +65,7 @@ async function described(ask) {
 
 /** @param {Reading} ask @param {number} height */
 async function signersOf(ask, height) {
-  /** @type {{ signatures: { block_id_flag: number, validator_address: string }[] }} */
-  const { signatures } = (await ask.rpc("commit", { height: String(height) }, "blocks")).signed_header.commit;
-  return new Set(signatures.filter((vote) => vote.block_id_flag === FOR_THE_BLOCK).map((vote) => vote.validator_address));
+  /** @type {{ signatures?: { block_id_flag: number, validator_address: string }[] }} */
+  const { signatures } = (await ask.rpc("commit", { height: String(height) }, "blocks"))?.signed_header.commit ?? {};
+  return signatures && new Set(signatures.filter((vote) => vote.block_id_flag === FOR_THE_BLOCK).map((vote) => vote.validator_address));
 }

@@ -2,8 +2,9 @@
 import { chainNow, head } from "./blocks.js";
 import { base64, fromHex, hex, utf8 } from "./bytes.js";
 import { Refusal, reason } from "./http.js";
-import { inWords, reachesStakes } from "./proposals.js";
+import { inWords, reachesStakes, request, shown } from "./proposals.js";
 import { Missing, addressOf, contracts, nameOf } from "./reading.js";
+import { present, stored } from "./values.js";
 
 const DAY_MS = 86_400_000;
 /** After its delay a proposal can be executed for so long (docs/protocol/governance.md §2). */
@@ -26,7 +27,8 @@ export const VOTING = 2;
 /** @typedef {ReturnType<typeof flat>} Proposal */
 /**
  * `actions` are derived from the messages alone. Times are in milliseconds, and an upgrade that waits for its height has neither an `id` nor an `earliest`.
- * @typedef {{ name: string, id?: number, passed: boolean, reachesStakes: boolean, actions: string[], earliest?: number, votingEnds?: number, delay?: number }} Pending
+ * @typedef {{ name: string, id?: number, passed: boolean, reachesStakes: boolean, actions: string[], earliest?: number, votingEnds?: number, delay?: number,
+ *   votes?: Proposal["votes"], isBlocked?: boolean }} Pending
  */
 
 /** Executed and rejected ones, by number. They never change, so they are read once. @type {Map<number, Proposal>} */
@@ -48,12 +50,16 @@ export async function pending(ask) {
   };
   await Promise.all([collect("The quorum's proposals", ofQuorum(ask, time)), collect("The validators' proposals", ofValidators(ask)), collect("The chain's upgrade plan", upgrades(ask))]);
   const rank = (/** @type {Pending} */ one) => (one.reachesStakes ? 0 : 2) + (one.passed ? 0 : 1);
-  return { proposals: proposals.sort((a, b) => rank(a) - rank(b) || (a.earliest ?? 0) - (b.earliest ?? 0) || (a.id ?? 0) - (b.id ?? 0)), gaps };
+  proposals.sort((a, b) => rank(a) - rank(b) || (a.earliest ?? 0) - (b.earliest ?? 0) || (a.id ?? 0) - (b.id ?? 0));
+  // A count costs the contract a query for each member, so the list is read without. A proposal whose count fails is still listed.
+  await Promise.all(proposals.filter(({ delay }) => delay !== undefined).slice(0, BATCH).map((one) =>
+    quorumProposal(ask, Number(one.id)).then(({ votes, isBlocked }) => Object.assign(one, { votes, isBlocked }), () => undefined)));
+  return { proposals, gaps };
 }
 
 /** The latest first. They are linked in the contract's storage, so no payout is read. @param {Reading} ask @param {number} [first] @returns {AsyncGenerator<Proposal>} */
 export async function* governanceProposals(ask, first) {
-  for (let id = first || (await stored(ask, utf8("governance_last"))); id; ) {
+  for (let id = first || (await stored(ask, "multisig", "governance_last")); id; ) {
     /** @type {Proposal} */
     const proposal = await quorumProposal(ask, id);
     yield proposal;
@@ -65,15 +71,17 @@ export async function* governanceProposals(ask, first) {
 
 /** @param {Reading} ask @param {number} id @returns {Promise<Proposal>} */
 export async function quorumProposal(ask, id) {
-  const proposal = finished.get(id) ?? flat((await ask.query("multisig").proposalDetails({ proposal_id: id }).catch(ifRefused)) ?? (await derivedDetails(ask, id)));
+  const details = (/** @type {boolean} */ with_votes) => ask.query("multisig").proposalDetails({ proposal_id: id, with_votes }).catch(ifRefused);
+  // In a large group the count can exceed a node's gas limit for queries.
+  const proposal = finished.get(id) ?? flat((await details(true)) ?? (await details(false)) ?? (await derivedDetails(ask, id)));
   if (["executed", "rejected"].includes(proposal.status)) finished.set(id, proposal);
   return proposal;
 }
 
-/** Only a governance proposal has a schedule. It can be executed `from` one time `until` another once it has passed. @param {Details} details */
-function flat({ proposal, state, schedule, voting_ends, earliest, latest }) {
+/** Only a governance proposal has a schedule. It can be executed `from` one time `until` another once it has passed, unless today's members or threshold block it. @param {Details} details */
+function flat({ proposal, state, schedule, voting_ends, earliest, latest, votes }) {
   const [votingEnds, from, until] = [voting_ends, earliest, latest].map((seconds) => (seconds == null ? undefined : seconds * 1000));
-  return { ...proposal, state, schedule, votingEnds, from, until };
+  return { ...proposal, state, schedule, votingEnds, from, until, votes, isBlocked: state === "passed" && votes?.passes === false };
 }
 
 /** For `catch`. A multisig of release 0.4.0 lacks the queries, and its migration must be shown. @param {unknown} error */
@@ -84,7 +92,7 @@ function ifRefused(error) {
 
 /** For such a multisig. Of the rejected proposals, only those that had passed are known to be cancelled. @param {Reading} ask @param {number} id @returns {Promise<Details>} */
 async function derivedDetails(ask, id) {
-  const [proposal, schedule] = await Promise.all([ask.query("multisig").proposal({ proposal_id: id }), stored(ask, scheduleKey(id))]);
+  const [proposal, schedule] = await Promise.all([ask.query("multisig").proposal({ proposal_id: id }), stored(ask, "multisig", scheduleKey(id))]);
   const { status, expires } = proposal;
   const voting_ends = "at_time" in expires ? Number(BigInt(expires.at_time) / 1_000_000_000n) : undefined;
   // One that passes by expiring has no deciding vote.
@@ -103,6 +111,17 @@ export function actionsOf(ask, messages) {
     const code = id === undefined ? "" : await describedCode(ask, BigInt(id)).catch(() => "whose checksum was not read");
     return inWords(message, nameOf, () => code);
   }));
+}
+
+/** What the values that these messages set are now, one line for each message that has any. @param {Reading} ask @param {any[]} messages */
+export async function presentValues(ask, messages) {
+  const lines = await Promise.all(messages.flatMap((message) => message?.wasm?.execute ?? []).map(async ({ contract_addr, msg }) => {
+    const contract = nameOf(contract_addr);
+    const { name, given } = request(contract, msg) ?? {};
+    const now = await present(ask, `${contract} ${name}`, given?.action?.[name ?? ""] ?? given);
+    return now ? [`${contract}: ${shown(now).replace("new deposit", "price of a ticketbook")}`] : [];
+  }));
+  return [...new Set(lines.flat())];
 }
 
 /** One line for each message of a `cosmos.gov.v1.Proposal`. @param {Reading} ask @param {Message} proposal */
@@ -159,7 +178,7 @@ async function recentSchedules(ask, now) {
   /** @type {(Schedule & { id: number })[]} */
   const found = [];
   /** @type {number | null} */
-  let last = await stored(ask, utf8("governance_last"));
+  let last = await stored(ask, "multisig", "governance_last");
   for (let pages = 0; last && pages < MAX_PAGES; pages++) {
     const start = { 1: scheduleKey(Math.max(0, last - PAGE + 1)), 3: PAGE };
     const entries = (await ask.wasm("AllContractState", { 1: await addressOf("multisig"), 2: start }, "multisig contract")).all(1);
@@ -229,6 +248,3 @@ const bigEndian = (number) => fromHex(number.toString(16).padStart(16, "0"));
 
 /** @param {number} id */
 const scheduleKey = (id) => Uint8Array.of(0, SCHEDULES.length, ...SCHEDULES, ...bigEndian(id));
-
-/** @param {Reading} ask @param {Uint8Array} key */
-const stored = async (ask, key) => JSON.parse((await ask.wasm("RawContractState", { 1: await addressOf("multisig"), 2: key }, "multisig contract")).text(1) || "null");

@@ -1,6 +1,7 @@
 // A proposal's messages in plain text. The text is made from what would be executed, and leaves no field out.
 // `test/governance-cases.json` holds the meanings, and what can reach stakes, to those of `common/governance`.
 import { fromBase64, text } from "./bytes.js";
+import { period } from "./durations.js";
 
 /** What messages do, by contract and name. Others are shown by their name. */
 const MEANINGS = new Map(Object.entries({
@@ -86,8 +87,9 @@ const HARMLESS = new Map(Object.entries({
     authorise_network_monitor revoke_network_monitor update_exit_policy`,
 }).map(([contract, names]) => [contract, ["accept_admin", ...names.split(/\s+/)]]));
 const DEEPEST = 12;
+const FLOORS = ["layer", "entry", "exit"];
 /** These fields hold base units without a denom. */
-const AMOUNTS = ["reward_pool", "staking_supply", "layer", "entry", "exit"];
+const AMOUNTS = ["reward_pool", "staking_supply", ...FLOORS];
 /** These messages leave alone what they do not give. */
 const PARTIAL_UPDATES = ["update_members", "update_rules", "update_rewarding_params", "update_contract_state_params"];
 
@@ -146,7 +148,7 @@ function changesOf(value, depth = 0) {
 }
 
 /** The one request of a message, if it has exactly one. An admin's action counts as the message that it carries. @param {string | undefined} contract @param {string} encoded */
-function request(contract, encoded) {
+export function request(contract, encoded) {
   const only = (/** @type {any} */ value) => (value && typeof value === "object" && !Array.isArray(value) && Object.keys(value).length === 1 ? Object.entries(value)[0] : []);
   const [outer, given] = only(parsed(encoded).value);
   if (outer === undefined) return undefined;
@@ -177,15 +179,8 @@ const fields = (value) => (shown(value) ? ` (${shown(value)})` : "");
 /** @param {unknown} value */
 const nested = (value) => shown(value, 1);
 
-/** Exactly, as in `3 days 1 s`. @param {number} seconds */
-function period(seconds) {
-  const days = Math.floor(seconds / 86_400);
-  const parts = [[days, days === 1 ? "day" : "days"], [Math.floor(seconds / 3600) % 24, "h"], [Math.floor(seconds / 60) % 60, "min"], [seconds % 60, "s"]];
-  return parts.filter(([number]) => number).flat().join(" ") || "0 s";
-}
-
-/** @param {any} value @returns {string} */
-function shown(value, depth = 0) {
+/** A value with its members' names and units. @param {any} value @returns {string} */
+export function shown(value, depth = 0) {
   if (value === null) return "not given";
   if (typeof value === "string" && isWord(value)) return value;
   if (typeof value !== "object" || depth > DEEPEST) return JSON.stringify(value);
@@ -196,6 +191,7 @@ function shown(value, depth = 0) {
   }
   const listed = entries.map(([name, member]) => {
     if (name.endsWith("_secs") && Number.isSafeInteger(member) && member >= 0) return `${label(name.slice(0, -"_secs".length))}: ${period(member)}`;
+    if (FLOORS.includes(name) && member === "0") return `${name}: derived from the stakes`;
     if (!AMOUNTS.includes(name) || typeof member !== "string") return `${label(name)}: ${shown(member, depth + 1)}`;
     return `${label(name)}: ${/^\d{1,38}$/.test(member) ? shown({ amount: member, denom: "unym" }) : `${shown(member)} unym`}`;
   }).join(", ");

@@ -1,12 +1,16 @@
 // Transactions: from blocks, and from the node's index.
-import { block, contradiction } from "./blocks.js";
+import { block, contradiction, head, headers } from "./blocks.js";
 import { base64, fromBase64, fromHex, hex, sha256 } from "./bytes.js";
-import { absent } from "./http.js";
+import { Refusal, absent } from "./http.js";
 import { Message } from "./protobuf.js";
-import { addressOf, contracts } from "./reading.js";
+import { Missing, addressOf, contracts } from "./reading.js";
 
 const INDEX = "transaction index";
 const PER_PAGE = 12;
+export const BLOCKS_BACK = 100;
+
+/** The transactions of recent blocks, by the block's hash. @type {Map<string, Transaction[]>} */
+const recent = new Map();
 
 /** @param {Uint8Array} bytes @param {number} height @param {Outcome} [outcome] missing where the node has not kept it */
 export function transaction(bytes, height, outcome) {
@@ -29,9 +33,30 @@ export async function blockWithTransactions(ask, height) {
   return { ...found, txs: found.txs.map((bytes, at) => transaction(bytes, height, kept?.txs_results?.[at])) };
 }
 
+/** The latest first. They come from blocks, which a node without an index has as well. @param {Reading} ask @param {number} most @param {(tx: Transaction) => boolean} [isWanted] */
+export async function recentTransactions(ask, most, isWanted) {
+  const tip = await head(ask);
+  const oldest = Math.max(tip.earliest, tip.height - BLOCKS_BACK + 1);
+  const of = async (/** @type {{ hash: string, height: number }} */ { hash, height }) => {
+    // A node may have pruned the block since it listed it.
+    const txs = recent.get(hash) ?? (await blockWithTransactions(ask, height).catch(absent))?.txs.reverse() ?? [];
+    // A node shows a block a moment before its outcomes.
+    if (txs[0]?.outcome) recent.set(hash, txs);
+    return isWanted ? txs.filter(isWanted) : txs;
+  };
+  for (const hash of [...recent.keys()].slice(0, -BLOCKS_BACK)) recent.delete(hash);
+  /** @type {Transaction[]} */
+  const found = [];
+  for (let last = tip.height; last >= oldest && found.length < most; last -= 20) {
+    const blocks = (await headers(ask, Math.max(oldest, last - 19), last)).filter(({ txs }) => txs);
+    found.push(...(await Promise.all((isWanted ? blocks : blocks.slice(0, most - found.length)).map(of))).flat());
+  }
+  return found.slice(0, most);
+}
+
 /** @param {Reading} ask @param {string} hash */
 export async function byHash(ask, hash) {
-  const [found] = await Promise.all([ask.rpc("tx", { hash: base64(fromHex(hash)) }, INDEX), learnNames()]);
+  const [found] = await Promise.all([ask.rpc("tx", { hash: base64(fromHex(hash)) }, INDEX).catch(withoutIndex), learnNames()]);
   const tx = indexed(found);
   if (tx.hash !== hash.toUpperCase()) throw contradiction("it shows another transaction than the one with this hash");
   return tx;
@@ -42,7 +67,7 @@ export async function search(ask, wanted, page = 1) {
   const query = Object.entries(wanted).map(([key, value]) => `${key}='${value}'`).join(" AND ");
   const params = { query, page: String(page), per_page: String(PER_PAGE), order_by: "desc" };
   /** @type {[{ txs: any[], total_count: string }, unknown]} */
-  const [{ txs, total_count }] = await Promise.all([ask.rpc("tx_search", params, INDEX), learnNames()]);
+  const [{ txs, total_count }] = await Promise.all([ask.rpc("tx_search", params, INDEX).catch(withoutIndex), learnNames()]);
   return { txs: txs.slice(0, PER_PAGE).map(indexed), next: page * PER_PAGE < Number(total_count) ? page + 1 : undefined };
 }
 
@@ -81,6 +106,11 @@ export function balanceChange(tx, account) {
 /** @param {Transaction} tx @param {string} wanted a type of events */
 export const eventsOf = (tx, wanted) =>
   (tx.outcome?.events ?? []).filter(({ type }) => type === wanted).map(({ attributes }) => Object.fromEntries(attributes.map(({ key, value }) => [key, value])));
+
+/** For `catch`. @param {unknown} error */
+function withoutIndex(error) {
+  throw error instanceof Refusal && /indexing is disabled/.test(error.message) ? new Missing("This RPC node keeps no index of transactions. Choose another under Sources.") : error;
+}
 
 /** @param {any} found */
 const indexed = (found) => transaction(fromBase64(found.tx), Number(found.height), found.tx_result);

@@ -1,5 +1,6 @@
 // Numbers, amounts and times as people read them. Amounts never pass through floating point.
 import { chainNow, utc } from "../read/blocks.js";
+import { period, roughPeriod } from "../read/durations.js";
 import { units } from "../read/mixnet.js";
 import { clip, h, set } from "./elements.js";
 
@@ -51,13 +52,8 @@ export function parseNym(typed) {
   return amount;
 }
 
-/** @param {number} ms */
-export function duration(ms) {
-  const seconds = Math.round(ms / 1000);
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
-  return seconds < 172_800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`;
-}
+/** In whole seconds. @param {number} ms */
+export const duration = (ms) => period(ms / 1000);
 
 /** @param {number} time milliseconds since 1970 */
 export const date = (time) => `${utc(time)} UTC`;
@@ -79,5 +75,5 @@ export function renewAges() {
 function age(time, clock) {
   const passed = (clock === "chain" ? chainNow() : Date.now()) - time;
   if (Math.abs(passed) < 1500) return "just now";
-  return passed > 0 ? `${duration(passed)} ago` : `in ${duration(-passed)}`;
+  return passed > 0 ? `${roughPeriod(passed / 1000)} ago` : `in ${roughPeriod(-passed / 1000)}`;
 }

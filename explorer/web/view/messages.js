@@ -1,7 +1,8 @@
 // Transactions and their messages in words.
 import { base64 } from "../read/bytes.js";
+import { wasSurplus } from "../read/failures.js";
 import { meaning } from "../read/proposals.js";
-import { nameOf } from "../read/reading.js";
+import { known, nameOf } from "../read/reading.js";
 import { sentence } from "../read/sentences.js";
 import { search } from "../read/transactions.js";
 import { clip, h } from "./elements.js";
@@ -98,7 +99,11 @@ export const actions = ({ messages: [first, ...more] }) => (first ? [action(firs
 export const memo = (text) => text && h("span.memo.quiet", "Memo: ", h("bdi", clip(text, 256)));
 
 /** @param {Transaction} tx */
-export const outcomeBadge = ({ outcome }) => (!outcome ? badge("Unavailable", "quiet") : outcome.code ? badge("Failed", "bad") : badge("Success", "good"));
+export function outcomeBadge(tx) {
+  if (!tx.outcome) return badge("Unavailable", "quiet");
+  if (wasSurplus(tx, known.mixnet)) return badge("Not needed", "quiet");
+  return tx.outcome.code ? badge("Failed", "bad") : badge("Success", "good");
+}
 
 /** @param {Transaction[]} txs */
 export function transactionTable(txs, empty = "No transactions found on this RPC node.") {
