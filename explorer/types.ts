@@ -39,7 +39,11 @@ declare global {
   /** A `wide` column is left out on a phone, and a `spare` one on all but the widest screens. The `lead` column is the heading of a card. */
   type Column<Row> = { head: string; cell: (row: Row) => Content; by?: (row: Row) => number | string; figure?: boolean; wide?: boolean; spare?: boolean; lead?: boolean };
   /** What a reader has done to a table; it outlasts the table's rows. */
-  type TableState = { head?: string; descending?: boolean; shown?: number };
+  type TableState = { head?: string; descending?: boolean; shown?: number; changed?: () => void };
+
+  /** A row of `/v1/nym-nodes/table`, as far as it is used. */
+  type TableRow = NodeDetails & Partial<Record<"saturation" | "score" | "expected_yield" | "yield_if_active", string | null>>
+    & { role?: Role | null; cost_rise?: { queued: NodeDetails["rewarding_details"]["cost_params"] } | null };
 
   // Scores are in hundredths (docs/protocol/scores.md).
   type Configuration = { score: number; behind: number | null; no_terms?: boolean; other_binary?: boolean };

@@ -2,6 +2,7 @@
 import "./browser/pages.mjs";
 import "./browser/staking.mjs";
 import "./browser/details.mjs";
+import "./browser/panels.mjs";
 import "./browser/hops.mjs";
 import "./browser/hostile.mjs";
 import "./browser/served.mjs";

@@ -134,7 +134,7 @@ test("a phone shows stake, margin, yields, role and score, and a laptop its whol
   await shows(list, "Cost changes");
   await fitsWindow(page);
   const frame = await list.locator(".scrolls").boundingBox();
-  for (const name of ["Stake", "Margin", "Yield", "Realised", "Active", "Cost changes", "Role", "Score"]) {
+  for (const name of ["Stake", "Margin", "Yield", "If active", "Realised", "Active", "Cost changes", "Role", "Score", "Saturation", "Country", "Cost"]) {
     for (const tag of ["th", "td"]) {
       const { x, width } = await list.locator(`${tag}[data-head="${name}"]`).first().boundingBox();
       assert.ok(x + width <= frame.x + frame.width, `${name} ends at ${x + width}`);
@@ -167,7 +167,7 @@ test("nym-cli lists the same names, countries, saturations and yields", async (t
   assert.equal(JSON.parse(alone.stdout).length, NODES);
 });
 
-test("scores lower the yield as in the contract, and a lying or silent nym-api leaves the list standing", async (t) => {
+test("the yield for an amount is the contract's, and a lying or silent nym-api leaves the list standing", async (t) => {
   const answering = (json) => (page) => page.route(`**/${PROFILES}`, (route) => json && route.fulfill({ json, headers: { "access-control-allow-origin": "*" } }));
   const nodes = [
     { node_id: 1, score: 73, performance: 73, history: [90, null, 73], exit_ports: "53,443", missing_ports: [22, 80] },
@@ -177,7 +177,7 @@ test("scores lower the yield as in the contract, and a lying or silent nym-api l
   const page = await visit(t, "#/nodes", { settings, before: answering({ days: ["2030-01-01", "2030-01-02", "2030-01-03"], nodes }) });
   await page.getByLabel("Yield for").fill("0.000001");
   const [first, second, third] = await exported(page);
-  const { delegates } = await mixnet.query.getEstimatedNodeReward({ node_id: 1, estimated_performance: "0.73" });
+  const { delegates } = await mixnet.query.getEstimatedNodeReward({ node_id: 1, estimated_performance: String((await profiles())[0].performance / 100) });
   assert.ok(delegates > 0 && Math.abs(first.expected_yield - (delegates / (await detailsOf(1)).rewarding_details.delegates) * 365 * 24) < 1e-6);
   assert.equal(first.score_history, "2030-01-01:0.90 2030-01-03:0.73");
   assert.equal(await page.locator(".history span").count(), 3);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 globalThis.location = new URL("file:///");
-const [{ taxCsv, totals }, { cut, localTime, spanOf, utcDays, zoneNamed }] = await Promise.all(["statement", "zones"].map((name) => import(`../web/read/${name}.js`)));
+const [{ totals }, { cut, localTime, spanOf, utcDays, zoneNamed }] = await Promise.all(["statement", "zones"].map((name) => import(`../web/read/${name}.js`)));
 
 const DAY = 86_400;
 const seconds = (time) => Date.parse(time) / 1000;
@@ -69,17 +69,4 @@ test("in New York, 04:30 UTC belongs to the new quarter in summer and to the old
   assert.deepEqual(rows.map(({ time }) => localTime(time, zone)), ["2028-04-01 00:30:00", "2028-12-31 23:30:00"]);
   assert.deepEqual([zone, ...["", "Mars/Olympus", "<b>"].map(zoneNamed)], ["America/New_York", "UTC", undefined, undefined]);
   assert.deepEqual(utcDays({ since: "", until: "9999-12-31", zone }), { since: "", until: "9999-12-31" });
-});
-
-test("both sides of each payment of a table have the same id, and no two records of a file are equal", () => {
-  const payments = [["n1b", 5], ["n1c", 5], ["n1d", 7], ["n1b", 5]];
-  const records = (rows) => taxCsv(shown(rows, { since: "1970-01-02", until: "1970-01-02" }), "paid").split("\n").slice(1, -1).map((line) => line.split(","))
-    .filter((cells) => cells[7] !== "cost").map((cells) => ({ time: cells[0], amount: cells[1] || cells[3], other: cells[8].split(" | ")[1], id: cells[9] }));
-  const sent = records(payments.map(([counterparty, amount], at) => row(90_000, "sent", held(-amount - (at ? 0 : 2)), { counterparty, transaction: "AA", fee: at ? "0" : "2" })));
-  assert.equal(new Set(sent.map(({ time, amount, id }) => time + amount + id)).size, payments.length);
-  for (const account of ["n1b", "n1c", "n1d"]) {
-    const received = records(payments.filter(([to]) => to === account).map(([, amount]) => row(90_000, "received", held(amount), { counterparty: "n1a", transaction: "AA" })));
-    const matches = received.map((deposit) => sent.filter(({ other, id, amount, time }) => other === account && id === deposit.id && amount === deposit.amount && time <= deposit.time).length);
-    assert.deepEqual(matches, account === "n1b" ? [1, 1] : [1]);
-  }
 });

@@ -12,7 +12,7 @@ import { csv, inNym } from "../web/read/csv.js";
 import { inWords, meaning, reachesStakes } from "../web/read/proposals.js";
 import { Message, encode } from "../web/read/protobuf.js";
 import { SENTENCES, sentence } from "../web/read/sentences.js";
-import { missing, taxCsv, totals } from "../web/read/statement.js";
+import { missing, statementCsv, totals } from "../web/read/statement.js";
 import { playKey } from "../web/wallet/play-key.js";
 
 const { pubkeyToAddress, serializeSignDoc } = createRequire(new URL("../../schema/typescript/", import.meta.url))("@cosmjs/amino");
@@ -74,18 +74,6 @@ test("a CSV file keeps the joiners of Persian and emoji, and they hide no formul
 
 const held = (some) => ({ balance: "0", vesting: "0", staked: "0", rewards: "0", ...some });
 const movement = (kind, change, more) => ({ time: 0, kind, description: kind, amount: "0", fee: "0", reward: "0", change: held(change), ...more });
-function taxLines(rows, basis, { first_time = 0, time = 86_400, ...more } = {}) {
-  const [since, until] = [first_time, time].map((seconds) => new Date(seconds * 1000).toISOString().slice(0, 10));
-  return taxCsv({ since, until, rows, coverage: { denom: "unym", first_time, time, gaps: [], ...more } }, basis).split("\n").slice(1, -1);
-}
-
-// nym-cli/src/mixnet/statement/tests.rs reads the same cases.
-for (const { name, coverage, rows, ...files } of JSON.parse(readFileSync(join(import.meta.dirname, "tax-cases.json"), "utf8"))) {
-  test(`in a tax file, ${name}`, () => {
-    const whole = rows.map(({ kind, change, ...more }) => movement(kind, change, more));
-    for (const basis of ["paid", "accrued"]) assert.deepEqual(taxLines(whole, basis, coverage), files[basis], basis);
-  });
-}
 
 test("a statement lacks only what is missing within its days", () => {
   const coverage = { denom: "unym", first_height: 9, first_time: 5, time: 400_000, gaps: [{ from_time: 172_800, to_time: 172_900 }] };
@@ -110,17 +98,18 @@ test("a statement counts each reward once, and reconciles holding by holding", (
   assert.ok(!totals({ opening, closing: { ...closing, staked: "101", rewards: "9" }, rows }).reconciles);
 });
 
-test("a statement's CSV takes the same kinds for transfers as the server, and a memo stays text", () => {
-  const source = readFileSync(join(web, "../../common/history/src/kind.rs"), "utf8");
-  const [kinds, transfers] = [[...source.matchAll(/^ {4}(\w+) "(\w+)" "/gm)], source.match(/fn is_transfer[^}]+/)[0].match(/(?<=Self::)\w+/g)];
-  assert.ok(kinds.length > transfers.length);
-  for (const [, variant, kind] of [...kinds, ["", "Other", "of_a_later_release"]]) {
-    assert.equal(taxLines([movement(kind, { balance: "1" })], "accrued").length > 0, transfers.includes(variant) || variant.startsWith("Earned"), kind);
-  }
-  assert.deepEqual(taxLines([movement("sent", { balance: "-1" }, { description: "=1", counterparty: "n1", memo: 'a; "+b",\n\u202e👩\u200d💻' })], "paid"),
-    [`1970-01-01 00:00:00,0.000001,NYM,,,,,,"'=1 | n1 | a;' ""+b"",\\n\\u{202e}👩\u200d💻",history-0`]);
-  assert.deepEqual(taxLines([movement("sent", { balance: "-1" }, { memo: "a;＝1;＋1;－1;＠1;\u200c=1;\u3000\u200d+1,-1,a-1" })], "paid"),
-    [`1970-01-01 00:00:00,0.000001,NYM,,,,,,"sent | a;'＝1;'＋1;'－1;'＠1;'\u200c=1;'\u3000\u200d+1,'-1,a-1",history-0`]);
+test("a statement's file has every row with its sign, between the totals and in its zone", () => {
+  const rows = [
+    movement("sent", { balance: "-1000005" }, { time: 86_399, amount: "-1000000", fee: "5", counterparty: "n1b", transaction: "AB", memo: "=1" }),
+    movement("earned_as_delegator", { rewards: "30" }, { time: 86_399, amount: "30", node_id: 4, memo: null }),
+  ];
+  const file = statementCsv({ since: "1970-01-01", until: "1970-01-02", zone: "Asia/Tokyo", opening: held({ balance: "2000000" }), closing: held({ balance: "999995", rewards: "30" }), rows });
+  assert.deepEqual(file.replaceAll('"', "").replaceAll("0.000000", "0").split("\r\n").slice(1, -1), [
+    "1970-01-01,Asia/Tokyo,opening_total,2.000000,0,0,0,,,,,,,,",
+    "1970-01-02 08:59:59,Asia/Tokyo,sent,-1.000005,0,0,0,-1.000000,0.000005,0,sent,,n1b,AB,'=1",
+    "1970-01-01,Asia/Tokyo,earned_as_delegator,0,0,0,0.000030,0.000030,0,0,earned_as_delegator,4,,,",
+    "1970-01-02,Asia/Tokyo,closing_total,0.999995,0,0,0.000030,,,,,,,,",
+  ]);
 });
 
 test("history is read page by page within bounds, and a missing day is not a zero", async () => {

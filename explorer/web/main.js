@@ -55,7 +55,7 @@ if (settings.rpc) {
 
 async function show() {
   const { hash } = location;
-  const [, wanted, argument = ""] = hash.split("/");
+  const [, wanted, argument = ""] = hash.split("?")[0].split("/");
   const name = settings.rpc ? wanted || "overview" : "sources";
   /** @type {Page} */
   let page;

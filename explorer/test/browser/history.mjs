@@ -137,6 +137,7 @@ test("history: a statement has all earnings, closes with the chain's state, and 
       const file = join(dirname(envFile), `${basis}${range.join("").replace("/", "-")}.csv`);
       await promisify(execFile)(join(import.meta.dirname, "../../../target/release/nym-cli"), ["-c", envFile, "mixnet", "statement", address, "--csv", file, "--rewards", basis, ...range]);
       const [saved] = await Promise.all([page.waitForEvent("download"), press(statement, `Export CSV, rewards when ${when}`)]);
+      assert.ok(saved.suggestedFilename().endsWith(`-${yesterday}-${range.includes("--time-zone") ? range.at(-1).replace("/", "_") : "UTC"}-${basis}.csv`));
       assert.match(readFileSync(file, "utf8"), /,reward,/);
       assert.equal(readFileSync(await saved.path(), "utf8"), readFileSync(file, "utf8"));
     }

@@ -7,6 +7,7 @@ import { sum } from "../read/mixnet.js";
 import { inTime, profiles } from "../read/profiles.js";
 import { shared } from "../read/reading.js";
 import { rewardTerms } from "../read/rewards.js";
+import { orderInAddress } from "../view/address.js";
 import { copyable } from "../view/copy.js";
 import { stakeTables } from "../view/delegations.js";
 import { button, fill, h, set } from "../view/elements.js";
@@ -25,8 +26,7 @@ const NAMES = { balance: "Balance", delegated: "Delegated", pledged: "Pledged", 
 /** @param {string} address @returns {Page} */
 export default function (address) {
   expect(address, ADDRESS, "address");
-  /** @type {TableState} */
-  const order = { shown: 5 };
+  const order = orderInAddress({ shown: 5 });
   const owned = shared(0, (ask) => holdings(ask, address));
   const records = shared(MARKET_MS, (ask) => Promise.all([profiles(ask, "No names or scores of nodes."), inTime(realisedYields(ask)).catch(() => undefined)]));
   const index = transactions(address);

@@ -2,14 +2,15 @@
 import { hex, utf8 } from "../read/bytes.js";
 import { Refusal } from "../read/http.js";
 import { contracts, nameOf } from "../read/reading.js";
-import { copyable } from "../view/copy.js";
+import { choose, chosen } from "../view/address.js";
+import { callPanels } from "../view/calls.js";
+import { copyButton, copyable } from "../view/copy.js";
 import { button, clip, form, h, input } from "../view/elements.js";
 import { coins } from "../view/format.js";
-import { ADDRESS, addressLink, expect, link } from "../view/links.js";
-import { transactionPanel } from "../view/messages.js";
+import { ADDRESS, addressLink, download, expect, link } from "../view/links.js";
 import { pagedPanel, panel, reload } from "../view/panel.js";
 import { badge, facts, folded, json, readable } from "../view/parts.js";
-import { table } from "../view/table.js";
+import { cards } from "../view/table.js";
 
 const ENTRIES = 20;
 const OPERATIONS = ["Set", "Created", "Migrated", "Imported"];
@@ -22,7 +23,7 @@ export default (address) => ({
     panel("Details", (ask) => about(ask, address), { every: 30, half: true }),
     queryBox(address),
     pagedPanel("State", utf8(""), (ask, /** @type {Uint8Array} */ key) => state(ask, address, key)),
-    transactionPanel("Calls", { "execute._contract_address": address }),
+    callPanels(address),
   ],
 });
 
@@ -49,31 +50,54 @@ async function about(ask, address) {
 /** @param {string} address */
 function queryBox(address) {
   const box = input({ rows: "3", required: "" }, "textarea");
+  let query = (box.value = chosen("query"));
+  function run() {
+    choose("query", (query = box.value));
+    reload(section);
+  }
   /** @param {string} name */
   const offer = (name) => button(name, () => {
     box.value = `{"${name}":{}}`;
-    reload(section);
+    run();
   }, "button.small");
-  /** A refusal is an answer, too. @param {unknown} error */
-  const refusal = (error) => (error instanceof Refusal ? error.message : Promise.reject(error));
 
   const section = panel("Query", async (ask) => {
-    // A contract names its queries when it refuses one that it does not know.
-    const expected = (await ask.smart(address, '{"?":{}}').catch(refusal)).split("expected")[1] ?? "";
-    const names = [...expected.matchAll(/`(\w{1,80})`/g)].slice(0, 200).map(([, name]) => name);
-    const answer = box.value && (await ask.smart(address, box.value).then(json, async (error) => h("pre.bad", clip(await refusal(error), 400))));
-    return [answer, names.length > 0 && folded(`Available queries (${names.length})`, () => h("div.row", names.map(offer)))];
+    const [shown, names] = await Promise.all([query && answer(ask, address, query), queryNames(ask, address)]);
+    return [shown || null, names.length > 0 && folded(`Available queries (${names.length})`, () => h("div.row", names.map(offer)))];
   }, { every: 0, half: true });
-  section.firstChild?.after(form(() => reload(section), h("label.field", "Query, as JSON", box), h("div", h("button.primary", "Run query"))));
+  section.firstChild?.after(form(run, h("label.field", "Query, as JSON", box), h("div", h("button.primary", "Run query"))));
   return section;
+}
+
+/** A refusal is an answer, too. @param {unknown} error */
+const refusal = (error) => (error instanceof Refusal ? error.message : Promise.reject(error));
+
+/** A contract names its queries when it refuses one that it does not know. @param {Reading} ask @param {string} address */
+async function queryNames(ask, address) {
+  const expected = (await ask.smart(address, '{"?":{}}').catch(refusal)).split("expected")[1] ?? "";
+  return [...expected.matchAll(/`(\w{1,80})`/g)].slice(0, 200).map(([, name]) => name);
+}
+
+/** It names its query, because the reader may be typing the next. @param {Reading} ask @param {string} address @param {string} query */
+async function answer(ask, address, query) {
+  const heading = h("p.quiet", "Answer to ", h("code", clip(query, 300)));
+  try {
+    JSON.parse(query);
+  } catch {
+    return [heading, h("p.bad", 'This is not JSON. A query looks like {"name":{"field":"value"}}, with double quotes.')];
+  }
+  return ask.smart(address, query).then(
+    (text) => [heading, json(text), h("div.row", button("Download the answer", () => download("answer.json", "application/json", text), "button.small"), copyButton(text))],
+    async (error) => [heading, h("pre.bad", clip(await refusal(error), 400))],
+  );
 }
 
 /** @param {Reading} ask @param {string} address @param {Uint8Array} key */
 async function state(ask, address, key) {
   const page = await ask.wasm("AllContractState", { 1: address, 2: { 1: key, 3: ENTRIES } });
   const value = (/** @type {string} */ text) => (text.length > 60 ? folded(h("code", clip(text, 60)), () => json(text)) : h("code", text));
-  const content = table(page.all(1), "No state.", [
-    { head: "Key", cell: (entry) => h("p", keyParts(entry.bytes(1)).map((part, at) => [at > 0 && h("span.quiet", " / "), keyPart(part)])) },
+  const content = cards(page.all(1), "No state.", [
+    { head: "Key", cell: (entry) => h("p", keyParts(entry.bytes(1)).map((part, at) => [at > 0 && h("span.quiet", " / "), keyPart(part)])), lead: true },
     { head: "Value", cell: (entry) => value(readable(entry.bytes(2))) },
   ]);
   return { content, next: page.nextKey() };

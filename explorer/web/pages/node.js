@@ -2,10 +2,12 @@
 import { lastChances } from "../read/draw.js";
 import { reason } from "../read/http.js";
 import { roles, stakeOf, sum, waiting } from "../read/mixnet.js";
+import { REFERENCE_AMOUNT, nodeTable } from "../read/nodes.js";
 import { inTime, operatorText, profiles } from "../read/profiles.js";
 import { shared } from "../read/reading.js";
-import { REFERENCE_AMOUNT, costChange, costRise, intervalEnd, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
+import { costChange, intervalEnd } from "../read/rewards.js";
 import { events, eventsIn } from "../read/transactions.js";
+import { orderInAddress } from "../view/address.js";
 import { chart } from "../view/chart.js";
 import { copyable } from "../view/copy.js";
 import { button, clip, fill, h } from "../view/elements.js";
@@ -14,6 +16,7 @@ import { coins, count, countryName, nym, percent, words } from "../view/format.j
 import { nodeHistory } from "../view/history.js";
 import { expectedShares } from "../view/hops.js";
 import { addressLink, expect, txLink } from "../view/links.js";
+import { offerNotice } from "../view/offer.js";
 import { pagedPanel, panel } from "../view/panel.js";
 import { badge, facts, figures, nextInterval, roleBadge, saturation, waitingTable } from "../view/parts.js";
 import { explainedScore } from "../view/score.js";
@@ -24,8 +27,7 @@ import { delegate } from "../wallet/dialogs.js";
 /** @param {string} argument @returns {Page} */
 export default function (argument) {
   const id = Number(expect(argument, /^\d{1,9}$/, "node ID"));
-  /** @type {TableState} */
-  const order = { head: "Amount", descending: true };
+  const order = orderInAddress({ head: "Amount", descending: true });
   const name = h("bdi");
   const outlook = shared(2000, (ask) => prospects(ask, id));
   return {
@@ -73,6 +75,7 @@ async function bond(ask, node_id) {
       ["Margin", percent(stake.cost_params.profit_margin_percent), "operator's share of the profit"],
       ["Cost", coins([stake.cost_params.interval_operating_cost]), "per interval, paid first"],
     ),
+    await offerNotice(ask, node_id),
     coming && end && h("p.warn", nextInterval(end), `the margin becomes ${percent(coming.profit_margin_percent)} and the operating cost `, coins([coming.interval_operating_cost]), "."),
     facts([["Host", node.host], ["Identity", copyable(node.identity_key)], ["Owner", addressLink(owner, true)], ["Bonded (UTC)", blockTime(bonding_height)]]),
     !is_unbonding && h("div.row", button("Delegate", () => delegate(node_id, share), "button.primary"), favouriteButton(node_id)),
@@ -81,14 +84,10 @@ async function bond(ask, node_id) {
 
 /** A bonded node's profile and its yields per year. One that is unbonding has no yields. @param {Reading} ask @param {number} node_id */
 async function prospects(ask, node_id) {
-  const { details } = await ask.query("mixnet").getNymNodeDetails({ node_id });
-  if (!details) return undefined;
-  const [terms, known] = await Promise.all([rewardTerms(ask), profiles(ask)]);
-  const { name, country = "", performance = 100, exitPorts = "", missingPorts = "" } = known.get(node_id) ?? {};
-  const stake = { ...stakeNow(terms, details), ...costRise(terms, details) };
-  const yearly = (/** @type {number} */ work) =>
-    details.bond_information.is_unbonding ? undefined : yearlyYield(terms, stake, { work, performance: performance / 100 }, REFERENCE_AMOUNT);
-  return { name, country, exitPorts, missingPorts, expected: yearly(workOf(terms, terms.assigned.get(node_id))), ifActive: yearly(terms.activeWork) };
+  const [rows, known] = await Promise.all([nodeTable(ask, REFERENCE_AMOUNT, node_id), profiles(ask)]);
+  const row = rows.find(({ id }) => id === node_id);
+  const { name, country = "", exitPorts = "", missingPorts = "" } = known.get(node_id) ?? {};
+  return row && { ...row, name, country, exitPorts, missingPorts };
 }
 
 /** @param {Reading} ask @param {number} id @param {HTMLElement} heading the place of the name in the page's title @param {ReturnType<typeof prospects>} outlook */
@@ -102,7 +101,7 @@ async function profile(ask, id, heading, outlook) {
     figures(
       ["Name", node.name || "–", "as its operator gives it"],
       ["Country", countryName(node.country) || "–", "as its operator gives it"],
-      ["Yield per year", expected, `on ${count(REFERENCE_AMOUNT / 1e6)} NYM, in this role`],
+      ["Yield per year", expected, `on ${count(Number(REFERENCE_AMOUNT) / 1e6)} NYM, in this role`],
       ["If active", ifActive, "as a gateway or in a layer"],
       ["Chance of being active", ...chance(chances, id)],
     ),

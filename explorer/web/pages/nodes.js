@@ -3,86 +3,80 @@ import { csv, inNym } from "../read/csv.js";
 import { lastAudit } from "../read/draw.js";
 import { WINDOWS, dayOf, realisedYields } from "../read/history.js";
 import { reason } from "../read/http.js";
-import { ROLES, stakeOf, sum, units } from "../read/mixnet.js";
+import { ROLES, sum } from "../read/mixnet.js";
+import { REFERENCE_AMOUNT, matches, nodeTable } from "../read/nodes.js";
 import { asScore, inTime, profiles } from "../read/profiles.js";
 import { signers } from "../read/reading.js";
-import { REFERENCE_AMOUNT, costRise, rewardTerms, stakeNow, workOf, yearlyYield } from "../read/rewards.js";
-import { button, clip, fill, h, input, set } from "../view/elements.js";
+import { choose, chosen, inAddress, orderInAddress } from "../view/address.js";
+import { button, clip, h, input, set } from "../view/elements.js";
 import { favouriteButton, favourites } from "../view/favourites.js";
 import { count, countryName, day, nym, parseNym, percent } from "../view/format.js";
 import { download, nodeLink, short } from "../view/links.js";
 import { namedAccount } from "../view/named.js";
-import { panel } from "../view/panel.js";
+import { panel, redraw, reloadSoon } from "../view/panel.js";
 import { badge, hundredths, roleBadge, saturation, score, scoreHistory } from "../view/parts.js";
 import { cards, sorted, table } from "../view/table.js";
 
+const USUAL_DAYS = 30;
 const LEGEND = "Yield is what a new delegation earns in a year, without compounding, if the node keeps this epoch's role and score. "
   + "Roles are drawn every epoch; “If active” assumes one as a gateway or in a layer. Score = delivery × configuration. "
   + "An arrow marks a rise of margin or cost that is queued for the next interval, with its date; yields and the margin filter include it. "
   + "Stake above 100\u00a0% saturation earns no additional rewards. Names and countries are the operators' own words.";
 
 /** @typedef {Awaited<ReturnType<typeof nodes>>[number]} Bonded */
-/**
- * Yields are shares of 1; a node that is leaving has no expected one. `past` is what it did in the chosen `period`, in days.
- * @typedef {Bonded & { expected?: number, ifActive?: number, period: number, past: Realised }} Row
- */
+/** `past` is what the node did in the chosen `period`, in days. @typedef {Bonded & { period: number, past: Realised }} Row */
 
 /** @param {string} wanted @returns {Page} */
 export default function (wanted) {
-  const words = input({ type: "search", value: wanted, placeholder: "Name, country, host…", "aria-label": "Filter the nodes" });
-  const amount = input({ inputmode: "decimal", size: "9", value: String(REFERENCE_AMOUNT / 1e6) });
-  const [leastScore, mostMargin] = [input({ type: "number", min: "0", max: "1", step: "0.01" }), input({ type: "number", min: "0", max: "100", step: "any" })];
-  const [withRole, unsaturated, marked] = [1, 2, 3].map(() => input({ type: "checkbox" }));
-  /** @type {TableState} */
-  const state = {};
-  /** @type {Bonded[]} */
-  let all = [];
-  /** @type {RealisedYields | undefined} */
-  let realised;
-  let [, period] = WINDOWS;
-  let place = h("div");
+  const words = inAddress("filter", input({ type: "search", value: wanted, placeholder: "ID, name, country, host…", "aria-label": "Filter the nodes" }));
+  const amount = inAddress("amount", input({ inputmode: "decimal", size: "9", value: String(REFERENCE_AMOUNT / 1_000_000n) }));
+  const leastScore = inAddress("score", input({ type: "number", min: "0", max: "1", step: "0.01" }));
+  const mostMargin = inAddress("margin", input({ type: "number", min: "0", max: "100", step: "any" }));
+  const [withRole, unsaturated, marked] = ["role", "unsaturated", "favourites"].map((key) => inAddress(key, input({ type: "checkbox" })));
+  const state = orderInAddress();
+  let period = WINDOWS.find((days) => String(days) === chosen("days")) ?? USUAL_DAYS;
   const choices = WINDOWS.map((days) => button(`${days} days`, () => {
     period = days;
-    draw();
+    choose("days", String(days), String(USUAL_DAYS));
+    redraw(section);
   }, "button.small"));
-  const periods = set(h("div.row", "Realised in", choices), { hidden: "" });
+  const controls = h("div.row.filters", words, h("div.row.periods", "Realised in", choices),
+    h("label", "Yield for ", amount, " NYM"), h("label", "Score from ", leastScore), h("label", "Margin up to ", mostMargin, " %"),
+    h("label", withRole, " Has a role"), h("label", unsaturated, " Not saturated"), h("label", marked, " Favourites"));
 
-  /** @returns {Row[]} */
-  function chosen() {
-    const [text, size, own] = [words.value.trim().toLowerCase(), typed(amount), favourites()];
-    const fits = (/** @type {Bonded} */ node) => node.words.includes(text)
+  /** @param {Bonded[]} all @param {RealisedYields} [realised] @returns {Row[]} */
+  function filtered(all, realised) {
+    const own = favourites();
+    const fits = (/** @type {Bonded} */ node) => matches(words.value, node)
       && (!leastScore.value || (node.score ?? 0) / 100 >= Number(leastScore.value))
       && (!mostMargin.value || (node.rise?.margin ?? node.margin) * 100 <= Number(mostMargin.value) + 1e-9)
       && (!withRole.checked || node.role) && (!unsaturated.checked || node.saturated < 1) && (!marked.checked || own.has(node.id));
-    return all.filter(fits).map((node) => ({ ...node, period, past: realised?.nodes.get(node.id)?.get(period) ?? {}, ...(size && !node.leaving && node.yields(size)) }));
+    return all.filter(fits).map((node) => ({ ...node, period, past: realised?.nodes.get(node.id)?.get(period) ?? {} }));
   }
-  function draw() {
-    const rows = chosen();
-    periods.hidden = !realised;
+  /** @param {Bonded[]} all @param {RealisedYields} [realised] */
+  function listing(all, realised) {
+    const rows = filtered(all, realised);
     choices.forEach((choice, at) => (choice.ariaPressed = String(WINDOWS[at] === period)));
-    return fill(place,
-      !typed(amount) && h("p.warn", "Enter an amount such as 1000 or 12.5 to see yields."),
+    const save = () => download("nym-nodes.csv", "text/csv", exported(sorted(rows, COLUMNS, state), realised));
+    return [
       h(realised ? "div.nodes.realised" : "div.nodes", cards(rows, "No such node is bonded.", COLUMNS.filter((column) => realised || !PAST.includes(column)), state)),
-      h("p.quiet", `${count(rows.length)} of ${count(all.length)} nodes`),
+      h("div.row", h("span.quiet", `${count(rows.length)} of ${count(all.length)} nodes`), button("Export CSV", save, "button.small")),
       h("p.quiet", realised ? pastLegend(realised, period) : "Realised yields need a history server that offers them. You can set one under Sources."),
-      h("p.quiet", LEGEND));
-  }
-  /** @param {Reading} ask */
-  async function list(ask) {
-    [all, realised] = await Promise.all([nodes(ask), inTime(realisedYields(ask)).catch((error) => void ask.caveats.add(`No realised yields. ${reason(error)}`))]);
-    place = h("div.stack");
-    return draw();
+      h("p.quiet", LEGEND),
+    ];
   }
 
-  const controls = h("div.row.filters", words, periods,
-    h("label", "Yield for ", amount, " NYM"), h("label", "Score from ", leastScore), h("label", "Margin up to ", mostMargin, " %"),
-    h("label", withRole, " Has a role"), h("label", unsaturated, " Not saturated"), h("label", marked, " Favourites"),
-    button("Export CSV", () => download("nym-nodes.csv", "text/csv", exported(sorted(chosen(), COLUMNS, state), realised))));
-  controls.addEventListener("input", draw);
+  const section = panel("Bonded nodes", async (ask) => {
+    const size = typed(amount);
+    if (!size) return h("p.warn", "Enter an amount such as 1000 or 12.5.");
+    const [all, realised] = await Promise.all([nodes(ask, size), inTime(realisedYields(ask)).catch((error) => void ask.caveats.add(`No realised yields. ${reason(error)}`))]);
+    return () => listing(all, realised);
+  }, { controls, every: 10 });
+  controls.addEventListener("input", ({ target }) => (target === amount ? reloadSoon(section) : redraw(section)));
   return {
     title: "Nodes",
     lead: "Yields are per year. “Yield” is an estimate for this epoch's role.",
-    parts: [panel("Bonded nodes", list, { controls, every: 10 }), panel("Network monitors", monitors, { every: 60 })],
+    parts: [section, panel("Network monitors", monitors, { every: 60 })],
   };
 }
 
@@ -97,37 +91,29 @@ function pastLegend({ until, costsSince }, period) {
 /** In base units; 0 for what is no amount. @param {HTMLInputElement} field */
 function typed(field) {
   try {
-    return Number(parseNym(field.value));
+    return BigInt(parseNym(field.value));
   } catch {
-    return 0;
+    return 0n;
   }
 }
 
-/** @param {Reading} ask */
-async function nodes(ask) {
-  const [bonded, terms, known, measured] = await Promise.all([
-    ask.list("mixnet").getNymNodesDetailedPaged(),
-    rewardTerms(ask),
+/** @param {Reading} ask @param {bigint} amount of the delegation that the yields are for */
+async function nodes(ask, amount) {
+  const [rows, known, measured] = await Promise.all([
+    nodeTable(ask, amount),
     profiles(ask),
     inTime(measurements(ask)).catch((error) => void ask.caveats.add(`No scores or rewards. ${reason(error)}`)),
   ]);
-  return bonded.map((node) => {
-    const { node_id: id, node: { host, identity_key: identity }, owner, is_unbonding: leaving } = node.bond_information;
-    const [role, stake, costs, profile, scored] = [terms.assigned.get(id), stakeOf(node), node.rewarding_details.cost_params, known.get(id), measured?.scores?.[id]];
-    const { name = "", country = "", history = [], missingPorts = "" } = profile ?? {};
-    const score = profile?.score ?? asScore(scored?.score);
-    const performance = (profile?.performance ?? score ?? 100) / 100;
-    const rise = costRise(terms, node);
-    const yearly = (/** @type {number} */ work, /** @type {number} */ amount) => yearlyYield(terms, { ...stakeNow(terms, node), ...rise }, { work, performance }, amount);
+  return rows.map((row) => {
+    const { id, host, identity, owner, role } = row;
+    const { name = "", country = "", history = [], missingPorts = "", score } = known.get(id) ?? {};
+    const scored = measured?.scores?.[id];
     return {
-      id, host, identity, owner, role, stake, leaving, name, country, missingPorts, history, score, scored, rise,
-      riseAt: terms.intervalEnd,
-      margin: Number(costs.profit_margin_percent),
-      cost: units(costs.interval_operating_cost.amount),
-      saturated: Number(stake) / terms.saturationPoint,
+      ...row, name, country, missingPorts, history, scored,
+      score: row.score ?? score ?? asScore(scored?.score),
       paid: measured?.paid.get(id),
-      yields: (/** @type {number} */ amount) => ({ expected: yearly(workOf(terms, role), amount), ifActive: yearly(terms.activeWork, amount) }),
-      words: [`node ${id}`, name, country, countryName(country), host, identity, owner, role ? ROLES.get(role) : "not selected"].join("\n").toLowerCase(),
+      keys: [identity, owner],
+      words: [name, country, countryName(country), host, (role && ROLES.get(role)) ?? "not selected"],
     };
   });
 }
@@ -174,20 +160,20 @@ const PAST = [
 
 /** On a phone each node is a card, headed by its ID and name. @type {Column<Row>[]} */
 const COLUMNS = [
-  { head: "Node", cell: ({ id, name }) => [nodeLink(id), name && h("span.name.narrow.quiet", name)], by: ({ id }) => id, lead: true },
+  { head: "Node", cell: ({ id, name }) => [nodeLink(id), h("span.narrow", favouriteButton(id)), name && h("span.name.narrow.quiet", name)], by: ({ id }) => id, lead: true },
   { head: "Name", cell: ({ id, name }) => h("div.named", favouriteButton(id), set(h("span.name", name), { title: name })), by: ({ name }) => name.toLowerCase(), wide: true },
   { head: "Stake", cell: ({ stake }) => nym(stake, 0), by: ({ stake }) => Number(stake), figure: true },
   { head: "Margin", cell: ({ margin, rise, riseAt }) => [percent(margin), rise && rising(rise.margin === undefined ? "cost" : percent(rise.margin), riseAt)], by: ({ margin, rise }) => rise?.margin ?? margin, figure: true },
   { head: "Yield", cell: ({ expected }) => (expected === undefined ? null : percent(expected)), by: ({ expected }) => expected ?? -1, figure: true },
-  { head: "If active", cell: ({ ifActive }) => (ifActive === undefined ? null : percent(ifActive)), by: ({ ifActive }) => ifActive ?? -1, figure: true, wide: true },
+  { head: "If active", cell: ({ ifActive }) => (ifActive === undefined ? null : percent(ifActive)), by: ({ ifActive }) => ifActive ?? -1, figure: true },
   ...PAST,
   { head: "Role", cell: ({ role, leaving, missingPorts }) => [roleBadge(role), leaving && h("span.below", badge("Unbonding", "bad")),
     missingPorts && h("span.below", badge("Restricted exit", "warn"))], by: ({ role }) => role ?? "" },
   { head: "Score", cell: (row) => (row.score === undefined ? null : score(row.score)), by: ({ score }) => score ?? -1 },
   { head: "History", cell: (row) => (meanScore(row) < 0 ? null : scoreHistory(row.history)), by: meanScore, wide: true },
-  { head: "Saturation", cell: ({ saturated }) => saturation(saturated), by: ({ saturated }) => saturated, wide: true },
-  { head: "Country", cell: ({ country }) => (country ? set(h("span.name", countryName(country)), { title: countryName(country) }) : null), by: ({ country }) => countryName(country), wide: true },
-  { head: "Cost", cell: ({ cost, rise }) => [nym(cost, 0), rise?.cost !== undefined && rising(nym(BigInt(rise.cost), 0))], by: ({ cost, rise }) => rise?.cost ?? Number(cost), figure: true, wide: true },
+  { head: "Saturation", cell: ({ saturated }) => saturation(saturated), by: ({ saturated }) => saturated },
+  { head: "Country", cell: ({ country }) => (country ? set(h("span.name", countryName(country)), { title: countryName(country) }) : null), by: ({ country }) => countryName(country) },
+  { head: "Cost", cell: ({ cost, rise }) => [nym(cost, 0), rise?.cost !== undefined && rising(nym(rise.cost, 0))], by: ({ cost, rise }) => Number(rise?.cost ?? cost), figure: true },
   { head: "Delivery × config", cell: ({ scored }) => (scored?.score == null ? null : h("span.quiet", `${hundredths(scored.delivery)} × ${hundredths(scored.configuration?.score ?? 0)}`)), spare: true },
   { head: "Last reward", cell: ({ paid }) => (paid === undefined ? null : nym(paid, 2)), by: ({ paid }) => Number(paid ?? -1), figure: true, spare: true },
   { head: "Host", cell: ({ host }) => clip(host, 28), by: ({ host }) => host, spare: true },
@@ -206,7 +192,7 @@ function exported(rows, realised) {
     row.score === undefined ? undefined : row.score / 100,
     row.history.flatMap(({ day, score }) => (score === undefined ? [] : `${day}:${hundredths(score)}`)).join(" "),
     share(row.expected), share(row.ifActive), row.paid === undefined ? undefined : inNym(row.paid), row.host, row.identity, row.owner,
-    row.rise?.margin, row.rise?.cost === undefined ? undefined : inNym(BigInt(row.rise.cost)), ...past(row.id), ...active(row.id),
+    row.rise?.margin, row.rise?.cost === undefined ? undefined : inNym(row.rise.cost), ...past(row.id), ...active(row.id),
   ])]);
 }
 

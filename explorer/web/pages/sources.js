@@ -1,5 +1,6 @@
 // `#/sources`: whom the page believes, and how to ask somebody else.
 import { head } from "../read/blocks.js";
+import { historyServer } from "../read/history-server.js";
 import { coverage } from "../read/history.js";
 import { reason } from "../read/http.js";
 import { api, contracts } from "../read/reading.js";
@@ -25,7 +26,7 @@ async function inUse(ask) {
       ["Chain ID", tip.chainId],
       ["Available blocks", [blockLink(tip.earliest), " to ", blockLink(tip.height)]],
       ["nym-api", signer],
-      ["History server", settings.history?.href],
+      ["History server", history ? String(await historyServer()) : settings.history?.href],
       ["Corrections", Boolean(history?.differences) && `The history server has corrected ${history?.differences} of its values to the chain's. Statements mark them.`],
       ["Contracts", h("div.row", Object.values(known).map((address) => address && addressLink(address)))],
       ["Contract addresses", settings.contracts.mixnet ? "configured by explorer.json or the nym-api" : "the oldest on the chain with the expected cw2 names"],
@@ -47,7 +48,7 @@ function choice() {
   return h("section.half", h("h2", settings.rpc ? "Change endpoints" : "Choose a node"), form(use,
     h("label.field", "RPC endpoint", rpc),
     h("label.field", "nym-api URL (optional)", signer),
-    h("label.field", "History server (optional; by default the nym-api)", history),
+    h("label.field", "History server (optional; by default the nym-api, or a signer that has a history)", history),
     h("p.quiet", "Use only endpoints that you trust: they control what you see. This browser stores your choice; empty fields use the site's defaults."),
     h("div", h("button.primary", "Save"))));
 }

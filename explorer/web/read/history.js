@@ -1,7 +1,7 @@
 // The past, from a nym-api with the history role (docs/history.md). Its last block is "now", whatever the browser's clock says.
-import { absent } from "./http.js";
-import { Missing, api } from "./reading.js";
-import { settings } from "./settings.js";
+import { historyServer } from "./history-server.js";
+import { Refusal, absent, fetchText } from "./http.js";
+import { Missing } from "./reading.js";
 
 /** The lengths, in days, over which the server adds up what nodes have paid. */
 export const WINDOWS = [7, 30, 365];
@@ -24,7 +24,6 @@ export async function coverage(ask, lack) {
   const covered = await get(ask, "status").catch(absent);
   if (!covered) throw new Missing(`No history server is available. ${lack} You can set one under Sources.`);
   if (covered.checked_height == null) throw new Error(`The history server is still reading old blocks, and has reached block ${covered.height}.`);
-  if (covered.differences) ask.caveats.add(`The history server's figures have differed from the chain's. Values that it corrected: ${covered.differences}.`);
   return covered;
 }
 
@@ -74,7 +73,7 @@ export async function realisedYields(ask) {
 async function pages(ask, route, range) {
   const all = [];
   for (let cursor = "", rows = 0; all.length < MAX_PAGES; ) {
-    const page = await get(ask, `${route}?${new URLSearchParams(Object.entries({ ...range, cursor }).filter(([, value]) => value))}`);
+    const page = await get(ask, `${route}?${query({ ...range, cursor })}`);
     if ((rows += page.rows.length) > MAX_ROWS) break;
     all.push(page);
     if (page.next == null) return all;
@@ -84,9 +83,24 @@ async function pages(ask, route, range) {
   throw new Missing("This range is too long for the explorer. Choose a shorter one, or use nym-cli mixnet statement.");
 }
 
+/**
+ * A period's tax file, which the server makes with the code of `nym-cli mixnet statement`.
+ * @param {string} address @param {import("./zones.js").Period} period @param {"paid" | "accrued"} rewards when they count as income
+ */
+export async function taxFile(address, { since, until, zone = "UTC" }, rewards) {
+  const route = `v1/history/accounts/${address}/tax.csv?${query({ since, until, time_zone: zone, rewards })}`;
+  return fetchText(new URL(route, await historyServer())).catch((error) => {
+    if (!(error instanceof Refusal && error.cause === "")) throw error;
+    throw new Error("This history server makes no tax files: it is of an earlier release. Choose another under Sources, or use nym-cli mixnet statement.");
+  });
+}
+
+/** Without the empty ones. @param {Record<string, string>} parameters */
+const query = (parameters) => new URLSearchParams(Object.entries(parameters).filter(([, value]) => value));
+
 /** @param {Reading} ask @param {string} route */
 async function get(ask, route) {
-  const server = settings.history ?? (await api());
+  const server = await historyServer();
   // A refusal has a source too.
   ask.note("nym-api", server);
   return ask.api(`v1/history/${route}`, server);

@@ -3,7 +3,7 @@ const PATIENCE_MS = 15_000;
 const LONGEST_ANSWER = 32 << 20;
 const AT_ONCE = 6;
 
-/** The other side is there, and says no. */
+/** The other side is there, and says no. The `cause` of a 404 is its text, which is empty where a server lacks the route. */
 export class Refusal extends Error {}
 
 /** @param {unknown} error */
@@ -21,8 +21,11 @@ export function absent(error) {
 /** @type {Map<string, { running: number, waiting: (() => void)[] }>} */
 const hosts = new Map();
 
-/** GET, or POST of a body. @param {URL} url @param {unknown} [body] @returns {Promise<any>} */
-export async function fetchJson(url, body) {
+/** @param {URL} url @param {unknown} [body] @returns {Promise<any>} */
+export const fetchJson = async (url, body) => JSON.parse(await fetchText(url, body));
+
+/** GET, or POST of a body. @param {URL} url @param {unknown} [body] */
+export async function fetchText(url, body) {
   const host = hosts.get(url.host) ?? { running: 0, waiting: [] };
   hosts.set(url.host, host);
   // The latest first: the page that is open does not wait for one that was left.
@@ -54,9 +57,9 @@ async function exchange(url, body) {
       throw new Error(`${url.host} answers with more than ${LONGEST_ANSWER >> 20} MB.`);
     }
   }
-  if (response.ok) return JSON.parse(text);
+  if (response.ok) return text;
   const said = text && response.headers.get("content-type")?.startsWith("text/plain") ? `: ${text.slice(0, 300).trim().replace(/\.$/, "")}` : "";
-  throw new (response.status === 404 && !body ? Refusal : Error)(`${url.host} answers with status ${response.status}${said}.`);
+  throw new (response.status === 404 && !body ? Refusal : Error)(`${url.host} answers with status ${response.status}${said}.`, { cause: said });
 }
 
 /** An address of the web that paths can be put behind. @param {string} text @param {string} [base] */

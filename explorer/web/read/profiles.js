@@ -9,7 +9,7 @@ const MAX_MISSING_PORTS = 16;
 /** Scores are in hundredths; `performance` is what the node is paid by. @typedef {ReturnType<typeof profile>} Profile */
 
 /** By node. It is empty, with a caveat, if the nym-api has no answer. @param {Reading} ask @returns {Promise<Map<number, Profile>>} */
-export async function profiles(ask, caveat = "No names, countries or score history. Where no score is shown, estimates assume 1.00.") {
+export async function profiles(ask, caveat = "No names, countries or score history.") {
   try {
     /** @type {{ days: string[], nodes: any[] }} */
     const { days, nodes } = await inTime(ask.api("v1/nym-nodes/profiles"));
@@ -28,8 +28,10 @@ export async function operatorText(ask, id) {
 }
 
 /** What the chain says waits no longer for a signer. @template T @param {Promise<T>} answer @returns {Promise<T>} */
-export const inTime = (answer) =>
-  Promise.race([answer, /** @type {Promise<never>} */ (new Promise((_, reject) => setTimeout(reject, PATIENCE_MS, new Error("The nym-api is slow to answer."))))]);
+export const inTime = (answer) => new Promise((resolve, reject) => {
+  const timer = setTimeout(reject, PATIENCE_MS, new Error("The nym-api is slow to answer."));
+  answer.then(resolve, reject).finally(() => clearTimeout(timer));
+});
 
 /** A score, or nothing for what is none. @param {unknown} value */
 export const asScore = (value) => (typeof value === "number" && value >= 0 && value <= 100 ? value : undefined);

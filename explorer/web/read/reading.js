@@ -7,6 +7,8 @@ import { CONTRACTS, settings } from "./settings.js";
 const MOST_PAGES = 50;
 /** Among so many codes the network's contracts are looked for. */
 const OLDEST_CODES = 50;
+const MOST_SIGNERS_TRIED = 10;
+const NEXT_SIGNER_MS = 400;
 
 /** The network has no such part. That is no failure. */
 export class Missing extends Refusal {}
@@ -207,15 +209,21 @@ export async function signers(ask) {
   return (await ask.list("dkg").getEpochDealers({ epoch_id })).sort((a, b) => a.assigned_index - b.assigned_index).slice(0, 100);
 }
 
-/** The nym-api that is named, or else the first signer that answers. @type {() => Promise<URL>} */
+/** The addresses that the signers have announced. */
+export const signerUrls = async () => (await signers(new Reading()).catch(absent))?.flatMap((signer) => endpoint(signer.announce_address) ?? []) ?? [];
+
+/** The nym-api that is named, or else the first signer that answers. A silent one does not hold up the next. @type {() => Promise<URL>} */
 export const api = remembered(30_000, async () => {
   if (settings.api) return settings.api;
-  const urls = (await signers(new Reading()).catch(absent))?.flatMap((signer) => endpoint(signer.announce_address) ?? []);
-  if (!urls?.length) throw new Missing("Not measured here: the network has no signers.");
-  for (const url of urls.slice(0, 5)) {
-    if (await fetchJson(new URL("v1/ecash/signer-status", url)).catch(() => false)) return url;
-  }
-  throw new Error("No signer answers: set a nym-api under Sources.");
+  const urls = await signerUrls();
+  if (!urls.length) throw new Missing("Not measured here: the network has no signers.");
+  let isFound = false;
+  return Promise.any(urls.slice(0, MOST_SIGNERS_TRIED).map(async (url, at) => {
+    await new Promise((resolve) => setTimeout(resolve, at * NEXT_SIGNER_MS));
+    if (!isFound) await fetchJson(new URL("v1/ecash/signer-status", url));
+    isFound = true;
+    return url;
+  })).catch(() => Promise.reject(new Error("No signer answers: set a nym-api under Sources.")));
 });
 
 /** An object whose method `getState` asks `get_state`. @param {(query: string, fields: object) => unknown} ask @returns {any} */

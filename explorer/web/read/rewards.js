@@ -1,10 +1,8 @@
-// What a delegation would earn, by the contract's formulas (docs/protocol/mixnet-contract.md §9).
+// What one account's delegations would earn, for the estimate and the advice, by the contract's formulas (docs/protocol/mixnet-contract.md §9).
 // These are estimates in base units, so doubles are exact enough. No amount that is signed comes from here.
 import { absent } from "./http.js";
 import { funding, roles, waiting } from "./mixnet.js";
 
-/** Yields are those of a new delegation of this size, unless the reader chooses another. */
-export const REFERENCE_AMOUNT = 1000e6;
 const SECONDS_IN_A_YEAR = 365 * 86_400;
 /** Each can take a query of its own. */
 const MOST_MOVES = 30;

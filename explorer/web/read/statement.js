@@ -1,26 +1,10 @@
-// A statement's sums, and its CSV file in Koinly's universal format. The file equals that of `nym-cli/src/mixnet/statement/tax.rs` byte for byte.
-import { utc } from "./blocks.js";
-import { escapeFormulas, inNym } from "./csv.js";
+// A statement's sums, what it lacks, and its rows as a file.
+import { csv, inNym } from "./csv.js";
 import { isEarning } from "./earnings.js";
-import { DAY_SECONDS, dayOf } from "./history.js";
-import { spanOfRows } from "./zones.js";
+import { dayOf } from "./history.js";
+import { localTime, spanOfRows } from "./zones.js";
 
 export const HOLDINGS = /** @type {const} */ (["balance", "vesting", "staked", "rewards"]);
-
-const HEADER = "Date,Sent Amount,Sent Currency,Received Amount,Received Currency,Fee Amount,Fee Currency,Label,Description,TxHash";
-/** At 10:00 UTC, all zones from -10:00 to +13:45 have the same date. */
-const EARNINGS_TIME = 36_000;
-/** In these the tokens keep their owner. Every other kind, including those of later releases, is income or a transfer. */
-const INTERNAL = new Set([
-  "fee", "failed", "delegated", "undelegated", "redelegated_from", "redelegated_to", "bonded", "unbonded", "pledge_increased", "pledge_decreased",
-  "refunded", "converted", "payment_held", "payment_released", "claimed", "compounded", "vesting_withdrawn",
-]);
-/** The other account has a record of these too. */
-const TRANSFERS = new Set(["sent", "received", "handed_over", "vesting_granted", "vesting_transferred"]);
-/** The most seconds by which a transfer's record is moved. */
-const MAX_SHIFT = 59;
-/** What `nym_files::escape` spells out. */
-const UNPRINTABLE = /[\p{Cc}\xad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u2064\u2066-\u206f\ufeff\ufff9-\ufffb\u{e0000}-\u{e007f}]/gu;
 
 /** @param {Holdings} holdings */
 export const total = (holdings) => HOLDINGS.reduce((sum, name) => sum + BigInt(holdings[name]), 0n);
@@ -52,72 +36,19 @@ export function missing(statement) {
   return first_height > 1 && from <= first_time ? [{ from: null, to: first_time }, ...within] : within;
 }
 
-/**
- * A record never changes between exports, has an identity of its own, and has one amount. So the earnings of the running day are left out.
- * @param {Statement} statement @param {"paid" | "accrued"} basis when rewards count as income
- */
-export function taxCsv(statement, basis) {
-  const { rows, coverage } = statement;
-  const identify = identities();
-  const records = withOneOpening(rows).flatMap((row) => {
-    if (isEarning(row) && dayOf(row.time) >= dayOf(coverage.time)) return [];
-    const time = isEarning(row) ? row.time - (row.time % DAY_SECONDS) + EARNINGS_TIME : row.time;
-    const name = isEarning(row) ? `earnings-${dayOf(time)}-node-${row.node_id ?? 0}` : (row.transaction ?? `history-${time}`);
-    const description = [row.description, row.counterparty, row.memo].filter((part) => part != null).join(" | ");
-    return amounts(row, basis === "paid").filter(({ amount }) => amount).map((part) => {
-      const isTransfer = row.transaction != null && TRANSFERS.has(row.kind) && !part.label;
-      return { ...part, description, ...identify(name, time, part.amount, isTransfer ? row.counterparty : null) };
-    });
-  });
-  const currency = text(coverage.denom.replace(/^u/, "").toUpperCase());
-  const lines = records.sort((a, b) => a.time - b.time).map(({ time, amount, label, description, id }) => {
-    const cells = amount < 0n ? `${inNym(-amount).decimal},${currency},,` : `,,${inNym(amount).decimal},${currency}`;
-    return [utc(time * 1000), cells, "", "", label, text(description), text(id)].join(",");
-  });
-  return `${[HEADER, ...lines].join("\n")}\n`;
-}
+/** Outside UTC, earnings have only their date. @param {Movement} row @param {string} zone */
+export const timeOf = (row, zone) => (zone !== "UTC" && isEarning(row) ? dayOf(row.time) : localTime(row.time, zone));
 
-/**
- * Gives each record of a file its time and id. The importer merges a withdrawal with a later deposit of the same id, and skips a record that
- * equals another. So both sides of a transfer get the same id, and equal ones are moved apart by seconds: withdrawals back, deposits forward.
- */
-function identities() {
-  const [counts, taken] = [new Map(), new Set()];
-  /** @param {string} name @param {string} [series] */
-  function numbered(name, series = name) {
-    const count = counts.set(series, (counts.get(series) ?? 0) + 1).get(series);
-    return count > 1 ? `${name}-${count}` : name;
-  }
-  /** @param {string} name @param {number} time @param {bigint} amount @param {string | null} counterparty of a transfer */
-  return (name, time, amount, counterparty) => {
-    const key = (/** @type {{ time: number, id: string }} */ one) => `${one.time} ${amount} ${one.id}`;
-    const usual = { time, id: numbered(name) };
-    const id = counterparty == null ? undefined : numbered(name, `${name} ${counterparty} ${amount < 0n}`);
-    const shifted = id ? Array.from({ length: MAX_SHIFT + 1 }, (_, shift) => ({ time: amount < 0n ? time - shift : time + shift, id })) : [];
-    const chosen = shifted.find((one) => !taken.has(key(one))) ?? usual;
-    taken.add(key(chosen));
-    return chosen;
-  };
-}
-
-/** The opening rows come first, and become one. @param {Movement[]} rows */
-function withOneOpening(rows) {
-  const opening = rows.filter((row) => row.kind === "opening");
-  return opening.length ? [{ ...opening[0], change: changeOf(opening) }, ...rows.filter((row) => row.kind !== "opening")] : rows;
-}
-
-/** Stake stays its owner's, so a row about it counts only with its reward and its fee. @param {Movement} row @param {boolean} whenPaid */
-function amounts(row, whenPaid) {
-  const [fee, unpaid, isInternal] = [BigInt(row.fee), BigInt(row.change.rewards), INTERNAL.has(row.kind)];
-  const amount = isInternal ? BigInt(whenPaid ? row.reward : 0) : total(row.change) + fee - (whenPaid ? unpaid : 0n);
-  const isReward = isInternal || isEarning(row) || row.kind === "validator_income";
-  const label = isReward ? "reward" : row.kind === "ticket_income" ? "income" : "";
-  return [{ amount, label }, { amount: -fee, label: "cost" }];
-}
-
-/** Keeps a spreadsheet from running a cell as a formula, also one that splits lines at semicolons. @param {string} cell */
-function text(cell) {
-  const spell = (/** @type {string} */ sign) => ({ "\t": "\\t", "\n": "\\n", "\r": "\\r" })[sign] ?? `\\u{${sign.codePointAt(0)?.toString(16)}}`;
-  const safe = escapeFormulas(cell.replace(UNPRINTABLE, spell));
-  return /[",]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+/** Every row with its change of each holding, between the opening and the closing totals. @param {Statement} statement */
+export function statementCsv({ since, until, zone = "UTC", opening, closing, rows }) {
+  const amounts = (/** @type {string[]} */ ...units) => units.map((amount) => inNym(BigInt(amount)));
+  const held = (/** @type {Holdings} */ holdings) => amounts(...HOLDINGS.map((name) => holdings[name]));
+  const heads = "time time_zone kind balance_nym vesting_nym staked_nym rewards_nym amount_nym fee_nym reward_nym description node_id counterparty transaction memo".split(" ");
+  return csv([
+    heads,
+    [since, zone, "opening_total", ...held(opening)],
+    ...rows.map((row) => [timeOf(row, zone), zone, row.kind, ...held(row.change), ...amounts(row.amount, row.fee, row.reward),
+      row.description, row.node_id, row.counterparty, row.transaction, row.memo]),
+    [until, zone, "closing_total", ...held(closing)],
+  ].map((cells) => heads.map((_, at) => cells[at] ?? undefined)));
 }

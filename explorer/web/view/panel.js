@@ -1,7 +1,9 @@
 // A part of a page. It shows the answer to its present question, with its sources and age, or says that it is loading or has failed.
 import { SLACK } from "../read/blocks.js";
+import { fromHex, hex } from "../read/bytes.js";
 import { reason } from "../read/http.js";
 import { Missing, Reading, heights } from "../read/reading.js";
+import { choose, chosen } from "./address.js";
 import { button, fill, h, set } from "./elements.js";
 import { ago, count } from "./format.js";
 import { keepFocus, replace } from "./replace.js";
@@ -16,7 +18,9 @@ const NOTICES = { loading: "Loading…", updating: "Updating…", failed: "", sh
 
 /** @typedef {{ every?: number, half?: boolean, controls?: Content }} Options `every`: seconds between readings; 0 for one only */
 
-/** @type {WeakMap<Element, { restart: (waitMs: number) => void, update: () => void, refresh: () => void }>} */
+/** @typedef {Content | (() => Content)} Answer */
+
+/** @type {WeakMap<Element, { restart: (waitMs: number) => void, draw: () => void, update: () => void, refresh: () => void }>} */
 const panels = new WeakMap();
 
 /** A click is lost if its button is replaced between press and release. */
@@ -28,7 +32,8 @@ addEventListener("pointerdown", () => (released = new Promise((resolve) => {
 
 /**
  * Only the latest reading counts. An earlier one runs to its end, so `load` should change nothing outside its result.
- * @param {string} title @param {(ask: Reading) => Promise<Content>} load @param {Options} options
+ * A result that depends on filters is a function, which `redraw` calls again.
+ * @param {string} title @param {(ask: Reading) => Promise<Answer>} load @param {Options} options
  */
 export function panel(title, load, { every = 5, half, controls } = {}) {
   const [notice, problem, body, source] = [h("span.notice"), h("p.problem"), h("div.stack"), h("p.source")];
@@ -36,6 +41,7 @@ export function panel(title, load, { every = 5, half, controls } = {}) {
   let last = { began: 0, ended: Infinity, tip: 0 };
   let setbacks = 0;
   let refocus = () => {};
+  let draw = () => {};
 
   /** @param {keyof typeof NOTICES} state */
   function enter(state) {
@@ -59,10 +65,12 @@ export function panel(title, load, { every = 5, half, controls } = {}) {
     mine.ended = Date.now();
   }
 
-  /** @param {Reading} ask @param {Content} content */
+  /** @param {Reading} ask @param {Answer} content */
   function show(ask, content) {
-    if (ask.lag > SLACK) ask.caveats.add(`The node answers from a block that is ${count(ask.lag)} before the height that it claims.`);
-    replace(body, h("div.stack", [...ask.caveats].map((caveat) => h("p.warn", caveat)), content));
+    if (ask.lag > SLACK) ask.caveats.add(`The node claims to be ${count(ask.lag)} blocks further, but answers from block ${count(ask.height)}.`);
+    const drawThis = () => replace(body, h("div.stack", [...ask.caveats].map((caveat) => h("p.warn", caveat)), typeof content === "function" ? content() : content));
+    drawThis();
+    draw = typeof content === "function" ? drawThis : () => {};
     if (document.activeElement === body) refocus();
     fill(source, ask.sources.size > 0 && [origin(ask), " · read ", ago(last.began, "own")]);
     set(section, { "data-height": ask.height < Infinity ? ask.height : "" });
@@ -84,6 +92,7 @@ export function panel(title, load, { every = 5, half, controls } = {}) {
   /** @param {number} waitMs */
   function restart(waitMs) {
     if (document.activeElement !== body) refocus = keepFocus(body);
+    draw = () => {};
     replace(body, h("div"));
     fill(source);
     set(section, { "data-height": "" });
@@ -102,21 +111,25 @@ export function panel(title, load, { every = 5, half, controls } = {}) {
     if (Date.now() - last.ended > (setbacks ? retryMs() : usual)) read();
   }
 
-  panels.set(section, { restart, update, refresh });
+  panels.set(section, { restart, draw: () => draw(), update, refresh });
   update();
   return set(section, { "aria-label": title });
 }
 
 /**
- * A panel for a list that its source gives page by page.
- * @template Cursor
+ * A panel for a list that its source gives page by page. The way to the present page stands in the address.
+ * @template Cursor a number or bytes
  * @param {string} title @param {Cursor} first
  * @param {(ask: Reading, cursor: Cursor) => Promise<{ content: Content, next?: Cursor }>} load @param {Options} [options]
  */
 export function pagedPanel(title, first, load, options) {
-  let trail = [first];
+  const key = title.toLowerCase().replace(/\W+/g, "-");
+  const isNumber = typeof first === "number";
+  const steps = chosen(key).split("_").filter((step) => (isNumber ? /^\d{1,15}$/ : /^([0-9a-f]{2})+$/i).test(step));
+  let trail = [first, .../** @type {Cursor[]} */ (steps.map((step) => (isNumber ? Number(step) : fromHex(step))))];
   const turn = (/** @type {Cursor[]} */ to) => () => {
     trail = to;
+    choose(key, to.slice(1).map((step) => (step instanceof Uint8Array ? hex(step) : step)).join("_"));
     reload(section);
   };
   const section = panel(title, async (ask) => {
@@ -136,6 +149,11 @@ export function reload(section) {
 /** The same for a field in which the reader may go on typing. @param {Element} section */
 export function reloadSoon(section) {
   panels.get(section)?.restart(TYPING_MS);
+}
+
+/** The reader wants another view of the same answer. @param {Element} section */
+export function redraw(section) {
+  panels.get(section)?.draw();
 }
 
 /** The reader's transaction is in this block. Every panel says that it is updating until its data includes that block. @param {number} height */

@@ -14,6 +14,7 @@ export function table(rows, empty, columns, state = {}) {
   /** @param {TableState} changes */
   function change(changes) {
     Object.assign(state, changes);
+    state.changed?.();
     replace(whole, draw());
   }
 
