@@ -6,7 +6,7 @@ import { ago, coins, words } from "../view/format.js";
 import { addressLink, blockLink, link, short } from "../view/links.js";
 import { panel } from "../view/panel.js";
 import { badge, facts } from "../view/parts.js";
-import { table } from "../view/table.js";
+import { cards } from "../view/table.js";
 
 /** @param {string} name @returns {Page} */
 export default function (name) {
@@ -31,7 +31,7 @@ const written = ({ address: { nym_address: parts } }) => `${parts.client_id}.${p
 
 /** @param {Reading} ask @param {TableState} order */
 async function names(ask, order) {
-  return table(await ask.list("names").leases(), "No names yet. Register one with: nym-cli name register", [
+  return cards(await ask.list("names").leases(), "No names yet. Register one with: nym-cli name register", [
     { head: "Name", cell: ({ lease: { subject: { name } } }) => link("names", name, clip(name, 64)), by: ({ lease }) => lease.subject.name },
     { head: "Address", cell: ({ lease }) => [short(written(lease.subject)), copyButton(written(lease.subject))] },
     ...LEASE,
@@ -40,7 +40,7 @@ async function names(ask, order) {
 
 /** @param {Reading} ask @param {TableState} order */
 async function services(ask, order) {
-  return table(await ask.list("services").leases(), "No services are announced.", [
+  return cards(await ask.list("services").leases(), "No services are announced.", [
     { head: "Kind", cell: ({ lease }) => words(lease.subject.service_type) },
     { head: "Address", cell: ({ lease }) => h("p", copyable(lease.subject.nym_address.address)) },
     ...LEASE,

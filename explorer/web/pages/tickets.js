@@ -8,7 +8,7 @@ import { ago, coins, count, date, nym } from "../view/format.js";
 import { addressLink, blockLink, link, short, txLink } from "../view/links.js";
 import { pagedPanel, panel } from "../view/panel.js";
 import { figures } from "../view/parts.js";
-import { table } from "../view/table.js";
+import { cards, table } from "../view/table.js";
 
 const TICKETS_IN_A_BOOK = 50;
 
@@ -61,7 +61,7 @@ async function days(ask) {
   const dates = new Set([...issued.map((books) => books.issuanceDate), ...spent.keys()]);
   // A signer publishes a ticketbook only after its expiration date.
   const signed = (/** @type {string} */ day) => issued.reduce((all, books) => all + (books.issuanceDate === day ? books.count : 0), 0);
-  return table([...dates].sort().reverse(), "No records within the signer's retention period.", [
+  return cards([...dates].sort().reverse(), "No records within the signer's retention period.", [
     { head: "Day", cell: (day) => day },
     { head: "Ticketbooks signed, since expired", cell: (day) => count(signed(day) || "–"), figure: true },
     { head: "Spent tickets verified", cell: (day) => count(spent.get(day)?.shard_entries ?? "–"), figure: true },
@@ -72,7 +72,7 @@ async function days(ask) {
 /** @param {Reading} ask @param {number} page */
 async function payments(ask, page) {
   const { found, next } = await events(ask, "ecash", "ticket_payout", {}, page);
-  const content = table(found, "None in the transaction index.", [
+  const content = cards(found, "None in the transaction index.", [
     { head: "Provider", cell: ({ event }) => addressLink(event.gateway) },
     { head: "Tickets", cell: ({ event }) => count(event.tickets), figure: true },
     { head: "Amount", cell: ({ event }) => nym(event.amount.replace("unym", "")), figure: true },

@@ -2,20 +2,20 @@
 import { head } from "../read/blocks.js";
 import { hex, sha256 } from "../read/bytes.js";
 import { absent } from "../read/http.js";
+import { orderInAddress } from "../view/address.js";
 import { clip, h } from "../view/elements.js";
 import { count, percent } from "../view/format.js";
 import { blockLink, short } from "../view/links.js";
 import { panel } from "../view/panel.js";
 import { badge, folded } from "../view/parts.js";
-import { table } from "../view/table.js";
+import { cards } from "../view/table.js";
 
 const BLOCKS = 100;
 const FOR_THE_BLOCK = 2;
 
 /** @returns {Page} */
 export default function () {
-  /** @type {TableState} */
-  const order = {};
+  const order = orderInAddress();
   return { title: "Validators", parts: [panel("Voting power and signatures", (ask) => validators(ask, order), { every: 120 })] };
 }
 
@@ -31,12 +31,12 @@ async function validators(ask, order) {
   const rows = [...new Set([...powers.keys(), ...staked.keys()])].map((address) =>
     ({ address, ...staked.get(address), power: powers.get(address) ?? 0, missed: wanted.filter((_, at) => signers[at]?.has(address) === false) }));
   return [
-    table(rows, "None.", [
-      { head: "Validator", cell: ({ address, moniker }) => [short(address), " ", clip(moniker ?? "", 40)], by: ({ moniker }) => moniker ?? "" },
+    cards(rows, "None.", [
+      { head: "Validator", cell: ({ address, moniker }) => [short(address), " ", clip(moniker ?? "", 40)], by: ({ moniker }) => moniker ?? "", lead: true },
       { head: "State", cell: ({ power, jailed }) => (jailed ? badge("Jailed", "bad") : power ? badge("Active", "good") : badge("Inactive", "quiet")) },
       { head: "Voting power", cell: ({ power }) => percent(power / whole), by: ({ power }) => power },
       { head: "Signed", cell: ({ missed }) => `${heights.length - missed.length} of ${heights.length}`, by: ({ missed }) => -missed.length },
-      { head: "Missed", cell: ({ missed }) => (missed.length ? folded("Heights", () => h("div.row", missed.map(blockLink))) : "none") },
+      { head: "Missed", cell: ({ address, missed }) => (missed.length ? folded("Heights", () => h("div.row", missed.map(blockLink)), address) : "none") },
     ], order),
     h("p.quiet", `Signatures are counted over the ${heights.length} blocks before ${count(tip.height)}, whether the validator was active then or not.`),
   ];

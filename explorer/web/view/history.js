@@ -1,5 +1,6 @@
 // A node's and the network's figures by day.
 import { coverage, dayOf, days, firstDay, gapsIn, realisedYield } from "../read/history.js";
+import { choose, chosen } from "./address.js";
 import { barChart } from "./chart.js";
 import { button, h, set } from "./elements.js";
 import { count, date, nym, percent, roughNym, words } from "./format.js";
@@ -73,9 +74,10 @@ export function gapWarnings(times) {
 
 /** @template {DayFigures} Row @param {string} subject @param {string} lack @param {(ask: Reading, all: Day<Row>[]) => Promise<Content>} show */
 function historyPanel(subject, lack, show) {
-  let [length] = LENGTHS;
+  let length = LENGTHS.find((days) => String(days) === chosen("days")) ?? LENGTHS[0];
   const choices = LENGTHS.map((choice) => button(`${choice} days`, () => {
     length = choice;
+    choose("days", String(choice), String(LENGTHS[0]));
     reload(section);
   }, "button.small"));
   const controls = set(h("div.row", choices), { hidden: "" });
