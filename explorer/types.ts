@@ -83,7 +83,7 @@ declare global {
       experimentalSuggestChain(chain: unknown): Promise<void>;
       enable(chainId: string): Promise<void>;
       getKey(chainId: string): Promise<{ bech32Address: string; pubKey: Uint8Array }>;
-      signAmino(chainId: string, signer: string, document: SignDoc): Promise<{ signed: SignDoc; signature: { signature: string } }>;
+      signAmino(chainId: string, signer: string, document: SignDoc, options: { preferNoSetFee: boolean }): Promise<{ signed: SignDoc; signature: { signature: string } }>;
     };
   }
 }

@@ -5,9 +5,10 @@ import { base64, hex, utf8 } from "../../web/read/bytes.js";
 import { encode } from "../../web/read/protobuf.js";
 import { Mixnet, Secp256k1HdWallet, chain, chainId, contracts, endpoints, go, isAccessible, mixnet, mnemonics, nextEpoch, part, press, sender, shows, tamper, visit, written } from "./world.mjs";
 
-async function delegate(page, amount, outcome) {
+async function delegate(page, amount, outcome, isRefused = false) {
   await page.getByLabel("Amount in NYM").fill(amount);
   await page.keyboard.press("Enter");
+  if (!isRefused) await press(page, "Sign and send");
   await shows(page.locator("dialog"), outcome);
 }
 
@@ -18,10 +19,11 @@ test("a play key delegates, sees its reward after an epoch, claims it and undele
   await press(page, "Connect Keplr");
   await shows(dialog, "has no Keplr");
   await press(page, "Use a test key");
-  await delegate(page, "1,5", "no commas");
-  await delegate(page, "200000", "insufficient funds");
+  await delegate(page, "1,5", "no commas", true);
+  await delegate(page, "200000", /You can send at most 99,?999\.99\d* NYM/, true);
   await isAccessible(page);
-  await delegate(page, "5000.000001", "Done.");
+  await delegate(page, "5000.000001", "Done. Delegate 5,000.000001 NYM to node 1");
+  await isAccessible(page);
   await page.getByRole("link", { name: "Your delegations" }).click();
   await shows(page.locator("h1"), "Account");
   const [address, delegations] = [page.url().split("/").at(-1), part(page, "Stake")];
@@ -36,12 +38,33 @@ test("a play key delegates, sees its reward after an epoch, claims it and undele
   assert.ok(reward > 0);
   await shows(part(page, "Holdings"), `Total${written((await balance()) + 5000_000_001 + Number(reward))}`, `Unclaimed rewards${written(reward)}`);
 
-  for (const action of ["Claim from node 1", "Undelegate from node 1"]) {
-    await press(page, action);
+  async function sign(review, outcome) {
+    await shows(dialog, review, /Fee0\.\d+ NYM/);
     await press(page, "Sign and send");
-    await shows(dialog, "Done.");
-    await page.keyboard.press("Escape");
+    await shows(dialog, outcome);
+    await press(dialog, "Dismiss");
   }
+  await press(page, "Claim from node 1");
+  await sign(`You receive${written(reward)}`, `Done. Claim the rewards from node 1. You received ${written(reward)}`);
+  async function undelegate() {
+    await press(page, "Undelegate from node 1");
+    await press(page, "Review");
+    await sign("Undelegate everything from node 1", "Done.");
+    await page.getByRole("button", { name: "Undelegate from node 1" }).waitFor({ state: "detached" });
+  }
+  await undelegate();
+  await press(page, "Cancel undelegation from node 1");
+  await sign("The stake stays", "Done.");
+  await undelegate();
+  await go(page, "#/node/2");
+  await press(page, "Delegate");
+  await delegate(page, "7", "Done.");
+  await page.getByRole("link", { name: "Your delegations" }).click();
+  await press(page, "Cancel delegation to node 2");
+  await sign("You receive7 NYM", "Done.");
+  await shows(page.locator("#outbox"), "Done. Delegate 5,000.000001 NYM to node 1", "Done. Delegate 7 NYM to node 2");
+  await press(page, "Dismiss all");
+  await page.locator("#outbox").waitFor({ state: "hidden" });
   assert.equal(await earned(), "0");
   await press(page, "Sent");
   await shows(part(page, "Sent"), `Claimed rewards from node 1+${written(reward)}`);
@@ -68,7 +91,7 @@ test("moves: a play key claims all, undelegates a part, redelegates and cancels,
     await press(page, "Sign and send");
     await shows(dialog, "Done.");
     const transaction = await dialog.locator('a[href^="#/tx/"]').getAttribute("href");
-    await page.keyboard.press("Escape");
+    await press(dialog, "Dismiss");
     return transaction;
   }
   const earned = () => Promise.all(NODES.map(async (node_id) => Number((await mixnet.query.getPendingDelegatorReward({ address, node_id })).amount_earned.amount)));
@@ -90,10 +113,14 @@ test("moves: a play key claims all, undelegates a part, redelegates and cancels,
   }
   await press(page, "Undelegate from node 1");
   await page.getByLabel("Amount in NYM").fill("100");
+  await press(page, "Review");
   await sign();
   await press(page, "Redelegate from node 1");
   await review("1", "", "another node");
   await review("9999", "", "not bonded");
+  await review("6", "900.000001", "At most 900 NYM of this delegation");
+  await review("4", "250.5", "Move 250.5 NYM from node 1 to node 4");
+  await press(page, "Back");
   await review("6", "250.5", WARNING);
   await isAccessible(page);
   const redelegation = await sign();
@@ -145,7 +172,7 @@ test("CosmJS behind Keplr's interface signs with a fee of its own, and a lost an
   await tamper(page, "broadcast_tx_sync", async (ask) => void (await ask()));
   await press(page, "Delegate");
   await press(page, "Connect Keplr");
-  await delegate(page, "12.5", "Fee0.045678 NYM");
+  await delegate(page, "12.5", "fee 0.045678 NYM");
   const waiting = (await mixnet.query.getPendingEpochEvents()).events.map(({ event }) => event.kind.delegate).filter((one) => one?.owner === address);
   assert.deepEqual(waiting.map(({ node_id, amount }) => [node_id, amount.amount]), [[2, "12500000"]]);
   await page.evaluate(() => dispatchEvent(new Event("keplr_keystorechange")));

@@ -3,7 +3,7 @@ import { betterNode, weakness } from "../read/holdings.js";
 import { stakeOf, sum, supportsMoves } from "../read/mixnet.js";
 import { shared } from "../read/reading.js";
 import { costRise } from "../read/rewards.js";
-import { cancelMove, claim, claimAll, claimAsOperator, isOwn, redelegate, undelegate } from "../wallet/dialogs.js";
+import { cancelDelegation, cancelMove, cancelUndelegation, claim, claimAll, claimAsOperator, isOwn, redelegate, undelegate } from "../wallet/dialogs.js";
 import { button, h, set } from "./elements.js";
 import { nym, percent } from "./format.js";
 import { link, nodeLink } from "./links.js";
@@ -45,7 +45,7 @@ export async function stakeTables(ask, address, owned, market, order) {
   if (market?.realised) columns.push({ head: `Yield in ${WINDOW} days`, cell: ({ yearly }) => (yearly === undefined ? null : `${percent(yearly)} a year`), by: ({ yearly }) => yearly ?? -1, figure: true });
   if (isOwn(address)) columns.push({ head: "Actions", cell: (row) => actions(row, canMove), figure: true });
   /** @type {Column<Queued>} */
-  const cancel = { head: "Actions", cell: ({ move_id }) => (move_id === undefined ? null : offer("Cancel", `move ${move_id}`, () => cancelMove(move_id))), figure: true };
+  const cancel = { head: "Actions", cell: (request) => cancellation(request, owned.requests), figure: true };
   const [idle, weak] = ["bad", "warn"].map((tone) => sum(rows.filter((row) => row.tone === tone).map(({ free }) => free)));
   return [
     (idle > 0n || weak > 0n) && h("p",
@@ -64,11 +64,11 @@ async function positions(ask, { node: own, operatorReward, delegations, requests
     const exits = requests.filter((request) => request.node_id === node_id && !request.proxy === !proxy && (request.kind === "undelegate" || request.move_id !== undefined));
     // A request without an amount takes everything.
     const free = BigInt(amount) - sum(exits.map((exit) => exit.amount?.amount ?? amount));
-    return { ...delegation, free, isPledge: false, node: (await ask.query("mixnet").getNymNodeDetails({ node_id })).details };
+    return { ...delegation, free, isLeaving: exits.some(({ kind }) => kind === "undelegate"), isPledge: false, node: (await ask.query("mixnet").getNymNodeDetails({ node_id })).details };
   }));
   if (own) {
     const { node_id, original_pledge: { amount }, bonding_height: height, is_unbonding } = own.bond_information;
-    rows.push({ node_id, proxy: undefined, amount, height, earned: operatorReward, bonded: !is_unbonding, free: is_unbonding ? 0n : BigInt(amount), isPledge: true, node: own });
+    rows.push({ node_id, proxy: undefined, amount, height, earned: operatorReward, bonded: !is_unbonding, free: is_unbonding ? 0n : BigInt(amount), isLeaving: is_unbonding, isPledge: true, node: own });
   }
   const judged = rows.map((row) => {
     const { node_id, node, bonded, isPledge, free } = row;
@@ -137,8 +137,18 @@ function actions(row, canMove) {
   return [
     canClaim(row) && offer("Claim", from, () => claim(row.node_id)),
     isMovable && offer("Redelegate", from, () => redelegate(row)),
-    offer("Undelegate", from, () => undelegate(row, isMovable)),
+    !row.isLeaving && offer("Undelegate", from, () => undelegate(row, isMovable)),
   ];
+}
+
+/** Of an account's delegations and undelegations for one node, the contract cancels only the last. @param {Queued} request @param {Queued[]} requests @returns {Content} */
+function cancellation(request, requests) {
+  const { kind, node_id, move_id } = request;
+  if (move_id !== undefined) return offer("Cancel", `move ${move_id}`, () => cancelMove(move_id));
+  const last = requests.findLast((other) => other.node_id === node_id && !other.proxy && ["delegate", "undelegate"].includes(other.kind));
+  if (request !== last || node_id === undefined) return null;
+  return kind === "delegate" ? offer("Cancel", `delegation to node ${node_id}`, () => cancelDelegation(node_id))
+    : offer("Cancel", `undelegation from node ${node_id}`, () => cancelUndelegation(node_id));
 }
 
 /** @param {string} verb @param {string} object @param {() => void} action */

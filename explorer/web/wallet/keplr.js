@@ -17,7 +17,8 @@ export async function keplr(chainId) {
     address,
     publicKey: Uint8Array.from(pubKey),
     async sign(document) {
-      const { signed, signature } = await wallet.signAmino(chainId, address, document);
+      // The user has seen this fee, and the amount may leave no room for Keplr's own.
+      const { signed, signature } = await wallet.signAmino(chainId, address, document, { preferNoSetFee: true });
       return { signed, signature: fromBase64(signature.signature) };
     },
   };

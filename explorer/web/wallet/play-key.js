@@ -1,6 +1,7 @@
 // A key for play money on a localnet: random, in this page's memory only, and gone with it. Browsers have neither secp256k1 nor
 // RIPEMD-160. This arithmetic does not take constant time, which is why no key of anybody's can be brought in.
 import { fromHex, hex, padded, rotate, sha256, utf8 } from "../read/bytes.js";
+import { bech32 } from "./address.js";
 
 /** @typedef {[bigint, bigint]} Point */
 
@@ -74,14 +75,4 @@ function ripemd160(digest) {
   });
   const words = start.map((_, at) => start[(at + 1) % 5] + left[(at + 2) % 5] + right[(at + 3) % 5]);
   return Uint8Array.from(words.flatMap((word) => [word, word >> 8, word >> 16, word >> 24]));
-}
-
-/** BIP 173, of twenty bytes. @param {string} prefix @param {Uint8Array} bytes */
-function bech32(prefix, bytes) {
-  const fives = (/** @type {bigint | number} */ number, /** @type {number} */ length) => [...number.toString(32).padStart(length, "0")].map((digit) => parseInt(digit, 32));
-  const [letters, data] = [[...utf8(prefix)], fives(numberOf(bytes), 32)];
-  const generator = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3];
-  const checked = [...letters.map((letter) => letter >> 5), 0, ...letters.map((letter) => letter & 31), ...data, ...fives(0, 6)];
-  const rest = checked.reduce((sum, value) => generator.reduce((next, term, bit) => ((sum >> (25 + bit)) & 1 ? next ^ term : next), ((sum & 0x1ffffff) << 5) ^ value), 1);
-  return `${prefix}1${[...data, ...fives(rest ^ 1, 6)].map((value) => "qpzry9x8gf2tvdw0s3jn54khce6mua7l"[value]).join("")}`;
 }

@@ -4,12 +4,14 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { after, beforeEach, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 
 import { decodeTxRaw } from "@cosmjs/proto-signing";
 import { ConfigResponse } from "cosmjs-types/cosmos/base/node/v1beta1/query";
 import { SimulateResponse } from "cosmjs-types/cosmos/tx/v1beta1/service";
 import { Mixnet, Secp256k1HdWallet, Sender, unym } from "nyx-contracts";
 
+import { useMemoryStorage } from "../../../explorer/test/storage.mjs";
 import { startLocalnet } from "../../../tests/interop/js/localnet.mjs";
 import { waitingDelegations } from "./support.mjs";
 
@@ -38,16 +40,35 @@ const clientOf = async (url, options) => new Mixnet.SigningClient(await Sender.c
 const direct = await clientOf(endpoints.rpc);
 const paid = async () => Number((await waitingDelegations(direct, address))[0]?.[1] ?? 0);
 
-const storage = new Map();
 globalThis.location = new URL(rpc);
-Object.defineProperty(globalThis, "localStorage", { value: { getItem: (key) => storage.get(key), setItem: (key, value) => storage.set(key, value) } });
-const explorer = await import("../../../explorer/web/wallet/sending.js");
+const storage = useMemoryStorage();
+const [sending, outbox, delivery] = await Promise.all(["sending", "outbox", "delivery"].map((name) => import(`../../../explorer/web/wallet/${name}.js`)));
 const sign = async (signed) => ({ signed, signature: Buffer.from((await wallet.signAmino(address, signed)).signature.signature, "base64") });
 
-/** Each delegates 1 unym and returns the hash. */
+const own = { address, publicKey, chainId, sign };
+const DELEGATION = { calls: [{ delegate: { node_id: 1 } }], amount: 1n };
+
+/** Reviews and confirms an order in the explorer, and gives its entry's ID. */
+async function confirm(order = DELEGATION, signer = own) {
+  const id = outbox.newId();
+  assert.equal(await sending.confirm(id, signer, await sending.review(signer, order), () => true), undefined);
+  return id;
+}
+
+async function outcome(id) {
+  while (outbox.entry(id).state === "pending") await setTimeout(50);
+  return outbox.entry(id);
+}
+
+async function explorer(order, signer) {
+  const { state, reason } = await outcome(await confirm(order, signer));
+  if (state !== "done") throw new Error(`${state === "dead" ? "no effect" : state}: ${reason}`);
+}
+
+/** Each delegates 1 unym. */
 const senders = {
   client: async (options) => (await (await clientOf(rpc, options)).execute.delegate({ node_id: 1 }, { funds: unym(1) })).transactionHash,
-  explorer: async () => (await explorer.send({ address, publicKey, chainId, sign }, { delegate: { node_id: 1 } }, unym(1))).hash,
+  explorer: () => explorer(),
 };
 
 /** A test during which this many payments must arrive. */
@@ -83,8 +104,7 @@ function broadcastFees(answer = forward) {
 /** As `senders`, with a fee for a million gas that the program or the wallet has chosen. */
 const withFee = {
   client: async (amount) => (await clientOf(rpc)).execute.delegate({ node_id: 1 }, { funds: unym(1), fee: { amount, gas: "1000000" } }),
-  explorer: (amount) => explorer.send(
-    { address, publicKey, chainId, sign: (draft) => sign({ ...draft, fee: { amount, gas: "1000000" } }) }, { delegate: { node_id: 1 } }, unym(1)),
+  explorer: (amount) => explorer(DELEGATION, { ...own, sign: (draft) => sign({ ...draft, fee: { amount, gas: "1000000" } }) }),
 };
 
 for (const [name, send] of Object.entries(senders)) {
@@ -117,7 +137,7 @@ for (const [name, send] of Object.entries(senders)) {
 
   pays(0, `${name}: reports a fee that is too low without a broadcast`, async () => {
     const fees = broadcastFees();
-    const error = { message: /insufficient fees; got: \w* required: \d+unym: insufficient fee/, ...(name === "client" && { code: 13, codespace: "sdk" }) };
+    const error = name === "client" ? { message: /insufficient fees; got: \w* required: \d+unym: insufficient fee/, code: 13, codespace: "sdk" } : /asks for a fee of [\d.]+ NYM/;
     for (const amount of [unym(24_999), []]) await assert.rejects(withFee[name](amount), error);
     reportsMinimum("1.5unym");
     await assert.rejects(send(), error);
@@ -128,7 +148,7 @@ for (const [name, send] of Object.entries(senders)) {
     await withFee[name](unym(25_000));
     reportsMinimum("9unyx,0.14unym");
     await withFee[name](unym(70_000));
-    await assert.rejects(withFee[name](unym(69_999)), /insufficient fee/);
+    await assert.rejects(withFee[name](unym(69_999)), /insufficient fee|asks for a fee/);
   });
 
   pays(0, `${name}: refuses an excessive gas estimate`, async () => {
@@ -171,7 +191,7 @@ test("explorer: many messages do not lift the gas limit above a fee of 5 NYM", a
   simulates(140_000_000n);
   broadcastFees((call) => rejectWith(2, call));
   const messages = Array(500).fill({ withdraw_delegator_reward: { node_id: 1 } });
-  await assert.rejects(explorer.send({ address, publicKey, chainId, sign }, messages, []), /The node asks for \d+ gas/);
+  await assert.rejects(explorer({ calls: messages }), /The node asks for \d+ gas/);
 });
 
 pays(0, "client: an unexpected rejection of the fee gives an unknown outcome, with the node's reason", async () => {
@@ -186,12 +206,52 @@ pays(0, "client: a node that never answers gives an unknown outcome, with the ha
   assert.deepEqual([error.name, error.txId], ["TimeoutError", stored]);
 });
 
-pays(2, "explorer: after an unknown outcome it tells of the success before it signs again", async (t) => {
-  faults.block = () => void t.mock.method(Date, "now", () => Infinity);
-  const unknown = await senders.explorer().catch((error) => error);
-  assert.match(unknown.message, /is unknown/);
-  t.mock.restoreAll();
+pays(2, "explorer: signs nothing while an outcome is not known, and finds it later", async () => {
+  faults.block = () => undefined;
+  const id = await confirm();
+  await assert.rejects(confirm(), /earlier transaction of this account is pending/);
   faults = {};
-  await assert.rejects(senders.explorer(), { message: /Nothing new was sent.*has taken effect/, hash: unknown.hash });
-  assert.notEqual(await senders.explorer(), unknown.hash);
+  assert.equal((await outcome(id)).state, "done");
+  await explorer();
+});
+
+pays(1, "explorer: an expired transaction in pruned blocks has an unknown outcome, and frees the account", async () => {
+  faults.block = refuse;
+  const id = await confirm();
+  while (!(await direct.sender.chain.getTx(delivery.hashOf(outbox.entry(id))))) await setTimeout(50);
+  await forward({ id: 1, method: "nyxlet_mine", params: [201] });
+  assert.equal((await outcome(id)).state, "unknown");
+  outbox.dismiss(id);
+  await sending.review(own, DELEGATION);
+});
+
+pays(0, "explorer: a fee that has risen since the review is shown before anything is signed", async () => {
+  const shown = await sending.review(own, DELEGATION);
+  reportsMinimum("0.5unym");
+  const again = await sending.confirm(outbox.newId(), { ...own, sign: assert.fail }, shown, () => true);
+  assert.ok(again.fee > 10n * shown.fee);
+});
+
+test("explorer: the most that it says can be sent is sent, and is then known as a repeat with or without local records", async () => {
+  faults = {};
+  const { playKey } = await import("../../../explorer/web/wallet/play-key.js");
+  const key = { ...playKey(), chainId };
+  const fund = () => direct.sender.chain.sendTokens(address, key.address, unym(10e6), "auto");
+  await fund();
+  const refusal = await sending.review(key, { to: address, amount: 9_999_000n }).then(assert.fail, ({ message }) => message);
+  const order = { to: address, amount: BigInt(Math.round(refusal.match(/at most ([\d.]+) NYM/)[1] * 1e6)) };
+  await explorer(order, key);
+  assert.ok((await direct.sender.chain.getBalance(key.address, "unym")).amount < 2000);
+  await fund();
+  const doubts = async (changes) => (await sending.review(key, { ...order, ...changes })).doubts.map(({ text }) => text).join();
+  assert.equal(await doubts({ amount: order.amount - 1n }), "");
+  faults.tx_search = refuse;
+  assert.match(await doubts(), /already paid/);
+  storage.clear();
+  assert.match(await doubts(), /search for an equal payment has failed/);
+  faults = {};
+  assert.match(await doubts(), /already paid/);
+  await forward({ id: 1, method: "nyxlet_warp", params: [12 * 3600 + 60] });
+  await setTimeout(600);
+  assert.equal(await doubts(), "");
 });
