@@ -213,6 +213,7 @@ test("the estimate is what the following epochs pay, below and above saturation"
     assert.equal(saturation > 100, node_id === 2);
     estimates.push({ node_id, first, total });
     await isAccessible(page);
+    await press(page, "Review");
     await press(page, "Sign and send");
     await shows(page.locator("dialog"), "Done.");
   }

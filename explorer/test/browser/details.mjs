@@ -51,11 +51,13 @@ test("details: the wallet sends NYM to an account, and not to a contract or a mi
   for (const name of ["Wallet", "Use a test key", "Send NYM"]) await press(page, name);
   await page.getByLabel("Amount in NYM").fill("12.000001");
   const mistyped = recipient.slice(0, -1) + (recipient.endsWith("q") ? "p" : "q");
-  for (const [address, outcome] of [["bob", "whole address"], [contracts.mixnet, "a contract's address"], [mistyped, /invalid|checksum/i], [recipient, /Done\./]]) {
+  for (const [address, outcome] of [["bob", "whole address"], [contracts.mixnet, "a contract's address"], [mistyped, "mistyped"], [recipient, /Fee0\.\d+ NYM/]]) {
     await page.getByLabel("Recipient").fill(address);
-    await press(page, "Sign and send");
+    await press(page, "Review");
     await shows(page.locator("dialog"), outcome);
   }
+  await press(page, "Sign and send");
+  await shows(page.locator("dialog"), `Done. Send 12.000001 NYM to ${recipient}`);
   assert.equal((await balance()) - before, 12_000_001n);
 });
 
