@@ -8,6 +8,7 @@ import { ago, count, renewAges } from "./view/format.js";
 import { path } from "./view/links.js";
 import { refresh } from "./view/panel.js";
 import { pendingBanner } from "./view/pending.js";
+import { outboxBanner } from "./wallet/notices.js";
 
 /** Each is a module in `pages/`, and stands under an entry of the navigation. */
 const PAGES = new Map(Object.entries({
@@ -47,6 +48,7 @@ element("#theme").addEventListener("click", () => {
 systemIsDark.addEventListener("change", () => paint(stored.get("theme")));
 paint(stored.get("theme"));
 setInterval(renewAges, 1000);
+main.before(outboxBanner());
 show();
 if (settings.rpc) {
   main.before(pendingBanner());

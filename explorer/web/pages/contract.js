@@ -1,6 +1,6 @@
 // `#/contract/ADDRESS`: any contract, with a box for queries and its raw state.
 import { hex, utf8 } from "../read/bytes.js";
-import { Refusal } from "../read/http.js";
+import { Refusal, reason } from "../read/http.js";
 import { contracts, nameOf } from "../read/reading.js";
 import { choose, chosen } from "../view/address.js";
 import { callPanels } from "../view/calls.js";
@@ -69,11 +69,9 @@ function queryBox(address) {
   return section;
 }
 
-/** A refusal is an answer, too. @param {unknown} error */
-const refusal = (error) => (error instanceof Refusal ? error.message : Promise.reject(error));
-
 /** A contract names its queries when it refuses one that it does not know. @param {Reading} ask @param {string} address */
 async function queryNames(ask, address) {
+  const refusal = (/** @type {unknown} */ error) => (error instanceof Refusal ? error.message : Promise.reject(error));
   const expected = (await ask.smart(address, '{"?":{}}').catch(refusal)).split("expected")[1] ?? "";
   return [...expected.matchAll(/`(\w{1,80})`/g)].slice(0, 200).map(([, name]) => name);
 }
@@ -88,7 +86,7 @@ async function answer(ask, address, query) {
   }
   return ask.smart(address, query).then(
     (text) => [heading, json(text), h("div.row", button("Download the answer", () => download("answer.json", "application/json", text), "button.small"), copyButton(text))],
-    async (error) => [heading, h("pre.bad", clip(await refusal(error), 400))],
+    (error) => (error instanceof Refusal ? [heading, h("pre.bad", reason(error))] : Promise.reject(error)),
   );
 }
 

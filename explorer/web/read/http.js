@@ -1,4 +1,6 @@
 // Every request of the page: few at a time to a host, each with a deadline and a longest answer.
+import { plainLog } from "./refusals.js";
+
 const PATIENCE_MS = 15_000;
 const LONGEST_ANSWER = 32 << 20;
 const AT_ONCE = 6;
@@ -7,10 +9,11 @@ const AT_ONCE = 6;
 export class Refusal extends Error {}
 
 /** @param {unknown} error */
-export const reason = (error) =>
-  error instanceof TypeError || error instanceof SyntaxError || error instanceof RangeError
-    ? `Unexpected response (${error.message.slice(0, 200)}).`
-    : String(error instanceof Error ? error.message : error).slice(0, 600);
+export function reason(error) {
+  if (error instanceof TypeError || error instanceof SyntaxError || error instanceof RangeError) return `Unexpected response (${error.message.slice(0, 200)}).`;
+  const message = String(error instanceof Error ? error.message : error);
+  return message.startsWith("Chain error: ") ? plainLog(message) : message.slice(0, 600);
+}
 
 /** For `catch`, where a refusal means "there is none". A node that is away means no such thing. @param {unknown} error */
 export function absent(error) {
