@@ -51,12 +51,9 @@ export function variantsOf(message) {
   });
 }
 
-/** Answers are listed by the variants' names in Rust, split at every capital: `get_c_w2_contract_version`. */
 function answerTo(query, api) {
-  const letters = (name) => name.replaceAll("_", "");
-  const name = Object.keys(api.responses).find((name) => letters(name) === letters(query.name));
-  if (!name) throw new Error(`${api.contract_name} lists no answer to ${query.name}: call its variant as it is called on the wire`);
-  return api.responses[name];
+  if (!api.responses[query.name]) throw new Error(`${api.contract_name} lists no answer to ${query.name}: call its variant as it is called on the wire`);
+  return api.responses[query.name];
 }
 
 /** Every schema of a contract repeats the definitions that it needs: each is declared once. */

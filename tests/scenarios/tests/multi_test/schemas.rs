@@ -46,6 +46,10 @@ fn interfaces() -> Vec<(&'static str, String)> {
 fn render(version: &str, mut api: Api) -> String {
     api.contract_version = version.to_owned();
     let answers = api.responses.as_mut().unwrap();
+    // Answers are listed by the variants' names in Rust, split at every capital.
+    if let Some(answer) = answers.remove("get_c_w2_contract_version") {
+        answers.insert("get_cw2_contract_version".to_owned(), answer);
+    }
     if api.contract_name == "nym-multisig-contract" {
         let mut messages = schema_for!(nym_multisig_contract::msg::AnyExecuteMsg);
         messages.schema.metadata().title = Some("ExecuteMsg".to_owned());
