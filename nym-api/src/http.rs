@@ -24,6 +24,8 @@ mod refusals;
 mod scores;
 mod server;
 mod status;
+mod table;
+mod taxes;
 mod token;
 mod topology;
 mod utility;
@@ -57,7 +59,7 @@ const MAX_LIST_BODY: usize = 1 << 20;
 
 const DOCUMENT_PATH: &str = "/api-docs/openapi.json";
 /// The OpenAPI document, written once for the first who asks. As structures it would take two megabytes for ever.
-static DOCUMENT: LazyLock<String> = LazyLock::new(|| api().into_openapi().to_json().unwrap_or_default());
+static DOCUMENT: LazyLock<String> = LazyLock::new(|| openapi::complete(&api().into_openapi()).to_string());
 
 /// Longest body of a route.
 fn longest_body(route: &str) -> usize {
@@ -165,6 +167,10 @@ fn api() -> OpenApiRouter<Arc<Roles>> {
         .nest("/v2/nym-nodes", nodes_v2)
         .nest("/v1/unstable/nym-nodes", OpenApiRouter::default().routes(route!(directory::by_addresses)))
         .routes(route!(governance::governance_feed))
+        .routes(route!(governance::pending_proposals))
+        .routes(route!(governance::quorum_members))
+        .routes(route!(table::node_table))
+        .routes(route!(taxes::tax_csv))
         .routes(route!(topology::whole))
         .routes(route!(topology::diff))
         .merge(history::routes())
@@ -181,5 +187,5 @@ pub(crate) fn metrics_router(metrics: Metrics) -> Router {
 
 /// The OpenAPI document, as JSON.
 pub fn openapi_json() -> String {
-    api().into_openapi().to_pretty_json().unwrap_or_default()
+    format!("{:#}", openapi::complete(&api().into_openapi()))
 }

@@ -6,7 +6,9 @@
 mod account;
 mod cached;
 mod contracts;
+mod quorum;
 mod signers;
+mod table;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -20,18 +22,23 @@ use nym_api_requests::status::{
     Supply,
 };
 use nym_api_requests::{ErrorCode, SignedMessage};
+use nym_governance::Governance;
+use nym_history::export::Unit;
 use nym_network::Network;
 use nym_server::health::Report;
 use nyxd_client::QueryClient;
 use nyxd_client::mixnet::contract::types::{Delegation, NodeId};
 use semver::Version;
 use signers::Survey;
+pub(crate) use table::NodeTable;
+use table::Table;
 use time::OffsetDateTime;
 use tokio::sync::Semaphore;
 
 use crate::context::Context;
-use crate::directory::Directory;
+use crate::directory::{Directory, Document};
 use crate::error::{ApiError, ApiResult};
+use crate::service::Roles;
 use crate::workers::Busy;
 
 /// The first published release of nym-api that signs its status. Published checks take earlier ones for outdated.
@@ -56,6 +63,9 @@ pub(crate) struct Status {
     contracts: Cached<Contracts>,
     releases: Cached<Releases>,
     supply: Cached<Supply>,
+    table: Cached<Table>,
+    pending: Cached<Document>,
+    members: Cached<Document>,
     accounts: Semaphore,
 }
 
@@ -79,6 +89,9 @@ impl Status {
             contracts: Cached::new(for_minutes),
             releases: Cached::new(for_minutes),
             supply: Cached::new(for_minutes),
+            table: Cached::new(briefly),
+            pending: Cached::new(briefly),
+            members: Cached::new(briefly),
             accounts: Semaphore::new(ACCOUNTS_AT_ONCE),
         }
     }
@@ -146,6 +159,25 @@ impl Status {
         self.supply.get(|| contracts::supply(network.clone(), node.clone(), mixnet.clone())).await
     }
 
+    pub(crate) async fn table(&self, roles: Arc<Roles>) -> ApiResult<Arc<Table>> {
+        let (_, node) = self.chain_node()?;
+        self.table.get(|| table::read(roles, node.clone())).await
+    }
+
+    pub(crate) async fn pending(&self) -> ApiResult<Arc<Document>> {
+        let governance = self.governance()?;
+        self.pending.get(|| quorum::pending(governance)).await
+    }
+
+    pub(crate) async fn members(&self) -> ApiResult<Arc<Document>> {
+        let governance = self.governance()?;
+        self.members.get(|| quorum::members(governance, self.context.clone())).await
+    }
+
+    pub(crate) fn unit(&self) -> ApiResult<Unit> {
+        Ok(Unit::of(&self.chain_node()?.0.details.chain_details))
+    }
+
     #[allow(clippy::cast_precision_loss, reason = "trackers ask for a JSON number")]
     pub(crate) fn in_display_units(&self, coin: &Coin) -> ApiResult<f64> {
         let exponent = self.chain_node()?.0.details.chain_details.mix_denom.display_exponent;
@@ -177,6 +209,11 @@ impl Status {
             Some(_) => ChainStatus::Synced,
         };
         BlocksStatus { current_time: moment(now), latest_cached_block, chain_status }
+    }
+
+    fn governance(&self) -> ApiResult<Governance> {
+        let (network, node) = self.chain_node()?;
+        Ok(Governance::new(node.clone(), network)?)
     }
 
     fn chain_node(&self) -> ApiResult<&(Network, QueryClient)> {

@@ -21,6 +21,7 @@ mod members;
 mod pending;
 mod quorum;
 mod release;
+mod signers;
 mod stored;
 mod units;
 mod validators;
@@ -39,6 +40,7 @@ pub use nyxd_client::multisig::contract::details::{ProposalDetails, ProposalStat
 use nyxd_client::{AccountId, ClientError, Contract, QueryClient};
 pub use pending::{Pending, PendingProposal, State, Voters, one_line};
 pub use release::Comparison;
+pub use signers::{Holder, Keys, QuorumState};
 pub use units::{relative, with_dates};
 
 use crate::founding::{Addresses, FoundingError, addresses_of};

@@ -6,6 +6,7 @@ use std::fmt;
 use futures::TryStreamExt;
 use nym_files::format_time;
 use nyxd_client::dkg::Dkg;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::{ContractKind, Governance, ProposalDetails, ProposalState, Result, VoteCount};
@@ -13,7 +14,7 @@ use crate::{ContractKind, Governance, ProposalDetails, ProposalState, Result, Vo
 const MAX_NAME_BYTES: usize = 100;
 
 /// A member of the quorum.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Member {
     /// The account on its server.
     pub address: String,
@@ -29,7 +30,7 @@ impl fmt::Display for Member {
     }
 }
 
-fn labelled(address: &str, name: Option<&str>) -> String {
+pub(crate) fn labelled(address: &str, name: Option<&str>) -> String {
     name.map_or_else(|| address.to_owned(), |name| format!("{address} ({name})"))
 }
 

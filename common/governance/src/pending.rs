@@ -8,6 +8,7 @@ use cosmwasm_std::CosmosMsg;
 use futures::future::BoxFuture;
 use nym_files::{escape, format_duration, format_time};
 use nyxd_client::multisig::contract::constants::MAX_LEADING_PER_PROPOSER;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{Governance, VoteCount, count};
@@ -20,7 +21,7 @@ const EFFECT_CHARS: usize = 400;
 const MIN_ACTION_CHARS: usize = 70;
 
 /// Who decides on a proposal.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Voters {
     /// The members of the multisig.
@@ -31,7 +32,7 @@ pub enum Voters {
 }
 
 /// How far a proposal is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum State {
     /// The vote is running.
@@ -54,7 +55,7 @@ impl fmt::Display for State {
 }
 
 /// A proposal that can still take effect. Times are the chain's, in Unix seconds.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PendingProposal {
     /// Who decides.
     pub voters: Voters,
@@ -172,7 +173,7 @@ impl fmt::Display for PendingProposal {
 }
 
 /// All that the quorum and the validators have pending.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Pending {
     /// The chain's time when it was read, in Unix seconds; 0 if the chain did not answer.
     pub time: u64,

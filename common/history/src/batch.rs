@@ -33,6 +33,9 @@ pub(crate) struct Progress {
     /// The time of the first block whose changes of costs were recorded. A release that records none drops it.
     #[serde(default)]
     pub(crate) costs_since: Option<i64>,
+    /// The same for nodes' tickets: the time of the last block without such a record, or 0.
+    #[serde(default)]
+    pub(crate) tickets_after: Option<i64>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -54,6 +57,8 @@ pub(crate) struct Batch {
     pub(crate) gaps: Vec<Gap>,
     /// By node and height.
     pub(crate) costs: BTreeMap<(NodeId, i64), CostRow>,
+    /// Tickets and income, by node, time and height.
+    pub(crate) tickets: BTreeMap<(NodeId, i64, i64), (i64, i128)>,
 }
 
 /// A row of the table `node_cost`, without its key.

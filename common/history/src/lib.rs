@@ -1,7 +1,8 @@
 //! The history of accounts, nodes and the network (`docs/protocol/history.md`).
 //!
 //! A [`Follower`] reads blocks and gives them to a [`Replay`], which repeats the mixnet contract's arithmetic without any I/O. A
-//! [`Store`] commits the resulting rows to SQLite or PostgreSQL, and answers queries.
+//! [`Store`] commits the resulting rows to SQLite or PostgreSQL, and answers queries. [`nodes`] and [`export`] have the
+//! table of nodes and the tax file, for `nym-cli` and the nym-api alike.
 //!
 //! This crate is for this project's programs alone, and may change in any release. Its routes and tables are stable.
 #![deny(unreachable_pub)]
@@ -9,8 +10,10 @@
 mod batch;
 mod block;
 mod error;
+pub mod export;
 mod follower;
 mod kind;
+pub mod nodes;
 mod period;
 mod replay;
 mod source;
@@ -22,7 +25,7 @@ mod yields;
 pub use block::{Block, Call, Event, Transaction};
 pub use error::HistoryError;
 pub use follower::{Follower, GapPolicy, Health};
-pub use period::{Period, parse_date};
+pub use period::{Period, RowOrder, parse_date};
 pub use replay::{Contracts, Replay};
 pub use source::block as read_block;
 pub use store::Store;

@@ -5,7 +5,8 @@ use serde::Deserialize;
 
 use crate::{Coverage, HistoryError, Result};
 
-pub(crate) const DAY: i64 = 86_400;
+/// In seconds.
+pub const DAY: i64 = 86_400;
 
 /// The days that a request is about.
 #[derive(Clone, Debug, Default, Deserialize, utoipa::IntoParams)]
@@ -20,6 +21,17 @@ pub struct Period {
     pub until: Option<String>,
     /// The `next` of the previous page, whose `since` and `until` must be repeated.
     pub cursor: Option<String>,
+}
+
+/// Which rows of a statement come first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum RowOrder {
+    /// The earliest.
+    #[default]
+    Oldest,
+    /// The latest.
+    Newest,
 }
 
 /// A [`Period`] within the coverage. Days are the Unix seconds of their start.
@@ -41,8 +53,9 @@ pub fn parse_date(text: &str) -> Result<i64, &'static str> {
         .ok_or("write an existing day from 1970 on, without a time, like 2027-01-31")
 }
 
-pub(crate) fn day_of(time: i64) -> i64 {
-    time - time.rem_euclid(DAY)
+/// The start of a time's UTC day.
+pub fn day_of(time: i64) -> i64 {
+    time.saturating_sub(time.rem_euclid(DAY))
 }
 
 impl Period {

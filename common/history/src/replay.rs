@@ -106,6 +106,7 @@ impl Replay {
     }
 
     fn move_to(&mut self, block: &Block) {
+        self.progress.tickets_after.get_or_insert(self.progress.coverage.time);
         if self.height() == 0 {
             let (denom, first_height, first_time) = (self.contracts.denom.clone(), block.height, block.time);
             self.progress.coverage = Coverage { denom, first_height, first_time, ..Coverage::default() };

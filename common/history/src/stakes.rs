@@ -73,6 +73,16 @@ impl Stakes {
             .cloned()
     }
 
+    /// The node that an account has bonded.
+    pub(crate) fn node_of(&self, account: &str) -> Option<NodeId> {
+        let is_owned = |node: &NodeId| {
+            [false, true]
+                .into_iter()
+                .any(|is_vested| self.position(&Key::operator(*node, account, is_vested)).principal > 0)
+        };
+        self.nodes.keys().copied().find(is_owned)
+    }
+
     /// The stake and the reward that the contract would pay for a position.
     pub(crate) fn value(&self, key: &Key) -> Holdings {
         let (node, position) = (self.node(key.node), self.position(key));

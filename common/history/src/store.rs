@@ -5,6 +5,7 @@ mod rewind;
 mod rows;
 mod series;
 mod statement;
+mod tickets;
 mod writer;
 mod yields;
 
@@ -94,8 +95,9 @@ impl Store {
             let mut db = self.begin(&self.writer).await?;
             self.create_if_missing(&mut db, "progress", include_str!("store/schema.sql")).await?;
             let (progress, commits) = self.progress(&mut db).await?;
-            // A release that does not know this table still works with the database, so the format is the same.
+            // A release that does not know these tables still works with the database, so the format is the same.
             self.create_if_missing(&mut db, "node_cost", include_str!("store/node_cost.sql")).await?;
+            self.create_if_missing(&mut db, "node_ticket", include_str!("store/node_ticket.sql")).await?;
             let replay = self.replay_at(&mut db, progress, commits).await?;
             db.commit().await?;
             Ok(replay)

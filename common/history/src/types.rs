@@ -73,7 +73,7 @@ pub struct Movement {
     pub kind: MovementKind,
     /// The same in plain words, such as "Undelegated from node 2".
     pub description: String,
-    /// The node that the stake is on.
+    /// The node that the stake is on, or that the payee of tickets owns.
     pub node_id: Option<u32>,
     /// The other account of a transfer.
     pub counterparty: Option<String>,
@@ -97,7 +97,7 @@ pub struct Movement {
     pub memo: Option<String>,
 }
 
-/// A page of an account's rows, oldest first. The opening totals and the changes on all pages add up to the last page's closing totals.
+/// A page of an account's rows. The opening totals and the changes on all pages add up to the last page's closing totals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Statement {
     /// Its address.
@@ -200,6 +200,39 @@ pub struct NodeDay {
     pub growth: Option<f32>,
     /// Epochs that ended on this day, by the node's role: `mix`, `entry`, `exit`, `standby` or `unknown`.
     pub roles: std::collections::BTreeMap<String, i64>,
+    /// The tickets that its owner was paid for. It is null if they were not recorded on this day, and instead of 0 if a
+    /// payout went to an account without a node, since the chain does not say which node has served that.
+    #[serde(default)]
+    pub tickets: Option<i64>,
+    /// What was paid for them.
+    #[serde(default, with = "optional_amount")]
+    #[schema(value_type = Option<String>)]
+    pub ticket_income: Option<i128>,
+}
+
+/// Who was paid for tickets in the last 30 UTC days, today included.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TicketIncomes {
+    /// The first day. It is later if the server has recorded fewer days.
+    #[schema(format = Date)]
+    pub since: String,
+    /// The highest income first.
+    pub nodes: Vec<TicketIncome>,
+    /// What the server has read.
+    pub coverage: Coverage,
+}
+
+/// What a node's owner was paid for tickets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TicketIncome {
+    /// Null for the sum of the payees that owned no node.
+    pub node_id: Option<u32>,
+    /// How many.
+    pub tickets: i64,
+    /// What was paid for them.
+    #[serde(with = "amount")]
+    #[schema(value_type = String)]
+    pub ticket_income: i128,
 }
 
 /// An epoch in which a node had a role.
@@ -297,5 +330,18 @@ mod amount {
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i128, D::Error> {
         String::deserialize(deserializer)?.parse::<i64>().map(i128::from).map_err(de::Error::custom)
+    }
+}
+
+mod optional_amount {
+    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer, de};
+
+    pub(super) fn serialize<S: Serializer>(amount: &Option<i128>, serializer: S) -> Result<S::Ok, S::Error> {
+        amount.map(|amount| amount.to_string()).serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<i128>, D::Error> {
+        let text = Option::<String>::deserialize(deserializer)?;
+        text.map(|text| text.parse::<i64>().map(i128::from)).transpose().map_err(de::Error::custom)
     }
 }

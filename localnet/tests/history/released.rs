@@ -26,15 +26,20 @@ async fn assert_keeps(release: &str, has_costs: bool) {
     fs::copy(fixtures.join("history.sqlite"), &file).unwrap();
     let network = Network::from_env_text(&read("localnet.env")).unwrap();
     let store = Store::new(None, &file, Contracts::of(&network.details).unwrap()).unwrap();
-    // The first adds the table of costs if it is missing, and the second finds it.
+    // The first adds the tables that are missing, and the second finds them.
     store.load().await.unwrap();
     store.load().await.unwrap();
     assert_eq!(store.yields().await.unwrap().costs_since.is_some(), has_costs, "{release}");
 
     let all = Period::default();
+    let mut days = json!(store.node_days(1, &all).await.unwrap().rows);
+    for day in days.as_array_mut().unwrap() {
+        let added = ["tickets", "ticket_income"].map(|field| day.as_object_mut().unwrap().remove(field));
+        assert_eq!(added, [Some(Value::Null), Some(Value::Null)], "{release} has recorded no tickets of nodes");
+    }
     let rows = json!({
         "statement": whole_statement(&store, &USER.parse().unwrap()).await.rows,
-        "node_days": store.node_days(1, &all).await.unwrap().rows,
+        "node_days": days,
         "node_epochs": store.node_epochs(1, &all).await.unwrap().rows,
         "network_days": store.network_days(&all).await.unwrap().rows,
         "network_epochs": store.network_epochs(&all).await.unwrap().rows,

@@ -44,14 +44,14 @@ pub(super) struct AddressesResponse {
 }
 
 /// The interval and its current epoch.
-#[utoipa::path(get, path = "/current", tag = "epochs", params(OutputQuery), responses((status = 200, body = Value), Refusal))]
+#[utoipa::path(get, path = "/current", tag = "epochs", params(OutputQuery), responses((status = 200, body = ref("#/components/schemas/chain.Interval")), Refusal))]
 pub(super) async fn epoch(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.interval))
 }
 
 /// Parameters of rewarding.
 #[utoipa::path(get, path = "/reward_params", tag = "epochs", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/chain.RewardingParams")), Refusal))]
 pub(super) async fn reward_params(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.rewarding_params))
 }
@@ -65,20 +65,20 @@ pub(super) async fn key_rotation_info(State(roles): State<Arc<Roles>>, wanted: W
 
 /// Name, chain, endpoints and contracts.
 #[utoipa::path(get, path = "/details", tag = "network", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/NetworkDetails")), Refusal))]
 pub(super) async fn network_details(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.details()?.v1))
 }
 
 /// The same, with the APIs' addresses under `networking`.
 #[utoipa::path(get, path = "/v2/network/details", tag = "network", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/NetworkDetailsV2")), Refusal))]
 pub(super) async fn network_details_v2(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.details()?.v2))
 }
 
 /// Every bonded node with its stake, as the contract has it.
-#[utoipa::path(get, path = "/bonded", tag = "nodes", params(OutputQuery), responses((status = 200, body = Value), Refusal))]
+#[utoipa::path(get, path = "/bonded", tag = "nodes", params(OutputQuery), responses((status = 200, body = ref("#/components/schemas/BondedNodes")), Refusal))]
 pub(super) async fn bonded(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.bonded))
 }
@@ -106,13 +106,13 @@ pub(super) async fn gateway_features(State(roles): State<Arc<Roles>>, wanted: Wa
 
 /// Each hop's stake and floor in NYM, its largest operators, subnets and countries, and the price of seeing 1% of the traffic.
 /// The status is 404 if the mixnet contract has no table of stakes.
-#[utoipa::path(get, path = "/hops", tag = "nodes", responses((status = 200, body = Value), Refusal))]
+#[utoipa::path(get, path = "/hops", tag = "nodes", responses((status = 200, body = ref("#/components/schemas/Hops")), Refusal))]
 pub(super) async fn hops(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&*roles.directory.hops()?))
 }
 
 /// Nodes' self-descriptions in the v1 format.
-#[utoipa::path(get, path = "/described", tag = "nodes", params(OutputQuery), responses((status = 200, body = Value), Refusal))]
+#[utoipa::path(get, path = "/described", tag = "nodes", params(OutputQuery), responses((status = 200, body = Paged<DescribedNode>), Refusal))]
 pub(super) async fn described_v1(State(roles): State<Arc<Roles>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.answer(&roles.directory.snapshot()?.described_v1))
 }
@@ -195,7 +195,7 @@ pub(super) async fn performance(
 
 /// Refreshes the self-description of the node that signed the request.
 #[utoipa::path(post, path = "/refresh-described", tag = "nodes", request_body = RefreshRequest,
-    responses((status = 200, body = Value), Refusal, BodyRefusal))]
+    responses((status = 200, body = ref("#/components/schemas/Null")), Refusal, BodyRefusal))]
 pub(super) async fn refresh_described(
     State(roles): State<Arc<Roles>>,
     Json(request): Json<RefreshRequest>,

@@ -109,7 +109,9 @@ impl RouteLanes {
             &self.signing
         } else if route.ends_with("/hold-transaction") {
             &self.holding
-        } else if route.starts_with("/v1/history/")
+        } else if ["/v1/history/", "/v1/governance/", "/v1/nym-nodes/table"]
+            .iter()
+            .any(|start| route.starts_with(start))
             || super::node_status::PREFIXES.iter().any(|prefix| route.starts_with(prefix))
         {
             &self.reports

@@ -33,7 +33,7 @@ pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
 
 /// A node's last delivery of each of 30 days.
 #[utoipa::path(get, path = "/v1/status/mixnode/{mix_id}/history", tag = "status", params(("mix_id" = u32, Path)),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/MixnodeHistory")), Refusal))]
 async fn mixnode_history(State(roles): State<Arc<Roles>>, Path(mix_id): Path<u32>) -> Answer {
     let identity = identity_of(&roles, mix_id)?;
     Ok(Json(json!({ "mix_id": mix_id, "identity": identity, "history": roles.scores.uptimes(mix_id) })))
@@ -41,42 +41,42 @@ async fn mixnode_history(State(roles): State<Arc<Roles>>, Path(mix_id): Path<u32
 
 /// The same by identity key.
 #[utoipa::path(get, path = "/v1/status/gateway/{identity}/history", tag = "status", params(("identity" = String, Path)),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/GatewayHistory")), Refusal))]
 async fn gateway_history(State(roles): State<Arc<Roles>>, Path(identity): Path<String>) -> Answer {
     Ok(Json(json!({ "history": roles.scores.uptimes(id_of(&roles, &identity)?), "identity": identity })))
 }
 
 /// In how many recent reports other nodes were tested through this one.
 #[utoipa::path(get, path = "/v1/status/mixnode/{mix_id}/core-status-count", tag = "status", params(("mix_id" = u32, Path)),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/MixnodeCoreCount")), Refusal))]
 async fn mixnode_core_count(State(roles): State<Arc<Roles>>, Path(mix_id): Path<u32>) -> Answer {
     Ok(Json(json!({ "mix_id": mix_id, "count": witnessed(&roles, mix_id)? })))
 }
 
 /// The same by identity key.
 #[utoipa::path(get, path = "/v1/status/gateway/{identity}/core-status-count", tag = "status",
-    params(("identity" = String, Path)), responses((status = 200, body = Value), Refusal))]
+    params(("identity" = String, Path)), responses((status = 200, body = ref("#/components/schemas/GatewayCoreCount")), Refusal))]
 async fn gateway_core_count(State(roles): State<Arc<Roles>>, Path(identity): Path<String>) -> Answer {
     Ok(Json(json!({ "count": witnessed(&roles, id_of(&roles, &identity)?)?, "identity": identity })))
 }
 
 /// A node's result in each recent report, the newest first.
 #[utoipa::path(get, path = "/v1/status/mixnodes/unstable/{mix_id}/test-results", tag = "status",
-    params(("mix_id" = u32, Path)), responses((status = 200, body = Value), Refusal))]
+    params(("mix_id" = u32, Path)), responses((status = 200, body = ref("#/components/schemas/TestResults")), Refusal))]
 async fn mixnode_results(State(roles): State<Arc<Roles>>, Path(mix_id): Path<u32>) -> Answer {
     results(&roles, mix_id)
 }
 
 /// The same by identity key.
 #[utoipa::path(get, path = "/v1/status/gateways/unstable/{identity}/test-results", tag = "status",
-    params(("identity" = String, Path)), responses((status = 200, body = Value), Refusal))]
+    params(("identity" = String, Path)), responses((status = 200, body = ref("#/components/schemas/TestResults")), Refusal))]
 async fn gateway_results(State(roles): State<Arc<Roles>>, Path(identity): Path<String>) -> Answer {
     results(&roles, id_of(&roles, &identity)?)
 }
 
 /// The totals of all reports of a recent epoch, or of the `latest`.
 #[utoipa::path(get, path = "/v1/status/network-monitor/unstable/run/{id}/details", tag = "status",
-    params(("id" = String, Path)), responses((status = 200, body = Value), (status = 404, body = String), Refusal))]
+    params(("id" = String, Path)), responses((status = 200, body = ref("#/components/schemas/MonitorRun")), (status = 404, body = String), Refusal))]
 async fn run_details(State(roles): State<Arc<Roles>>, Path(id): Path<String>) -> Answer {
     let reports = recent(&roles)?;
     let epoch = if id == "latest" { reports.last().map(|report| report.epoch) } else { id.parse().ok() };

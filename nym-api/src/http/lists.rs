@@ -172,14 +172,14 @@ async fn semi_skimmed_v3(State(roles): State<Arc<Roles>>, wanted: Wanted) -> Api
 
 /// Legacy mixnodes: always empty.
 #[utoipa::path(get, path = "/v1/legacy/mixnodes", tag = "nodes", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/LegacyBonds")), Refusal))]
 async fn legacy_mixnodes(wanted: Wanted) -> Response {
     wanted.output.write(&LegacyBonds::default())
 }
 
 /// Legacy gateways: always empty.
 #[utoipa::path(get, path = "/v1/legacy/gateways", tag = "nodes", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/LegacyBonds")), Refusal))]
 async fn legacy_gateways(wanted: Wanted) -> Response {
     wanted.output.write(&LegacyBonds::default())
 }

@@ -1,7 +1,50 @@
 //! The OpenAPI 3.1 document: what is said of the service as a whole, and of refusals. Routes are described where they are
-//! handled, bodies where their types are ([`nym_api_requests`]).
+//! handled, bodies where their types are ([`nym_api_requests`]). The chain's types bring their JSON schemas along, under names that
+//! begin with `chain.`. `schemas.json` has the bodies whose types have neither description.
 
+use nym_contracts_common::ContractBuildInformation;
+use nym_governance::{Pending, QuorumState};
+use nyxd_client::mixnet::contract::types::{Interval, NymNodeDetails, OutdatedVersionWeights, RewardingParams};
+use schemars::r#gen::SchemaSettings;
+use serde_json::{Map, Value, json};
 use utoipa::{IntoResponses, OpenApi};
+
+use crate::status::NodeTable;
+
+/// The document with all schemas that its routes name.
+pub(super) fn complete(api: &utoipa::openapi::OpenApi) -> Value {
+    let mut document = json!(api);
+    let written: Map<String, Value> =
+        serde_json::from_str(include_str!("schemas.json")).expect("a test reads this file");
+    for (name, schema) in written.into_iter().chain(chain_schemas()) {
+        document["components"]["schemas"][name] = schema;
+    }
+    spell_keys(&mut document);
+    document
+}
+
+fn chain_schemas() -> Vec<(String, Value)> {
+    let mut settings = SchemaSettings::draft2019_09();
+    settings.definitions_path = "#/components/schemas/chain.".to_owned();
+    let mut types = settings.into_generator();
+    types.subschema_for::<(NodeTable, Pending, QuorumState, ContractBuildInformation)>();
+    types.subschema_for::<(Interval, NymNodeDetails, OutdatedVersionWeights, RewardingParams)>();
+    types.definitions().iter().map(|(name, schema)| (format!("chain.{name}"), json!(schema))).collect()
+}
+
+/// The keys of a JSON object are strings, also where those of its map are numbers.
+fn spell_keys(value: &mut Value) {
+    match value {
+        Value::Object(members) => {
+            if let Some(keys) = members.get_mut("propertyNames").filter(|keys| keys["type"] == "integer") {
+                *keys = json!({ "type": "string", "pattern": "^[0-9]+$" });
+            }
+            members.values_mut().for_each(spell_keys);
+        }
+        Value::Array(items) => items.iter_mut().for_each(spell_keys),
+        _ => {}
+    }
+}
 
 /// All but the routes.
 #[derive(OpenApi)]
@@ -94,6 +137,24 @@ mod tests {
         for reference in references {
             assert!(document.pointer(&reference[1..]).is_some(), "{reference}");
         }
+    }
+
+    #[test]
+    fn every_route_describes_its_response() {
+        let document: Value = serde_json::from_str(&crate::openapi_json()).unwrap();
+        let mut bodies = 0;
+        for (path, methods) in document["paths"].as_object().unwrap() {
+            for response in methods.as_object().unwrap().values().filter_map(|route| route["responses"].get("200")) {
+                let content = response["content"].as_object().unwrap_or_else(|| panic!("{path} names no content"));
+                let Some(body) = content.get("application/json") else { continue };
+                let schema = &body["schema"];
+                let is_plain = schema.get("type").is_some_and(|kind| kind != "object");
+                let is_described = ["$ref", "properties", "oneOf"].iter().any(|key| schema.get(key).is_some());
+                assert!(is_plain || is_described, "{path}: {schema}");
+                bodies += 1;
+            }
+        }
+        assert!(bodies > 100, "{bodies}");
     }
 
     #[test]

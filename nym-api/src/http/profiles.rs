@@ -67,7 +67,7 @@ pub(super) async fn profiles(State(roles): State<Arc<Roles>>) -> ApiResult<Json<
 }
 
 /// The `moniker`, `website`, `security_contact` and `details` that a node's operator states. Nobody has checked them.
-#[utoipa::path(get, path = "/profiles/{node_id}", tag = "nodes", params(("node_id" = u32, Path)), responses((status = 200, body = Object), Refusal))]
+#[utoipa::path(get, path = "/profiles/{node_id}", tag = "nodes", params(("node_id" = u32, Path)), responses((status = 200, body = ref("#/components/schemas/OperatorText")), Refusal))]
 pub(super) async fn profile(
     State(roles): State<Arc<Roles>>,
     Path(node_id): Path<u32>,

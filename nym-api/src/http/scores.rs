@@ -101,7 +101,7 @@ async fn findings(State(roles): State<Arc<Roles>>) -> Json<Vec<Finding>> {
 
 /// Announces a node's maintenance, during which this API does not measure it.
 #[utoipa::path(post, path = "/v1/scores/maintenance", tag = "scores", request_body = SignedMessage<Maintenance>,
-    responses((status = 200, body = Value), (status = 401, body = String), (status = 404, body = String),
+    responses((status = 200, body = ref("#/components/schemas/Null")), (status = 401, body = String), (status = 404, body = String),
         (status = 429, body = String), Refusal, BodyRefusal))]
 async fn maintenance(
     State(roles): State<Arc<Roles>>,
@@ -120,7 +120,7 @@ async fn known_monitor(State(roles): State<Arc<Roles>>, Path(identity_key): Path
 /// Submits stress test results, signed by an orchestrator of the network-monitors contract.
 #[utoipa::path(post, path = "/v3/nym-nodes/stress-testing/batch-submit", tag = "scores",
     request_body = SignedMessage<StressBatch>,
-    responses((status = 200, body = Value), (status = 401, body = String), Refusal, BodyRefusal))]
+    responses((status = 200, body = ref("#/components/schemas/EmptyObject")), (status = 401, body = String), Refusal, BodyRefusal))]
 async fn batch_submit(State(roles): State<Arc<Roles>>, Json(batch): Json<Box<RawValue>>) -> ApiResult<Response> {
     roles.stress.submit(batch.get().as_bytes(), roles.directory.snapshot()?.registry()).await?;
     Ok(Json(serde_json::Map::new()).into_response())

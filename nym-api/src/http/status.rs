@@ -65,7 +65,7 @@ async fn health_with_checks(status: Extension<Arc<Status>>, wanted: Wanted) -> R
 
 /// What this process has observed about itself, with the cause of each failure.
 #[utoipa::path(get, path = "/v1/api-status/health/checks", tag = "status", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/HealthChecks")), Refusal))]
 async fn checks(status: Extension<Arc<Status>>, wanted: Wanted) -> Response {
     wanted.output.write(&status.checks())
 }
@@ -114,21 +114,21 @@ async fn signers_detailed(status: Extension<Arc<Status>>, wanted: Wanted) -> Api
 
 /// Addresses and versions of the contracts.
 #[utoipa::path(get, path = "/v1/network/nym-contracts", tag = "status", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/ContractVersions")), Refusal))]
 async fn contracts(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.output.write(&status.contracts().await?.versions))
 }
 
 /// Addresses of the contracts, and how they were built.
 #[utoipa::path(get, path = "/v1/network/nym-contracts-detailed", tag = "status", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/ContractBuilds")), Refusal))]
 async fn contracts_detailed(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.output.write(&status.contracts().await?.builds))
 }
 
 /// Releases of the node, and what lagging behind them costs.
 #[utoipa::path(get, path = "/v1/status/config-score-details", tag = "status", params(OutputQuery),
-    responses((status = 200, body = Value), Refusal))]
+    responses((status = 200, body = ref("#/components/schemas/NodeReleases")), Refusal))]
 async fn config_score_details(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.output.write(&*status.releases().await?))
 }

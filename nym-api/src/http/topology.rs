@@ -15,7 +15,8 @@ use crate::tasks;
 /// `latest` names the current version of the topology. A version is its body, compressed with gzip.
 /// `ports` has the exits' signed ports, also in gzip.
 #[utoipa::path(get, path = "/v1/topology/{version}", tag = "nodes", operation_id = "topology", params(("version" = String, Path)),
-    responses((status = 200, description = "JSON for `latest`, and otherwise gzip."),
+    responses((status = 200, description = "JSON for `latest`, and otherwise gzip.",
+        content((ref("#/components/schemas/TopologyVersion") = "application/json"), ("application/gzip"))),
         (status = 404, description = "That version is no longer served.", body = String), Refusal))]
 pub(super) async fn whole(State(roles): State<Arc<Roles>>, Path(version): Path<String>) -> ApiResult<Response> {
     file(&roles, version).await
@@ -24,7 +25,7 @@ pub(super) async fn whole(State(roles): State<Arc<Roles>>, Path(version): Path<S
 /// The lines of a version that differ from an earlier one, compressed with gzip.
 #[utoipa::path(get, path = "/v1/topology/{version}/from/{base}", tag = "nodes", operation_id = "topology_diff",
     params(("version" = String, Path), ("base" = String, Path)),
-    responses((status = 200, description = "gzip."),
+    responses((status = 200, description = "gzip.", content_type = "application/gzip"),
         (status = 404, description = "There is no such diff: fetch the whole version.", body = String), Refusal))]
 pub(super) async fn diff(
     State(roles): State<Arc<Roles>>,

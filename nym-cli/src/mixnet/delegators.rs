@@ -6,6 +6,7 @@ use std::fmt;
 use cosmwasm_std::{Coin, Uint128, coin};
 use futures::TryStreamExt;
 use futures::future::try_join_all;
+use nym_history::nodes::CostRise;
 use nym_mixnet_contract::events;
 use nym_mixnet_contract::msg::{ExecuteMsg, PendingMove};
 use nym_mixnet_contract::types::{Delegation, NodeId, PendingEpochEventKind};
@@ -13,7 +14,7 @@ use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, Execution, Ledger, SigningClient, Terms};
 use serde::Serialize;
 
-use super::costs::{self, CostRise, warn_of_rises};
+use super::costs::{self, warn_of_rises};
 use super::moments::{OVERDUE_EXITS, epoch_end, exit_time, is_in_transition, send};
 use super::moves;
 use super::names::NodeNames;
@@ -233,7 +234,7 @@ impl fmt::Display for Delegations {
         }
         for rise in &self.cost_rises {
             let node = rise.node_id.to_string();
-            let what = format!("{} at the end of the interval", rise.describe());
+            let what = format!("{} at the end of the interval", costs::describe(rise));
             let is_free =
                 |cells: &[String; 5]| cells[0].split(' ').next() == Some(node.as_str()) && cells[4].is_empty();
             match rows.iter().position(is_free) {

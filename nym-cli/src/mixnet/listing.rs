@@ -10,34 +10,27 @@ use clap::{Args, ValueEnum};
 use cosmwasm_std::Decimal;
 use futures::future::select_ok;
 use nym_api_requests::client::http_client;
-use nym_contracts_common::Percent;
 use nym_history::WINDOWS;
-use nym_mixnet_contract::rewards::work_factors;
-use nym_mixnet_contract::types::{NodeId, NodeRewarding, OperatorsParams, RewardedSetParams, RewardingParams, Role};
+use nym_history::nodes::{Listed, Profile, Realised, Sources, Terms, queued_costs};
+use nym_mixnet_contract::types::NodeId;
 use nym_net::Route;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Ledger, innermost};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use url::Url;
 
-use super::costs::{self, CostRise};
-use super::query::{self, Node, NodeKind};
-use super::realised::{self, Realised};
+use super::query::{self, NodeKind};
+use super::{costs, realised};
 use crate::CliError;
 use crate::output::{fit, for_people, number_for_people, say, table};
 
-/// Yields are those of a new delegation of so many display units.
-const REFERENCE_AMOUNT: u128 = 1000;
-const SECONDS_IN_A_YEAR: u64 = 365 * 86_400;
 /// The list is the chain's: it waits no longer for a nym-api.
 const PATIENCE: Duration = Duration::from_secs(5);
 const MOST_APIS: usize = 3;
 const LONGEST_ANSWER: usize = 8 << 20;
-const LONGEST_NAME: usize = 64;
 /// In a terminal, so that one name cannot push the other columns out.
 const SHORT_NAME: usize = 16;
-const MOST_DAYS: usize = 30;
 /// Every nym-api is asked for its history, so one that is down must not hold up a list that can do without.
 const OPTIONAL_HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 const REQUIRED_HISTORY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -68,72 +61,21 @@ fn window(text: &str) -> Result<u16, &'static str> {
     text.parse::<u16>().ok().filter(|days| WINDOWS.contains(days)).ok_or("write 7, 30 or 365")
 }
 
-/// A row of the list.
-#[derive(Debug, Serialize)]
-pub(crate) struct Listed {
-    #[serde(flatten)]
-    node: Node,
-    #[serde(flatten)]
-    figures: Figures,
-    /// One for each window. It is empty without a history, and on the node's first day.
-    realised: Vec<Realised>,
+fn realised_in(row: &Listed, days: u16) -> Option<&Realised> {
+    row.realised.iter().find(|realised| realised.window_days == days)
 }
 
-/// What delegators compare. Scores, saturation and yields are shares of 1.
-#[derive(Debug, Serialize)]
-pub(super) struct Figures {
-    pub(super) name: Option<String>,
-    country: Option<String>,
-    pub(super) saturation: Option<Decimal>,
-    score: Option<Decimal>,
-    /// The last score of each day, the oldest first.
-    score_history: Vec<Option<Decimal>>,
-    /// For a year, without compounding, in this epoch's role.
-    pub(super) expected_yield: Option<Decimal>,
-    /// The same as a gateway or in a layer.
-    pub(super) yield_if_active: Option<Decimal>,
-    /// Both yields use its costs.
-    cost_rise: Option<CostRise>,
-}
-
-impl Figures {
-    pub(super) fn new(node: &Node, profile: Profile, terms: &Terms, cost_rise: Option<CostRise>) -> Self {
-        let (bond, stake) = (&node.details.bond_information, &node.details.rewarding_details);
-        let share = |hundredths: u8| Decimal::percent(hundredths.min(100).into());
-        let performance = profile.performance.map_or(Decimal::one(), share);
-        let cost_params = cost_rise.as_ref().map_or_else(|| stake.cost_params.clone(), CostRise::highest);
-        let coming = NodeRewarding { cost_params, ..stake.clone() };
-        let yearly = |role| terms.yearly(&coming, role, performance).filter(|_| !bond.is_unbonding);
-        Self {
-            name: profile.name.map(|name| name.chars().take(LONGEST_NAME).collect()),
-            country: profile.country.filter(|code| code.len() == 2),
-            saturation: stake.uncapped_saturation(&terms.params).ok(),
-            score: profile.score.map(share),
-            score_history: profile.history.into_iter().take(MOST_DAYS).map(|day| day.map(share)).collect(),
-            expected_yield: yearly(node.role),
-            yield_if_active: yearly(Some(Role::Layer1)),
-            cost_rise,
-        }
-    }
-}
-
-impl Listed {
-    fn realised_in(&self, days: u16) -> Option<&Realised> {
-        self.realised.iter().find(|realised| realised.window_days == days)
-    }
-
-    /// Higher is better, and an unknown value is the lowest.
-    fn rank(&self, view: View) -> Option<Decimal> {
-        let realised = self.realised_in(view.days);
-        match view.sort {
-            Order::Id => None,
-            Order::Realised => realised?.yearly,
-            Order::InRole => realised?.active_share,
-            Order::CostChanges => Some(Decimal::MAX - Decimal::raw(realised?.cost_changes.into())),
-            Order::Yield => self.figures.expected_yield,
-            Order::IfActive => self.figures.yield_if_active,
-            Order::Score => self.figures.score,
-        }
+/// Higher is better, and an unknown value is the lowest.
+fn rank(row: &Listed, view: View) -> Option<Decimal> {
+    let realised = realised_in(row, view.days);
+    match view.sort {
+        Order::Id => None,
+        Order::Realised => realised?.yearly,
+        Order::InRole => realised?.active_share,
+        Order::CostChanges => Some(Decimal::MAX - Decimal::raw(realised?.cost_changes.into())),
+        Order::Yield => row.figures.expected_yield,
+        Order::IfActive => row.figures.yield_if_active,
+        Order::Score => row.figures.score,
     }
 }
 
@@ -150,7 +92,7 @@ pub(crate) async fn list(
     let (nodes, profiles, history) =
         tokio::join!(query::nodes(mixnet, kind), profiles(&apis), realised::download(&apis, view.days, timeout));
     let (nodes, terms) = (nodes?, Terms::read(mixnet, exponent).await?);
-    let mut history = match history {
+    let realised = match history {
         Err(reason) if needs_history => {
             say(&reason);
             let hint = "name a nym-api that keeps a history with --nym-api-url, or sort by another column";
@@ -158,20 +100,14 @@ pub(crate) async fn list(
         }
         history => history.unwrap_or_default(),
     };
-    let mut queued_costs = costs::queued(mixnet).await?;
-    let mut profiles = profiles.unwrap_or_else(|reason| {
+    let queued_costs = queued_costs(mixnet).await?;
+    let profiles = profiles.unwrap_or_else(|reason| {
         say(&format!("warning: no names, countries or scores, and the yields assume a score of 1: {reason}"));
         BTreeMap::new()
     });
-    let rows = nodes.into_iter().map(|node| {
-        let (node_id, costs) = (node.details.bond_information.node_id, &node.details.rewarding_details.cost_params);
-        let cost_rise = queued_costs.remove(&node_id).and_then(|queued| CostRise::new(node_id, costs, queued));
-        let figures = Figures::new(&node, profiles.remove(&node_id).unwrap_or_default(), &terms, cost_rise);
-        Listed { node, figures, realised: history.remove(&node_id).unwrap_or_default() }
-    });
-    let mut rows: Vec<Listed> = rows.collect();
-    rows.sort_by_key(|row| Reverse(row.rank(view)));
-    if let Some(reason) = rows.first().and_then(|best| why_unsorted(view.sort, best.rank(view))) {
+    let mut rows = Sources { nodes, terms, queued_costs, profiles, realised }.rows();
+    rows.sort_by_key(|row| Reverse(rank(row, view)));
+    if let Some(reason) = rows.first().and_then(|best| why_unsorted(view.sort, rank(best, view))) {
         say(&format!("warning: the list is sorted by node ID, because {reason}"));
     }
     Ok(rows)
@@ -225,87 +161,19 @@ pub(crate) fn nodes_table(rows: &[Listed], view: View) -> String {
             if is_fitted { nym_files::shorten(name, SHORT_NAME).into_owned() } else { name.to_owned() },
         ]
         .into_iter()
-        .chain(row.realised_in(view.days).map(Realised::cells).unwrap_or_default().into_iter().take(from_history.len()))
+        .chain(
+            realised_in(row, view.days).map(realised::cells).unwrap_or_default().into_iter().take(from_history.len()),
+        )
     });
     let bond = ["Node Id", "Identity Key", "Host", "Pledge", "Stake", "Role", ""];
     let choice = ["Saturation", "Margin", "Cost", "Yield", "If active", "Score", "History", "Country", "Name"];
     table(&[&bond[..], &choice[..], from_history].concat(), rows)
 }
 
-/// What rewards depend on besides the node.
-pub(super) struct Terms {
-    /// With the budget that the contract can pay.
-    pub(super) params: RewardingParams,
-    /// The places, or the actual set where that is larger.
-    sizes: RewardedSetParams,
-    limits: OperatorsParams,
-    epochs_in_interval: u32,
-    epoch_secs: u64,
-    /// The delegation, in base units.
-    amount: u128,
-}
-
-impl Terms {
-    pub(super) async fn read(mixnet: &Mixnet<impl Ledger>, exponent: u32) -> Result<Self, CliError> {
-        let (mut params, state, current, set) = tokio::try_join!(
-            mixnet.rewarding_params(),
-            mixnet.state_params(),
-            mixnet.current_interval(),
-            mixnet.rewarded_set()
-        )?;
-        // The published contract has no such query, and does not limit its rewards.
-        if let Ok(solvency) = mixnet.solvency().await {
-            let available = solvency.balance.amount.saturating_sub(solvency.owed.amount);
-            let budget = &mut params.interval.epoch_reward_budget;
-            *budget = Decimal::from_atomics(available, 0).map_or(*budget, |available| available.min(*budget));
-        }
-        let count = |nodes: usize| u32::try_from(nodes).unwrap_or(u32::MAX);
-        let actual = RewardedSetParams {
-            entry_gateways: count(set.entry_gateways.len()),
-            exit_gateways: count(set.exit_gateways.len()),
-            mixnodes: count(set.layer1.len() + set.layer2.len() + set.layer3.len()),
-            standby: count(set.standby.len()),
-        };
-        Ok(Self {
-            sizes: params.rewarded_set.at_least(&actual),
-            params,
-            limits: state.operators_params,
-            epochs_in_interval: current.interval.epochs_in_interval(),
-            epoch_secs: current.interval.epoch_length().as_secs(),
-            amount: REFERENCE_AMOUNT.saturating_mul(10_u128.saturating_pow(exponent)),
-        })
-    }
-
-    /// By the contract's own formulas. `None` where the numbers leave their range.
-    pub(super) fn yearly(&self, stake: &NodeRewarding, role: Option<Role>, performance: Decimal) -> Option<Decimal> {
-        let Some(role) = role else { return Some(Decimal::zero()) };
-        let factors = work_factors(self.params.interval.active_set_work_factor, &self.sizes).ok()?;
-        let work = if role.is_active() { factors.active } else { factors.standby };
-        let performance = Percent::new(performance).ok()?;
-        let mut stake = self.limits.applied_to(stake.clone());
-        stake.add_delegation(self.amount.into()).ok()?;
-        let reward = stake.epoch_reward(&self.params, performance, work).ok()?;
-        let shared = stake.divide(reward, performance, self.epochs_in_interval).ok()?.delegates;
-        let epochs = Decimal::checked_from_ratio(SECONDS_IN_A_YEAR, self.epoch_secs).ok()?;
-        shared.checked_div(stake.delegates).ok()?.checked_mul(epochs).ok()
-    }
-}
-
 /// `/v1/nym-nodes/profiles`
 #[derive(Deserialize)]
 struct Profiles {
     nodes: Vec<Profile>,
-}
-
-/// Scores are in hundredths.
-#[derive(Default, Deserialize)]
-pub(super) struct Profile {
-    node_id: NodeId,
-    pub(super) name: Option<String>,
-    country: Option<String>,
-    pub(super) score: Option<u8>,
-    pub(super) performance: Option<u8>,
-    history: Vec<Option<u8>>,
 }
 
 /// From the first API that answers.

@@ -4,15 +4,16 @@ use std::fmt;
 
 use cosmwasm_std::Coin;
 use nym_files::format_time;
+use nym_history::nodes::{Figures, Node};
 use nym_mixnet_contract::msg::NodeOffer;
 use nym_mixnet_contract::types::{NodeCostParams, NymNodeDetails, PendingEpochEventKind, PendingIntervalEventKind};
 use nyxd_client::Ledger;
 use nyxd_client::mixnet::Mixnet;
 use serde::Serialize;
 
-use super::listing::{Figures, percent};
+use super::listing::percent;
 use super::moments::{epoch_end, interval_end};
-use super::query::{self, Node};
+use super::query;
 use super::report::Score;
 use crate::CliError;
 use crate::output::for_people;

@@ -5,10 +5,11 @@ use std::fmt;
 use cosmwasm_std::Decimal;
 use futures::TryStreamExt;
 use nym_files::{format_span, format_time};
+use nym_history::nodes::{Node, bonded};
 use nym_mixnet_contract::msg::{CurrentIntervalResponse, PendingMove};
 use nym_mixnet_contract::types::{
-    Delegation, EpochState, EpochStatus, NodeId, NymNodeDetails, PendingEpochEvent, PendingEpochEventKind,
-    PendingIntervalEvent, PendingIntervalEventKind, RewardingParams, Role,
+    Delegation, EpochState, EpochStatus, NodeId, PendingEpochEvent, PendingEpochEventKind, PendingIntervalEvent,
+    PendingIntervalEventKind, RewardingParams, Role,
 };
 use nyxd_client::mixnet::{Mixnet, RewardedSet};
 use nyxd_client::{AccountId, Ledger};
@@ -19,16 +20,6 @@ use super::names::NodeNames;
 use super::overview::describe_costs;
 use crate::CliError;
 use crate::output::{for_people, table};
-
-/// A bonded node and what it does in this epoch.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Node {
-    /// The contract's records.
-    #[serde(flatten)]
-    pub details: NymNodeDetails,
-    /// Its role in this epoch, if it has one.
-    pub role: Option<Role>,
-}
 
 /// Which nodes are asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,13 +47,7 @@ impl NodeKind {
 /// # Errors
 /// When the node does not answer.
 pub async fn nodes(queries: &Mixnet<impl Ledger>, kind: NodeKind) -> Result<Vec<Node>, CliError> {
-    let roles = queries.rewarded_set().await?.roles();
-    let details: Vec<NymNodeDetails> = queries.nodes_detailed().try_collect().await?;
-    Ok(details
-        .into_iter()
-        .map(|details| Node { role: roles.get(&details.bond_information.node_id).copied(), details })
-        .filter(|node| kind.includes(node.role))
-        .collect())
+    Ok(bonded(queries).await?.into_iter().filter(|node| kind.includes(node.role)).collect())
 }
 
 /// What this epoch's rewarded set makes of one node.

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cosmwasm_std::Decimal;
 use futures::future::join_all;
-use nym_history::{Coverage, NodeYield, WINDOWS, Yields};
+use nym_history::nodes::Realised;
+use nym_history::{Coverage, WINDOWS, Yields};
 use nym_mixnet_contract::types::NodeId;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
 use url::Url;
 
@@ -16,50 +15,17 @@ use super::statement::unknown_in_last_days;
 
 pub(super) const COLUMNS: [&str; 3] = ["Realised", "In role", "Cost changes"];
 
-/// A node's figures in one window. Yields and shares are fractions of 1.
-#[derive(Clone, Copy, Debug, Serialize)]
-pub(super) struct Realised {
-    pub(super) window_days: u16,
-    /// For a year, without compounding.
-    #[serde(rename = "yield")]
-    pub(super) yearly: Option<Decimal>,
-    /// The whole days with delegations, of which the yield is the mean.
-    days: u16,
-    /// Standby included.
-    role_share: Option<Decimal>,
-    /// As a mixnode or gateway. Older servers do not have it.
-    pub(super) active_share: Option<Decimal>,
-    pub(super) cost_changes: u32,
-    cost_rises: u32,
-}
-
-impl Realised {
-    fn in_each_window(node: &NodeYield) -> Vec<Self> {
-        let decimal = |share: Option<f64>| format!("{:.4}", share?).parse::<Decimal>().ok();
-        let in_window = |(at, window_days): (usize, u16)| Self {
-            window_days,
-            yearly: decimal(node.yearly[at]),
-            days: node.days[at],
-            role_share: decimal(node.role_share[at]),
-            active_share: decimal(node.active_share[at]),
-            cost_changes: node.cost_changes[at],
-            cost_rises: node.cost_rises[at],
-        };
-        WINDOWS.into_iter().enumerate().map(in_window).collect()
+/// In the order of [`COLUMNS`].
+pub(super) fn cells(realised: &Realised) -> [String; 3] {
+    let mut yearly = percent(realised.yearly);
+    if (1..realised.window_days).contains(&realised.days) {
+        yearly += &format!(" ({} d)", realised.days);
     }
-
-    /// In the order of [`COLUMNS`].
-    pub(super) fn cells(&self) -> [String; 3] {
-        let mut yearly = percent(self.yearly);
-        if (1..self.window_days).contains(&self.days) {
-            yearly += &format!(" ({} d)", self.days);
-        }
-        let changes = match self.cost_rises {
-            0 => self.cost_changes.to_string(),
-            rises => format!("{} ({rises} up)", self.cost_changes),
-        };
-        [yearly, percent(self.active_share), changes]
-    }
+    let changes = match realised.cost_rises {
+        0 => realised.cost_changes.to_string(),
+        rises => format!("{} ({rises} up)", realised.cost_changes),
+    };
+    [yearly, percent(realised.active_share), changes]
 }
 
 /// As [`from_best_history`].
@@ -69,7 +35,7 @@ pub(super) async fn download(
     timeout: Duration,
 ) -> Result<BTreeMap<NodeId, Vec<Realised>>, String> {
     let yields: Yields = from_best_history(apis, days, "v1/history/nodes/yields", "list of yields", timeout).await?;
-    Ok(yields.nodes.iter().map(|node| (node.node_id, Realised::in_each_window(node))).collect())
+    Ok(Realised::by_node(&yields))
 }
 
 /// From the server that covers the most of the last `days`. Each request may take `timeout`.

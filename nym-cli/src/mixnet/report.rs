@@ -4,15 +4,14 @@ use std::fmt;
 
 use futures::TryStreamExt;
 use nym_contracts_common::Percent;
+use nym_history::nodes::{CostRise, Figures, Profile, Terms};
 use nym_mixnet_contract::types::{NodeId, NymNodeDetails};
 use nyxd_client::Ledger;
 use nyxd_client::mixnet::Mixnet;
 use url::Url;
 
-use super::costs::CostRise;
-use super::listing::{self, Figures, Profile, Terms};
 use super::overview::queued_costs;
-use super::{NodeName, Overview, overview};
+use super::{NodeName, Overview, listing, overview};
 use crate::CliError;
 
 impl Overview {

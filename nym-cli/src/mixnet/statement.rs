@@ -1,10 +1,8 @@
 //! Accounts' statements (`docs/history.md`).
 
-mod days;
 mod plan;
 mod prices;
 mod servers;
-mod tax;
 #[cfg(test)]
 mod tests;
 mod values;
@@ -15,10 +13,12 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use jiff::tz::TimeZone;
 use nym_files::{failed, format_date, format_time, write_private};
+use nym_history::export::{
+    Basis, DAY, Days, Span, Unit, Valuation, day_of, is_provisional, lack, parse_zone, tax_file,
+};
 use nym_history::{Holdings, Movement, Statement, parse_date};
 use serde::Serialize;
 
-use self::days::{DAY, Days, Span, day_of, parse_zone};
 pub(super) use self::plan::unknown_in_last_days;
 use self::prices::Prices;
 use self::servers::Servers;
@@ -54,7 +54,7 @@ pub(crate) struct Arguments {
     csv: Option<PathBuf>,
     /// When rewards count as income in that file
     #[arg(long, value_enum, default_value_t, requires = "csv")]
-    rewards: tax::Basis,
+    rewards: Basis,
     #[command(flatten)]
     price_options: prices::Options,
 }
@@ -74,18 +74,11 @@ struct Report {
     values: Option<Values>,
 }
 
-/// The display unit of the mix denom.
-struct Unit {
-    name: String,
-    decimals: u32,
-}
-
 impl Arguments {
     pub(crate) async fn run(self, session: &Session) -> Result<Output, CliError> {
         self.check(session)?;
         let network = session.network_using(&[GlobalOption::NymApiUrl])?.details;
-        let denom = &network.chain_details.mix_denom;
-        let unit = Unit { name: denom.display.to_uppercase(), decimals: denom.display_exponent };
+        let unit = Unit::of(&network.chain_details);
         let prices = self.price_options.read(&unit.name)?;
         let days = Days { since: self.since, until: self.until, zone: self.time_zone.clone().unwrap_or(TimeZone::UTC) };
         let accounts = self.accounts(session)?;
@@ -166,11 +159,11 @@ impl Arguments {
 
     fn export(&self, report: &Report, file: &Path, unit: &Unit, prices: Option<&Prices>) -> Result<String, CliError> {
         let statement = &report.statement;
-        let records = tax::records(statement, self.rewards);
-        let csv = tax::to_csv(&records, unit, prices).map_err(|error| failed("write", file)(error.into()))?;
+        let prices = prices.map(|prices| prices as &dyn Valuation);
+        let csv = tax_file(statement, self.rewards, unit, prices).map_err(failed("write", file))?;
         write_private(file, &csv)?;
         let mut text = format!("wrote {}", file.display());
-        if self.rewards == tax::Basis::Accrued && statement.rows.iter().any(|row| tax::is_provisional(row, statement)) {
+        if self.rewards == Basis::Accrued && statement.rows.iter().any(|row| is_provisional(row, statement)) {
             let today = format_date(statement.coverage.time);
             text += &format!("\nIt leaves out the earnings of {today}, because that day has not ended in UTC.");
         }
@@ -208,29 +201,10 @@ impl Report {
         } else {
             return Ok(());
         };
-        let mut parts = days.complete_parts(&holes, Span { from: coverage.first_time, to: coverage.time });
+        let mut parts = days.complete_parts(&holes, Span { from: coverage.first_time, to: coverage.time }, "--");
         parts.truncate(MAX_LISTED);
         let advice = if parts.is_empty() { "" } else { ", or get a complete part with " };
         Err(CliError::Incomplete(format!("{problem}{advice}{}", parts.join(", or with "))))
-    }
-}
-
-impl Unit {
-    /// With all decimals, and a sign if it is negative.
-    fn number(&self, amount: i128) -> String {
-        let decimals = self.decimals as usize;
-        let digits = format!("{:01$}", amount.unsigned_abs(), decimals + 1);
-        let (whole, fraction) = digits.split_at(digits.len() - decimals);
-        format!("{}{whole}.{fraction:0<1}", if amount < 0 { "-" } else { "" })
-    }
-}
-
-fn lack(missing: Span) -> String {
-    let (from, to) = (format_time(missing.from), format_time(missing.to));
-    match missing.ends() {
-        (None, _) => format!("this history begins at {to}, and knows nothing earlier"),
-        (_, None) => format!("this history ends at {from}, and lacks any later blocks"),
-        _ => format!("this history has a gap from {from} to {to}"),
     }
 }
 

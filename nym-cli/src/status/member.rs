@@ -1,17 +1,9 @@
 //! A member of the quorum: its key share, how many signers may still fail, and the votes that it owes.
 
-use std::time::Duration;
-
 use cosmwasm_std::Coin;
-use ed25519_dalek::VerifyingKey;
-use futures::future::join_all;
-use nym_api_requests::quorum::Signer;
-use nym_api_requests::{KeyGeneration, NymApiClient};
-use nym_governance::{Departure, Pending, PendingProposal, Voters, host_name};
-use nym_net::Route;
+use nym_governance::{Departure, Keys, Pending, PendingProposal, Voters};
 use nym_program::Check;
-use nyxd_client::dkg::Dkg;
-use nyxd_client::{AccountId, Ledger, MAX_CLOCK_SKEW, QuorumContracts};
+use nyxd_client::{AccountId, Ledger, QuorumContracts};
 use serde::Serialize;
 
 use super::report::{Commands, top_up};
@@ -19,7 +11,6 @@ use super::{Known, Reader, or_null};
 use crate::CliError;
 use crate::output::for_people;
 
-const SIGNER_TIMEOUT: Duration = Duration::from_secs(5);
 /// In tokens. `network check` warns at the same balance.
 const MIN_BALANCE: u128 = 10;
 const MAX_NAMED: usize = 3;
@@ -48,23 +39,6 @@ pub(super) struct Leaver {
     pub(super) departure: Departure,
 }
 
-/// The keys in service.
-#[derive(Serialize)]
-struct Keys {
-    threshold: usize,
-    signers: Vec<Holder>,
-}
-
-#[derive(Serialize)]
-struct Holder {
-    index: u64,
-    address: String,
-    /// The host that it has announced.
-    name: Option<String>,
-    /// Why it would not sign now, as a clause.
-    fault: Option<&'static str>,
-}
-
 impl Member {
     /// The votes that it owes are left to [`Self::note_votes`].
     pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
@@ -83,7 +57,8 @@ impl Member {
             Ledger::balance(&chain, &address, chain.mix_denom()),
             dkg.current_epoch(),
         )?;
-        let (is_in_ceremony, keys) = (epoch.state.resharing().is_some(), Keys::read(&dkg, reader.time).await);
+        let is_in_ceremony = epoch.state.resharing().is_some();
+        let keys = Keys::read(&dkg, reader.time).await.map_err(|error| error.to_string());
         Ok(Some(Self { address, governance_key, balance, is_in_ceremony, keys, votes_owed: Err(String::new()) }))
     }
 
@@ -111,48 +86,6 @@ impl Leaver {
         let owner = multisig.owner_of_governance_key(&reader.address).await?;
         let address = owner.unwrap_or_else(|| reader.address.clone());
         Ok(Departure::read(&dkg, &address).await?.map(|departure| Self { address, departure }))
-    }
-}
-
-impl Keys {
-    async fn read(dkg: &Dkg, now: u64) -> Known<Option<Self>> {
-        let Some(keys) = KeyGeneration::in_service(dkg).await.map_err(|error| error.to_string())? else {
-            return Ok(None);
-        };
-        let faults = join_all(keys.signers.iter().map(|signer| fault(signer, keys.epoch_id, now))).await;
-        let holder = |(signer, fault): (Signer, _)| Holder {
-            index: signer.index,
-            address: signer.owner,
-            name: host_name(signer.api.as_str()),
-            fault,
-        };
-        Ok(Some(Self {
-            threshold: keys.threshold,
-            signers: keys.signers.into_iter().zip(faults).map(holder).collect(),
-        }))
-    }
-}
-
-async fn fault(signer: &Signer, epoch_id: u64, now: u64) -> Option<&'static str> {
-    let answer = async {
-        NymApiClient::with_timeout(signer.api.clone(), SIGNER_TIMEOUT, &Route::direct())?.signer_status().await
-    };
-    let Ok(Ok(status)) = tokio::time::timeout(SIGNER_TIMEOUT, answer).await else { return Some("does not answer") };
-    let identity = signer.identity.and_then(|identity| VerifyingKey::from_bytes(&identity).ok());
-    if identity.is_some_and(|identity| !status.is_signed_by(&identity)) {
-        Some("answers with another identity")
-    } else if nym_files::unix_seconds(&status.body.current_time).is_ok_and(|time| time.abs_diff(now) > MAX_CLOCK_SKEW) {
-        Some("has another time than this machine")
-    } else if !status.body.has_signing_keys || status.body.dkg_ecash_epoch_id != epoch_id {
-        Some("has no share of the keys in service")
-    } else {
-        status.body.signer_disabled.then_some("reports that it cannot sign")
-    }
-}
-
-impl Holder {
-    fn label(&self) -> String {
-        self.name.as_ref().map_or_else(|| self.address.clone(), |name| format!("{} ({name})", self.address))
     }
 }
 

@@ -5,6 +5,7 @@ use nym_vesting_contract::events::attributes::{AMOUNT, FROM, OWNER, TO};
 use nym_vesting_contract::events::{NEW_ACCOUNT, OWNERSHIP_TRANSFER, WITHDRAWAL};
 
 use super::{Message, Replay};
+use crate::stakes::NO_NODE;
 use crate::{Event, Holdings, MovementKind};
 
 impl Replay {
@@ -53,9 +54,15 @@ impl Replay {
             ecash::TICKET_PAYOUT => {
                 let (payee, tickets) = (event.text(ecash::GATEWAY)?, event.parse::<u32>(ecash::TICKETS)?);
                 self.count(|figures| figures.tickets += i64::from(tickets));
-                if let Some(balance) = event.coin(ecash::AMOUNT, &self.contracts.denom) {
+                let income = event.coin(ecash::AMOUNT, &self.contracts.denom);
+                let node = self.stakes.node_of(payee);
+                let key = (node.unwrap_or(NO_NODE), self.progress.coverage.time, self.height());
+                let paid = self.batch.tickets.entry(key).or_default();
+                *paid = (paid.0 + i64::from(tickets), paid.1 + income.unwrap_or(0));
+                if let Some(balance) = income {
                     message.explain(payee, (&contract, payee), balance)?;
-                    self.push(payee, MovementKind::TicketIncome, Holdings { balance, ..Holdings::default() });
+                    self.push(payee, MovementKind::TicketIncome, Holdings { balance, ..Holdings::default() }).node =
+                        node;
                 }
             }
             _ => {}

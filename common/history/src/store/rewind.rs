@@ -68,6 +68,7 @@ impl Store {
         let mut statements = vec![
             format!("DELETE FROM movement WHERE height > {height}"),
             format!("DELETE FROM node_cost WHERE height > {height}"),
+            format!("DELETE FROM node_ticket WHERE height > {height}"),
             format!("DELETE FROM network_day WHERE day >= {}", day_of(time)),
             format!("DELETE FROM gap WHERE from_height >= {from_height}"),
         ];

@@ -7,6 +7,7 @@ use nym_files::format_date;
 use sqlx::any::AnyRow;
 use sqlx::{AssertSqlSafe, Row as _};
 
+use super::tickets::TicketDays;
 use super::{Store, rows};
 use crate::batch::ROLES;
 use crate::period::{DAY, days};
@@ -22,13 +23,15 @@ struct StoredDay<'a> {
     is_changed: bool,
     row: &'a AnyRow,
     before: Option<&'a AnyRow>,
+    /// A node's tickets and their income, if they are known.
+    paid: Option<(i64, i64)>,
 }
 
 /// Each of these fails with [`HistoryError`], also for an unknown node.
 impl Store {
     /// A page of a node's days, from its bonding until its last stake has left.
     pub fn node_days<'a>(&'a self, node_id: u32, period: &'a Period) -> BoxFuture<'a, Result<Series<NodeDay>>> {
-        Box::pin(self.days(Some(node_id), period, |StoredDay { day, is_changed, row, before }, coverage| {
+        Box::pin(self.days(Some(node_id), period, |StoredDay { day, is_changed, row, before, paid }, coverage| {
             let (node, mut roles) = (rows::node(row)?, BTreeMap::new());
             for role in ROLES.into_iter().filter(|_| is_changed) {
                 let epochs: i64 = row.try_get(format!("{role}_epochs").as_str())?;
@@ -38,7 +41,10 @@ impl Store {
             let growth = before.and_then(|before| growth(&before, &node));
             let figures = if is_changed { rows::node_figures(row)? } else { node.figures() };
             let (date, partial) = (format_date(day), coverage.is_partial(day));
-            Ok((is_changed || node.has_stake()).then_some(NodeDay { date, partial, figures, growth, roles }))
+            let tickets = paid.map(|(tickets, _)| tickets);
+            let ticket_income = paid.map(|(_, income)| i128::from(income));
+            let day = NodeDay { date, partial, figures, growth, roles, tickets, ticket_income };
+            Ok((is_changed || node.has_stake()).then_some(day))
         }))
     }
 
@@ -90,12 +96,22 @@ impl Store {
             .bind(last)
             .fetch_all(&mut *db)
             .await?;
+        let tickets = match node_id {
+            Some(node_id) => self.ticket_days(&mut db, node_id, (first, last)).await?,
+            None => TicketDays::default(),
+        };
         let stored = stored.iter().map(|row| Ok((row.try_get("day")?, row))).collect::<Result<BTreeMap<i64, _>>>()?;
         let (at, mut rows) = (|day: i64| stored.range(..=day).next_back().map(|(_, row)| *row), Vec::new());
         for day in days(first, last).filter(|day| !coverage.lacks(*day)) {
             let Some(row) = at(day) else { continue };
             rows.extend(read(
-                StoredDay { day, is_changed: stored.contains_key(&day), row, before: at(day - DAY) },
+                StoredDay {
+                    day,
+                    is_changed: stored.contains_key(&day),
+                    row,
+                    before: at(day - DAY),
+                    paid: tickets.on(day),
+                },
                 &coverage,
             )?);
         }

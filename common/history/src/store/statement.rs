@@ -11,12 +11,30 @@ use super::rows::{self, integer};
 use super::{Store, stakes_at};
 use crate::period::{DAY, day_of};
 use crate::stakes::{Key, Node, Position};
-use crate::{HistoryError, Holdings, Movement, MovementKind, Period, Result, Statement};
+use crate::{HistoryError, Holdings, Movement, MovementKind, Period, Result, RowOrder, Statement};
 
 /// Stored rows of a page.
 const MAX_MOVEMENTS: usize = 1000;
 /// A page has as many days as keep its earnings below this, but at least one.
 const MAX_EARNINGS: i64 = 2000;
+
+/// A page with a limit goes through so many runs of those days before it is returned with fewer rows.
+const MAX_SCANS: usize = 16;
+/// A day's earnings are numbered from here, after all its stored rows.
+const FIRST_EARNING: i64 = 1 << 62;
+
+/// A row's time and number, by which rows are ordered. Today's earnings have the end of the day, which does not move.
+type Place = (i64, i64);
+
+/// Goes through an account's rows from `since` to `until` or back, `days` at a time.
+struct Scan<'a> {
+    account: &'a str,
+    order: RowOrder,
+    since: i64,
+    until: i64,
+    days: i64,
+    now: i64,
+}
 
 /// What changed on a day. A position comes with the change of its reward that stored rows account for.
 #[derive(Default)]
@@ -26,37 +44,50 @@ struct Day {
 }
 
 impl Store {
-    /// A page of the statement of a valid address.
+    /// A page of the statement of a valid address, oldest first.
     ///
     /// # Errors
     /// [`HistoryError`].
     pub fn statement<'a>(&'a self, account: &'a str, period: &'a Period) -> BoxFuture<'a, Result<Statement>> {
+        self.statement_in_order(account, period, RowOrder::Oldest, None)
+    }
+
+    /// The same in either order, and with at most `limit` rows.
+    ///
+    /// # Errors
+    /// [`HistoryError`].
+    pub fn statement_in_order<'a>(
+        &'a self,
+        account: &'a str,
+        period: &'a Period,
+        order: RowOrder,
+        limit: Option<usize>,
+    ) -> BoxFuture<'a, Result<Statement>> {
         Box::pin(async move {
             if !self.contracts.is_recorded(account) {
                 return Err(HistoryError::NotRecorded("the chain's accounts for fees have no history".into()));
             }
+            if limit.is_some_and(|limit| !(1..=MAX_MOVEMENTS).contains(&limit)) {
+                return Err(HistoryError::Request(format!("limit must be from 1 to {MAX_MOVEMENTS}")));
+            }
             let (mut db, coverage, range) = self.read(period).await?;
             let count = "SELECT COUNT(*) FROM (SELECT DISTINCT node_id, is_operator, is_vested FROM position_day WHERE account = $1) held";
             let positions: i64 = sqlx::query_scalar(count).bind(account).fetch_one(&mut *db).await?;
-            let (first, mut last) = range.days((MAX_EARNINGS / positions.max(1)).max(1));
-            let query = format!(
-                "SELECT * FROM movement WHERE account = $1 AND (time, id) >= ($2, $3) AND time < $4 ORDER BY time, id LIMIT {}",
-                MAX_MOVEMENTS + 1
-            );
-            let query = sqlx::query(AssertSqlSafe(query))
-                .bind(account)
-                .bind(range.start.0)
-                .bind(range.start.1)
-                .bind(last + DAY);
-            let (stored, mut next) = (query.fetch_all(&mut *db).await?, range.cursor_after(last));
-            if let Some(row) = stored.get(MAX_MOVEMENTS) {
-                let (time, id): (i64, i64) = (row.try_get("time")?, row.try_get("id")?);
-                (last, next) = (day_of(time) - DAY, Some(format!("{time}.{id}")));
+            let days = (MAX_EARNINGS / positions.max(1)).max(1);
+            let scan = Scan { account, order, since: range.since, until: range.until, days, now: coverage.time };
+            let from_end = order == RowOrder::Newest && period.cursor.is_none();
+            let mut next = Some(if from_end { (range.until + DAY - 1, i64::MAX) } else { range.start });
+            let mut found = Vec::new();
+            for _ in 0..MAX_SCANS {
+                let Some(start) = next else { break };
+                next = scan.read(&mut db, start, &mut found).await?;
+                if limit.is_none_or(|limit| found.len() >= limit) {
+                    break;
+                }
             }
-            let mut rows = stored.iter().take(MAX_MOVEMENTS).map(movement).collect::<Result<Vec<_>>>()?;
-            rows.dedup_by(merge);
-            rows.extend(earnings(&mut db, account, (first, last), coverage.time).await?);
-            rows.sort_by_key(|row| row.time);
+            let limit = limit.unwrap_or(usize::MAX);
+            let next = found.get(limit).map(|(place, _)| *place).or(next).map(cursor);
+            let rows = Vec::from_iter(found.into_iter().take(limit).map(|(_, row)| row));
             let (opening, closing) =
                 (holdings(&mut db, account, range.since - DAY).await?, holdings(&mut db, account, range.until).await?);
             let correction = "SELECT time FROM movement WHERE account = $1 AND time >= $2 AND kind = 'correction' ORDER BY time LIMIT 1";
@@ -76,6 +107,62 @@ impl Store {
             })
         })
     }
+}
+
+impl Scan<'_> {
+    /// Adds the next rows from `start` on to `found`, and returns the place of those that follow.
+    async fn read(
+        &self,
+        db: &mut AnyConnection,
+        start: Place,
+        found: &mut Vec<(Place, Movement)>,
+    ) -> Result<Option<Place>> {
+        let is_forward = self.order == RowOrder::Oldest;
+        let reach = (self.days - 1) * DAY;
+        let near = day_of(start.0);
+        let mut far = if is_forward { self.until.min(near + reach) } else { self.since.max(near - reach) };
+        let (selection, bound, mut next) = if is_forward {
+            (
+                ">= ($2, $3) AND time < $4 ORDER BY time, id",
+                far + DAY,
+                (far < self.until).then_some((far + DAY, i64::MIN)),
+            )
+        } else {
+            (
+                "<= ($2, $3) AND time >= $4 ORDER BY time DESC, id DESC",
+                far,
+                (far > self.since).then_some((far - 1, i64::MAX)),
+            )
+        };
+        let query =
+            format!("SELECT * FROM movement WHERE account = $1 AND (time, id) {selection} LIMIT {}", MAX_MOVEMENTS + 1);
+        let query = sqlx::query(AssertSqlSafe(query)).bind(self.account).bind(start.0).bind(start.1).bind(bound);
+        let stored = query.fetch_all(&mut *db).await?;
+        let mut rows = stored.iter().map(placed).collect::<Result<Vec<_>>>()?;
+        if let Some((place, _)) = rows.get(MAX_MOVEMENTS) {
+            next = Some(*place);
+            far = day_of(place.0);
+        }
+        rows.truncate(MAX_MOVEMENTS);
+        rows.dedup_by(|(_, later), (_, row)| merge(later, row));
+        rows.extend(earnings(db, self.account, (near.min(far), near.max(far)), self.now).await?);
+        let precedes = |one: Place, other: Place| if is_forward { one < other } else { one > other };
+        rows.retain(|(place, _)| !precedes(*place, start) && next.is_none_or(|next| precedes(*place, next)));
+        rows.sort_by_key(|(place, _)| *place);
+        if !is_forward {
+            rows.reverse();
+        }
+        found.append(&mut rows);
+        Ok(next)
+    }
+}
+
+fn cursor((time, number): Place) -> String {
+    if number == i64::MIN { time.to_string() } else { format!("{time}.{number}") }
+}
+
+fn placed(row: &AnyRow) -> Result<(Place, Movement)> {
+    Ok(((row.try_get("time")?, row.try_get("id")?), movement(row)?))
 }
 
 impl Movement {
@@ -115,7 +202,12 @@ async fn holdings(db: &mut AnyConnection, account: &str, day: i64) -> Result<Hol
 }
 
 /// A position earns on a day what its reward has grown by, apart from what that day's rows have changed.
-async fn earnings(db: &mut AnyConnection, account: &str, (first, last): (i64, i64), now: i64) -> Result<Vec<Movement>> {
+async fn earnings(
+    db: &mut AnyConnection,
+    account: &str,
+    (first, last): (i64, i64),
+    now: i64,
+) -> Result<Vec<(Place, Movement)>> {
     let (mut stakes, mut days) = (stakes_at(db, Some(account), first - DAY).await?, BTreeMap::<i64, Day>::new());
     let query = |text| sqlx::query(text).bind(account).bind(first).bind(last);
     for row in
@@ -138,11 +230,14 @@ async fn earnings(db: &mut AnyConnection, account: &str, (first, last): (i64, i6
             stakes.set_position(&key, position);
             *explained.entry(key).or_default() += rewards;
         }
+        let mut number = FIRST_EARNING;
         for (key, explained) in explained {
             let change = Holdings { rewards: stakes.value(&key).rewards - explained, ..Holdings::default() };
             let kind = if key.is_operator { MovementKind::EarnedAsOperator } else { MovementKind::EarnedAsDelegator };
             if change.rewards != 0 {
-                earnings.push(describe(now.min(day + DAY - 1), kind, (Some(key.node), key.is_vested), change, 0));
+                let row = describe(now.min(day + DAY - 1), kind, (Some(key.node), key.is_vested), change, 0);
+                earnings.push(((day + DAY - 1, number), row));
+                number += 1;
             }
         }
     }

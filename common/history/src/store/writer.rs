@@ -148,7 +148,7 @@ impl Writer {
 }
 
 /// The cells are in the order of the schema's columns.
-fn tables(batch: Batch) -> [(&'static str, Conflict, Vec<Vec<Cell>>); 9] {
+fn tables(batch: Batch) -> [(&'static str, Conflict, Vec<Vec<Cell>>); 10] {
     let mut sums = BTreeMap::<_, (i128, i128)>::new();
     for Row { account, time, change, .. } in &batch.rows {
         let sum = sums.entry((account.clone(), day_of(*time))).or_default();
@@ -191,6 +191,9 @@ fn tables(batch: Batch) -> [(&'static str, Conflict, Vec<Vec<Cell>>); 9] {
     let costs = batch.costs.into_iter().map(|((id, height), CostRow { time, kind, costs })| {
         vec![integer(id), integer(height), integer(time), text(kind), text(costs.margin), text(costs.cost)]
     });
+    let tickets = batch.tickets.into_iter().map(|((id, time, height), (tickets, income))| {
+        vec![integer(id), integer(time), integer(height), integer(tickets), integer(income)]
+    });
     [
         ("movement", None, batch.rows.into_iter().map(movement).collect()),
         ("account_day", ACCOUNT_DAY, sums.collect()),
@@ -201,6 +204,7 @@ fn tables(batch: Batch) -> [(&'static str, Conflict, Vec<Vec<Cell>>); 9] {
         ("network_epoch", None, epochs.collect()),
         ("gap", None, gaps.collect()),
         ("node_cost", NODE_COST, costs.collect()),
+        ("node_ticket", None, tickets.collect()),
     ]
 }
 

@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 
 use cosmwasm_std::Decimal;
 use futures::future::select_ok;
+use nym_history::nodes::{CostRise, LONGEST_NAME, Terms, queued_costs};
 use nym_mixnet_contract::types::{NodeId, NodeRewarding, Role};
 use nyxd_client::mixnet::Mixnet;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use url::Url;
 
-use super::{LONGEST_NAME, MOST_APIS, OPTIONAL_HISTORY_TIMEOUT, PATIENCE, Terms, ask, profiles};
+use super::{MOST_APIS, OPTIONAL_HISTORY_TIMEOUT, PATIENCE, ask, profiles};
 use crate::CliError;
-use crate::mixnet::costs::{self, CostRise};
 use crate::mixnet::query::{self, NodeKind};
-use crate::mixnet::{names, realised};
+use crate::mixnet::{costs, names, realised};
 
 /// The days that [`Offer::active_share`] covers.
 pub(crate) const RECENT_DAYS: u16 = 7;
@@ -64,11 +64,14 @@ impl Market {
         let (nodes, terms, queued, profiles, history) = tokio::join!(
             query::nodes(mixnet, NodeKind::Any),
             Terms::read(mixnet, 0),
-            costs::queued(mixnet),
+            queued_costs(mixnet),
             profiles(apis),
             realised::download(apis, RECENT_DAYS, OPTIONAL_HISTORY_TIMEOUT),
         );
-        let (terms, mut queued, history) = (Terms { amount: 0, ..terms? }, queued?, history.unwrap_or_default());
+        let mut terms = terms?;
+        terms.amount = 0;
+        let mut queued = queued?;
+        let history = history.unwrap_or_default();
         let missing_scores = profiles.as_ref().err().cloned();
         let mut profiles = profiles.unwrap_or_default();
         let share = |hundredths: u8| Decimal::percent(hundredths.min(100).into());
@@ -89,7 +92,7 @@ impl Market {
                 performance: profile.performance.map(share),
                 saturation: stake.uncapped_saturation(&terms.params).ok(),
                 active_share: recent.and_then(|window| window.active_share),
-                cost_rise: rise.as_ref().map(CostRise::describe),
+                cost_rise: rise.as_ref().map(costs::describe),
                 stake,
             };
             (node_id, offer)

@@ -2,14 +2,8 @@
 
 use std::cmp::Reverse;
 
+use nym_history::export::{DAY, MAX_TIME, Span, day_of, holes};
 use nym_history::{Coverage, Movement, MovementKind, Statement};
-
-use super::days::{DAY, Span, day_of};
-
-/// The end of the year 9999.
-pub(super) const MAX_TIME: i64 = 253_402_300_799;
-/// Seconds by which a current history may be behind the clock.
-const MAX_LAG: i64 = 900;
 
 /// Whole UTC days from one server. The first piece has an open start, and the last an open end.
 #[derive(Debug, PartialEq, Eq)]
@@ -91,14 +85,6 @@ fn append(mut earlier: Statement, mut later: Statement, start: i64, missing: &[S
         coverage: Coverage { first_height, first_time, gaps, ..later.coverage },
         ..later
     }
-}
-
-/// The times of which a server knows nothing, oldest first. `explorer/web/read/statement.js` has the same rule, without the clock.
-fn holes(known: &Coverage, now: i64) -> Vec<Span> {
-    let before = (known.first_height > 1).then_some(Span { to: known.first_time, ..Span::ALL });
-    let gaps = known.gaps.iter().map(|gap| Span { from: gap.from_time, to: gap.to_time });
-    let after = (known.time < now.saturating_sub(MAX_LAG)).then_some(Span { from: known.time, ..Span::ALL });
-    before.into_iter().chain(gaps).chain(after).collect()
 }
 
 /// The seconds of the `days` before `now` of which a server knows nothing.

@@ -12,11 +12,11 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use cosmwasm_std::Uint128;
 use nym_files::{AmountError, Kind, failed, format_date, quote};
+use nym_history::export::{DAY, Valuation, day_of};
 
 use self::coin::{Label, check_file_name, check_heading};
 use self::columns::{Columns, Moment};
 use self::currency::{Evidence, code, parse_currency};
-use super::days::{DAY, day_of};
 use crate::CliError;
 use crate::table::dates::{DateOrder, Stamp, date_order};
 use crate::table::decimal::{Marks, check_split, scaled};
@@ -119,6 +119,16 @@ impl Prices {
         let price = *self.by_day.get(&day_of(time))?;
         let value = Uint128::new(amount.unsigned_abs()).checked_multiply_ratio(price, 10_u128.pow(DECIMALS)).ok()?;
         value.u128().try_into().ok()
+    }
+}
+
+impl Valuation for Prices {
+    fn currency(&self) -> &str {
+        self.currency
+    }
+
+    fn worth(&self, amount: i128, time: i64) -> Option<i128> {
+        self.value(amount, time)
     }
 }
 

@@ -7,14 +7,14 @@ use futures::future::join_all;
 use nym_api_requests::{ClientError, NymApiClient};
 use nym_epochs::EpochError;
 use nym_files::format_date;
+use nym_history::export::{Days, MAX_TIME, Span};
 use nym_history::{Coverage, Statement};
 use nym_net::Route;
 use nyxd_client::{machine_time, redacted};
 use url::Url;
 
 use super::Report;
-use super::days::{Days, Span};
-use super::plan::{MAX_TIME, join, plan};
+use super::plan::{join, plan};
 use crate::CliError;
 use crate::output::say;
 
@@ -113,10 +113,9 @@ async fn download(url: &Url, account: &str, span: Span) -> Result<Statement, Cli
         if pages >= MAX_PAGES || whole.rows.len() > MAX_ROWS {
             return Err(invalid("the statement is too long: request fewer days with --since and --until"));
         }
-        let mut next = page(whole.next).await?;
-        whole.rows.append(&mut next.rows);
-        (whole, pages) = (Statement { opening: whole.opening, rows: whole.rows, ..next }, pages + 1);
+        let next = page(whole.next.take()).await?;
+        whole = whole.followed_by(next);
+        pages += 1;
     }
-    let sum = whole.rows.iter().fold(whole.opening, |sum, row| sum + row.change);
-    if sum == whole.closing { Ok(whole) } else { Err(invalid("its rows do not add up to its closing totals")) }
+    if whole.adds_up() { Ok(whole) } else { Err(invalid("its rows do not add up to its closing totals")) }
 }

@@ -1,10 +1,10 @@
 //! A statement's sums, in tokens and in the currency of a price table.
 
 use nym_files::quote;
+use nym_history::export::Unit;
 use nym_history::{Movement, MovementKind};
 use serde::Serialize;
 
-use super::Unit;
 use super::prices::Prices;
 
 /// What a row adds to a sum.

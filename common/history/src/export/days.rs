@@ -5,38 +5,39 @@ use std::path::{Path, PathBuf};
 use jiff::Timestamp;
 use jiff::tz::{Offset, TimeZone, TimeZoneDatabase};
 use nym_files::{format_date, format_time};
-use nym_history::{Movement, Statement};
-use nym_io::clock::SECONDS_PER_DAY;
 use serde::{Serialize, Serializer};
 
-use super::plan::MAX_TIME;
+use crate::period::{DAY, day_of};
+use crate::{Movement, Statement};
 
 const SYSTEM_ZONES: &str = "/usr/share/zoneinfo";
-pub(super) const DAY: i64 = SECONDS_PER_DAY.cast_signed();
+/// The end of the year 9999.
+pub const MAX_TIME: i64 = 253_402_300_799;
 
 /// Unix seconds. Both ends are included, and an open end is null in JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Span {
+pub struct Span {
+    /// The first second.
     #[serde(serialize_with = "serialize_end")]
-    pub(super) from: i64,
+    pub from: i64,
+    /// The last second.
     #[serde(serialize_with = "serialize_end")]
-    pub(super) to: i64,
+    pub to: i64,
 }
 
-/// The first and the last date as [`nym_history::parse_date`] returns them, and their zone.
+/// The first and the last date as [`crate::parse_date`] returns them, and their zone.
 #[derive(Clone, Debug)]
-pub(super) struct Days {
-    pub(super) since: Option<i64>,
-    pub(super) until: Option<i64>,
-    pub(super) zone: TimeZone,
-}
-
-pub(super) fn day_of(time: i64) -> i64 {
-    time.saturating_sub(time.rem_euclid(DAY))
+pub struct Days {
+    /// `None` for an open start.
+    pub since: Option<i64>,
+    /// `None` for an open end.
+    pub until: Option<i64>,
+    /// Where these dates hold.
+    pub zone: TimeZone,
 }
 
 /// Reads a name like `Europe/Berlin`, or an offset.
-pub(super) fn parse_zone(text: &str) -> Result<TimeZone, &'static str> {
+pub fn parse_zone(text: &str) -> Result<TimeZone, &'static str> {
     let folder = std::env::var_os("TZDIR").map_or_else(|| SYSTEM_ZONES.into(), PathBuf::from);
     let named = || zone_named(text, &folder);
     let zone = parse_offset(text).map(TimeZone::fixed).or_else(named).filter(|zone| !zone.is_unknown());
@@ -44,7 +45,7 @@ pub(super) fn parse_zone(text: &str) -> Result<TimeZone, &'static str> {
 }
 
 /// From the newer of two databases: the system's in `folder`, and the bundled one.
-pub(super) fn zone_named(name: &str, folder: &Path) -> Option<TimeZone> {
+pub fn zone_named(name: &str, folder: &Path) -> Option<TimeZone> {
     let source = std::fs::read_to_string(folder.join("tzdata.zi")).unwrap_or_default();
     // Versions like 2026a sort as texts.
     let version = source.lines().next().and_then(|line| line.strip_prefix("# version "));
@@ -68,14 +69,16 @@ fn parse_offset(text: &str) -> Option<Offset> {
 }
 
 impl Span {
-    pub(super) const ALL: Self = Self { from: i64::MIN, to: i64::MAX };
+    /// All time.
+    pub const ALL: Self = Self { from: i64::MIN, to: i64::MAX };
 
     /// `None` for an open end.
-    pub(super) fn ends(self) -> (Option<i64>, Option<i64>) {
+    pub fn ends(self) -> (Option<i64>, Option<i64>) {
         (closed(self.from), closed(self.to))
     }
 
-    pub(super) fn overlap(self, other: Self) -> Option<Self> {
+    /// The time that both have, if any.
+    pub fn overlap(self, other: Self) -> Option<Self> {
         let (from, to) = (self.from.max(other.from), self.to.min(other.to));
         (from <= to).then_some(Self { from, to })
     }
@@ -83,13 +86,14 @@ impl Span {
 
 impl Days {
     /// The time that the rows depend on. Earnings are known only by UTC day, so it covers the dates in both zones.
-    pub(super) fn span(&self) -> Span {
+    pub fn span(&self) -> Span {
         let (local, utc) = (self.in_zone(&self.zone), self.in_zone(&TimeZone::UTC));
         Span { from: local.from.min(utc.from), to: local.to.max(utc.to) }
     }
 
     /// The options for the runs of these days that touch none of the `holes`, which are in order. The history covers `known`.
-    pub(super) fn complete_parts(&self, holes: &[Span], known: Span) -> Vec<String> {
+    /// The options' names begin with `prefix`.
+    pub fn complete_parts(&self, holes: &[Span], known: Span, prefix: &str) -> Vec<String> {
         let span = |day: i64| Self { since: Some(day), until: Some(day), zone: self.zone.clone() }.span();
         // A zone moves a day by less than a day.
         let before = |time: i64| day_of(time) - if span(day_of(time) - DAY).to < time { DAY } else { 2 * DAY };
@@ -100,15 +104,15 @@ impl Days {
         let ends = holes.iter().map(|hole| Some(before(bounded(hole.from)).min(self.until.unwrap_or(i64::MAX))));
         let options = |(since, until): (Option<i64>, Option<i64>)| {
             let first = since.unwrap_or(i64::MIN).max(day_of(known.from));
-            let options = [("--since", since), ("--until", until)].into_iter();
-            let options = options.filter_map(|(name, day)| Some(format!("{name} {}", format_date(day?))));
+            let options = [("since", since), ("until", until)].into_iter();
+            let options = options.filter_map(|(name, day)| Some(format!("{prefix}{name} {}", format_date(day?))));
             (first <= until.unwrap_or(i64::MAX).min(known.to)).then(|| Vec::from_iter(options).join(" "))
         };
         starts.zip(ends.chain([self.until])).filter_map(options).collect()
     }
 
     /// Reduces a statement of whole UTC days to these days. Earnings belong to their UTC date in every zone.
-    pub(super) fn cut(&self, statement: &mut Statement) {
+    pub fn cut(&self, statement: &mut Statement) {
         let (local, utc) = (self.in_zone(&self.zone), self.in_zone(&TimeZone::UTC));
         let mut opening = statement.opening;
         statement.rows.retain(|row| {
@@ -133,7 +137,7 @@ impl Days {
     }
 
     /// Explains the totals of a statement that was cut at one time for earnings and at another for payouts.
-    pub(super) fn note(&self, statement: &Statement) -> Option<&'static str> {
+    pub fn note(&self, statement: &Statement) -> Option<&'static str> {
         let has_rewards = statement.opening.rewards != 0 || statement.rows.iter().any(|row| row.change.rewards != 0);
         (self.in_zone(&self.zone) != self.in_zone(&TimeZone::UTC) && has_rewards).then_some(
             "unpaid rewards and the total count earnings by UTC date and payouts by local date, so they are not those of one \
@@ -143,7 +147,7 @@ impl Days {
     }
 
     /// A row's time in RFC 3339. Outside UTC, earnings have only their date.
-    pub(super) fn time_of(&self, row: &Movement) -> String {
+    pub fn time_of(&self, row: &Movement) -> String {
         match offset_at(&self.zone, row.time) {
             _ if self.zone.to_fixed_offset().is_ok_and(Offset::is_zero) => format_time(row.time),
             _ if row.kind.is_earning() => format_date(row.time),

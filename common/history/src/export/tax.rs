@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
 use nym_files::{escape, format_date, format_time};
-use nym_history::{Movement, MovementKind, Statement};
+use serde::Deserialize;
 
 use super::Unit;
-use super::days::day_of;
-use super::prices::Prices;
+use crate::period::day_of;
+use crate::{Movement, MovementKind, Statement};
 
 const AMOUNTS: [&str; 7] =
     ["Date", "Sent Amount", "Sent Currency", "Received Amount", "Received Currency", "Fee Amount", "Fee Currency"];
@@ -24,8 +24,9 @@ const EARNINGS_TIME: i64 = 36_000;
 const MAX_SHIFT: i64 = 59;
 
 /// When rewards count as income. A file with both would count them twice.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Basis {
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Basis {
     /// When they are paid out or added to the stake
     #[default]
     Paid,
@@ -33,8 +34,16 @@ pub(crate) enum Basis {
     Accrued,
 }
 
+/// A table of prices.
+pub trait Valuation {
+    /// Its currency's code.
+    fn currency(&self) -> &str;
+    /// What base units were worth at a time, without their sign and with the token's decimals.
+    fn worth(&self, amount: i128, time: i64) -> Option<i128>;
+}
+
 /// A line of the file. A negative amount is sent.
-pub(super) struct Record {
+struct Record {
     time: i64,
     /// The time in the file.
     dated: i64,
@@ -73,7 +82,7 @@ impl<'a> Identities<'a> {
     }
 }
 
-pub(super) fn records(statement: &Statement, basis: Basis) -> Vec<Record> {
+fn records(statement: &Statement, basis: Basis) -> Vec<Record> {
     let mut records = Vec::new();
     let mut identities = Identities::default();
     let are_opening = |one: &Movement, next: &Movement| [one.kind, next.kind] == [MovementKind::Opening; 2];
@@ -98,28 +107,34 @@ pub(super) fn records(statement: &Statement, basis: Basis) -> Vec<Record> {
 }
 
 /// Whether these are the earnings of a day that has not ended.
-pub(super) fn is_provisional(row: &Movement, statement: &Statement) -> bool {
+pub fn is_provisional(row: &Movement, statement: &Statement) -> bool {
     row.kind.is_earning() && day_of(row.time) >= day_of(statement.coverage.time)
 }
 
-pub(super) fn to_csv(records: &[Record], unit: &Unit, prices: Option<&Prices>) -> csv::Result<Vec<u8>> {
+/// The file of a whole statement, whose rows are in the order of time.
+pub fn tax_file(
+    statement: &Statement,
+    basis: Basis,
+    unit: &Unit,
+    prices: Option<&dyn Valuation>,
+) -> std::io::Result<Vec<u8>> {
     let mut file = csv::Writer::from_writer(Vec::new());
     file.write_record(AMOUNTS.into_iter().chain(VALUE.into_iter().filter(|_| prices.is_some())).chain(TEXTS))?;
     let cells = |amount: Option<i128>, currency: &str| {
         amount.map(|amount| [unit.number(amount), currency.to_owned()]).unwrap_or_default()
     };
-    for &Record { time, dated, amount, label, ref description, ref id } in records {
+    for Record { time, dated, amount, label, description, id } in records(statement, basis) {
         let mut line = vec![utc(dated)];
         for amount in [(amount < 0).then_some(-amount), (amount >= 0).then_some(amount), None] {
             line.extend(cells(amount, &unit.name));
         }
         if let Some(prices) = prices {
-            line.extend(cells(prices.value(amount, time), prices.currency));
+            line.extend(cells(prices.worth(amount, time), prices.currency()));
         }
         line.extend([label, description.as_str(), id.as_str()].map(text));
         file.write_record(line)?;
     }
-    file.into_inner().map_err(|error| error.into_error().into())
+    file.into_inner().map_err(|error| error.into_error())
 }
 
 /// The account whose file has the other side of this row.
@@ -148,7 +163,6 @@ fn utc(time: i64) -> String {
 }
 
 /// Keeps a spreadsheet from running a cell as a formula, also one that splits lines at semicolons.
-/// `explorer/web/read/csv.js` has the same rule.
 fn text(cell: &str) -> String {
     const SIGNS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
     let is_skipped = |sign: char| sign.is_whitespace() || matches!(sign, '"' | '\u{200c}' | '\u{200d}');
