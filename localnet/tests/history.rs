@@ -17,7 +17,7 @@ use std::path::PathBuf;
 
 use contracts::{Deployed, NYM, unym};
 use localnet::Setup;
-use nym_history::{Contracts, Follower, HistoryError, MovementKind, Period, Statement, Store};
+use nym_history::{Contracts, Follower, HistoryError, MovementKind, Period, Statement, Store, parse_date};
 use nyxd_client::mixnet::Mixnet;
 use nyxlet::chain::Moment;
 use nyxlet::clock::Nanos;
@@ -109,6 +109,17 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
         "Claimed rewards from node 1, Rewards added to the stake on node 2, Rewards added to the stake on node 3, \
          Undelegated from node 1, Undelegated from node 2"
     );
+    let of_first_days = Vec::from_iter(rows.iter().filter(|row| row.time < parse_date("2101-01-05").unwrap()).cloned());
+    for (query, expected) in [("limit=1000", &rows), ("limit=170", &rows), ("limit=2&until=2101-01-04", &of_first_days)]
+    {
+        assert_eq!(&server.pages(account, query).await.concat(), expected, "{query}");
+        let mut newest = server.pages(account, &format!("{query}&order=newest")).await.concat();
+        newest.reverse();
+        assert_eq!(&newest, expected, "{query}, newest first");
+    }
+    let latest: Statement =
+        server.get(&format!("/v1/history/accounts/{account}/statement?order=newest&limit=20")).await;
+    assert!(latest.rows.iter().eq(rows.iter().rev().take(20)), "{latest:#?}");
     let narrow = server.cli_with(&[("COLUMNS", "80")], account.as_ref()).await.unwrap();
     for shown in ["2101-01-0", "Rewards added to the stake on node 2", "+0.000001", "4 of 7 columns hidden"] {
         assert!(narrow.contains(shown), "{shown} is missing from {narrow}");
@@ -125,6 +136,8 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
         assert_eq!(text.contains("leaves out the earnings of 2101-01-05"), basis == "accrued", "{text}");
         let path = folder.path().join(format!("{basis}.csv"));
         let file = std::fs::read_to_string(&path).unwrap();
+        let served = reqwest::get(format!("{}/v1/history/accounts/{account}/tax.csv?rewards={basis}", server.url));
+        assert_eq!(served.await.unwrap().text().await.unwrap(), file);
         assert_eq!(taxes::import(&[path]), (held.total() - left_out, earned - left_out));
         assert!(file.contains(" | =1+1;'@x, \"\"") && file.contains("می\u{200c}خواهم") && !file.contains('\u{1b}'));
         assert!(file.contains(";'＝1;'＋1;'－1;'＠1;'\u{200c}=1;'\u{3000}\u{200d}+1,'-1,a-1"));
@@ -149,6 +162,8 @@ async fn a_statement_shows_the_rewards_in_claims_top_ups_and_undelegations() {
         ("network/days?since=2101-01-03&until=2101-01-02", 400, "later than until"),
         ("network/days?from=2101-01-03", 400, "unknown field"),
         ("network/epochs?cursor=9223372036854775807.1", 400, "cursor is not"),
+        (format!("accounts/{account}/statement?limit=0").as_str(), 400, "from 1 to 1000"),
+        (format!("accounts/{account}/tax.csv?time_zone=Europe/Bern").as_str(), 400, "like Europe/Berlin"),
         ("nodes/9/days", 404, "no node 9"),
         ("nodes/1/days?until=2101-01-03", 200, "growth\":0.0"),
     ] {
@@ -282,6 +297,13 @@ async fn a_localnet_records_tickets_and_serves_upstreams_dashboards() {
     let days = get("v1/history/network/days").await;
     let sum = |key: &str| days["rows"].as_array().unwrap().iter().map(|day| day[key].as_u64().unwrap()).sum::<u64>();
     assert_eq!((sum("ticketbooks"), sum("tickets"), &days["coverage"]["differences"]), (1, 1, &json!(0)));
+    // This payee owns no node, so no node may claim to have had none.
+    let incomes = get("v1/history/nodes/tickets").await;
+    assert_eq!(incomes["nodes"], json!([{"node_id": null, "tickets": 1, "ticket_income": "1500000"}]));
+    let paid =
+        days["rows"].as_array().unwrap().iter().find(|day| day["tickets"] == 1).unwrap()["date"].as_str().unwrap();
+    let day = get(&format!("v1/history/nodes/1/days?since={paid}&until={paid}")).await;
+    assert_eq!(day["rows"][0].get("tickets"), Some(&Value::Null), "{day}");
     let epochs = get("v1/history/nodes/1/epochs").await.to_string();
     assert!(epochs.contains("role") && !epochs.contains("unknown"), "{epochs}");
 

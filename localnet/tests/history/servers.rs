@@ -6,7 +6,7 @@ use std::time::Duration;
 use localnet::{Process, beside, free_port};
 use nym_api::Config;
 use nym_api::config::HistorySettings;
-use nym_history::{Contracts, Coverage, Follower, GapPolicy, Period, Statement, Store};
+use nym_history::{Contracts, Coverage, Follower, GapPolicy, Movement, Period, Statement, Store};
 use nyxd_client::{AccountId, QueryClient};
 use serde::de::DeserializeOwned;
 use sqlx::Connection as _;
@@ -137,6 +137,19 @@ impl Server {
     pub async fn get<T: DeserializeOwned>(&self, route: &str) -> T {
         let text = reqwest::get(format!("{}{route}", self.url)).await.unwrap().text().await.unwrap();
         serde_json::from_str(&text).expect(&text)
+    }
+
+    /// The rows of each page of a statement.
+    pub async fn pages(&self, account: &AccountId, query: &str) -> Vec<Vec<Movement>> {
+        let route = format!("/v1/history/accounts/{account}/statement?{query}");
+        let mut page: Statement = self.get(&route).await;
+        let mut pages = vec![page.rows];
+        while let Some(cursor) = page.next {
+            assert!(pages.len() < 100, "{route} does not end");
+            page = self.get(&format!("{route}&cursor={cursor}")).await;
+            pages.push(page.rows);
+        }
+        pages
     }
 
     /// Waits until it has read the chain's latest block without finding a difference.

@@ -87,6 +87,10 @@ impl Exports {
         let refusal = self.gappy.cli(&format!("{users} --until {last} --csv ../gap.csv")).await.unwrap_err();
         assert!(refusal.contains("this history has a gap"), "{refusal}");
         assert!(!self.folder.join(format!("gap-{}.csv", deployed.users[0].address())).exists());
+        let route = format!("{}/v1/history/accounts/{}/tax.csv", self.gappy.url, deployed.users[0].address());
+        let served = reqwest::get(format!("{route}?until={last}")).await.unwrap();
+        assert_eq!(served.status(), 404);
+        assert!(served.text().await.unwrap().contains("this history has a gap"));
         for part in refusal.trim_end().split_once("a complete part with ").unwrap().1.split(", or with ") {
             self.gappy.cli(&format!("{users} {part}")).await.unwrap();
         }
@@ -191,6 +195,11 @@ async fn own_transfers_match_and_each_payment_has_one_quarter_and_its_days_price
         ("2102-01-01", "2102-03-31", "0.000000", "0.000000"),
     ] {
         let period = format!("--since {since} --until {until} --time-zone America/New_York");
+        server.cli(&format!("{} {period} --csv {since}.csv", own[1])).await.unwrap();
+        let query = format!("since={since}&until={until}&time_zone=America/New_York");
+        let served = reqwest::get(format!("{}/v1/history/accounts/{}/tax.csv?{query}", server.url, own[1])).await;
+        let written = fs::read_to_string(folder.path().join(format!("{since}.csv"))).unwrap();
+        assert_eq!(served.unwrap().text().await.unwrap(), written);
         let arguments = format!("{} {period} --prices nym-eur-max.csv", own[1]);
         let text = server.cli(&arguments).await.unwrap();
         let expected = [

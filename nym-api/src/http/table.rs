@@ -23,6 +23,8 @@ use crate::workers::Busy;
 pub(super) struct TableQuery {
     /// The new delegation that the expected yields are for, in base units. By default it is 1,000 NYM.
     amount: Option<u64>,
+    /// Lists only this node, or none if it is not bonded.
+    node_id: Option<u32>,
 }
 
 /// Every bonded node with its stake, role, score, and expected and realised yields. The chain is read at most every 10 seconds.
@@ -35,8 +37,11 @@ pub(super) async fn node_table(
     wanted: Wanted,
 ) -> ApiResult<Response> {
     let table = status.table(roles).await?;
-    let Some(amount) = query.amount else { return Ok(wanted.answer(&table.usual)) };
+    let TableQuery { amount, node_id } = query;
+    if amount.is_none() && node_id.is_none() {
+        return Ok(wanted.answer(&table.usual));
+    }
     let permit = permit().await?;
-    let answer = move || (wanted.answer(&table.reading.document(amount.into())), permit);
+    let answer = move || (wanted.answer(&table.reading.document(amount.map(u128::from), node_id)), permit);
     Ok(tasks::blocking(answer).await.map_err(|_| Busy)?.0)
 }

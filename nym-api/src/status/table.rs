@@ -49,17 +49,19 @@ pub(crate) struct Reading {
     sources: Sources,
 }
 
-/// A read, and its response for the default amount.
+/// A read, and its response to a request without parameters.
 pub(crate) struct Table {
     pub(crate) reading: Reading,
     pub(crate) usual: Document,
 }
 
 impl Reading {
-    /// The response for a delegation of `amount` base units. It takes time in proportion to the nodes.
-    pub(crate) fn document(&self, amount: u128) -> Document {
+    /// The response for a delegation of `amount` base units, and for `only` one node. It takes time in proportion to the nodes.
+    pub(crate) fn document(&self, amount: Option<u128>, only: Option<NodeId>) -> Document {
         let mut sources = self.sources.clone();
+        let amount = amount.unwrap_or(sources.terms.amount);
         sources.terms.amount = amount;
+        sources.nodes.retain(|node| only.is_none_or(|node_id| node_id == node.details.bond_information.node_id));
         Document::json_only(&NodeTable {
             height: self.block.height,
             time: self.block.time,
@@ -89,7 +91,7 @@ pub(super) async fn read(roles: Arc<Roles>, node: QueryClient) -> ApiResult<Tabl
     let sources = Sources { profiles, realised, ..chain };
     let reading = Reading { block, interval, score_days: days.keys().cloned().collect(), sources };
     let encode = move || {
-        let usual = reading.document(reading.sources.terms.amount);
+        let usual = reading.document(None, None);
         // Compressed here, so that no handler has to.
         usual.json.gzip();
         Table { reading, usual }
