@@ -137,6 +137,27 @@ export interface NodeDay extends NodeFigures {
   growth: number | null;
   /** Epochs that ended on this day, by the node's role: `mix`, `entry`, `exit`, `standby` or `unknown`. */
   roles: Partial<Record<string, number>>;
+  /** The tickets that its owner was paid for. It is null where that is unknown, and missing on a server of 0.4.0. */
+  tickets?: number | null;
+  /** What was paid for them. */
+  ticket_income?: string | null;
+}
+
+/** Who was paid for tickets in the last 30 UTC days, today included. */
+export interface TicketIncomes {
+  /** The first day. It is later if the server has recorded fewer days. */
+  since: string;
+  /** The highest income first. */
+  nodes: TicketIncome[];
+  coverage: Coverage;
+}
+
+/** What a node's owner was paid for tickets. */
+export interface TicketIncome {
+  /** Null for the sum of the payees that owned no node. */
+  node_id: number | null;
+  tickets: number;
+  ticket_income: string;
 }
 
 /** An epoch in which a node had a role. */

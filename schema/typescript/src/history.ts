@@ -1,5 +1,5 @@
 // A client of a nym-api's history role.
-import type { Coverage, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Series, Statement } from "./history-types.js";
+import type { Coverage, NetworkDay, NetworkEpoch, NodeDay, NodeEpoch, Series, Statement, TicketIncomes } from "./history-types.js";
 
 export interface HistoryOptions {
   /** The time allowed for each request, including its body. The default is 30 seconds. */
@@ -68,9 +68,14 @@ export class HistoryClient {
     return this.#rows(["accounts", address, "statement"], range);
   }
 
-  /** Lists a node's stake, rewards and roles by day. */
+  /** Lists a node's stake, rewards, roles and tickets by day. */
   nodeDays(nodeId: number, range?: HistoryRange): HistoryRows<Series<NodeDay>> {
     return this.#rows(["nodes", nodeId, "days"], range);
+  }
+
+  /** Reports what each node's owner was paid for tickets in the last 30 days. */
+  ticketIncomes({ signal }: Pick<HistoryRange, "signal"> = {}): Promise<TicketIncomes> {
+    return this.#get<TicketIncomes>(new URL("nodes/tickets", this.#base), (answer) => Array.isArray(answer.nodes), signal);
   }
 
   /** Lists the epochs in which a node had a role. */

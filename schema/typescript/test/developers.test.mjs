@@ -7,12 +7,13 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { promisify } from "node:util";
+import { isDeepStrictEqual, promisify } from "node:util";
 
-import { HistoryClient, Mixnet, connect } from "nyx-contracts";
+import { ContractEvents, HistoryClient, Mixnet, connect } from "nyx-contracts";
 import { chromium } from "playwright-core";
 
 import { startLocalnet } from "../../../tests/interop/js/localnet.mjs";
+import { checkRoutes } from "./routes.mjs";
 import { assertCompiles, collect, eventually, nextEpoch, root, run, signingOf, waitingDelegations } from "./support.mjs";
 
 const repository = join(root, "../..");
@@ -126,6 +127,13 @@ test("the examples for explorers' authors run", async (t) => {
     });
   });
 
+  await t.test("curl", async () => {
+    writeFileSync(join(folder, "network/localnet.json"), JSON.stringify(report));
+    writeFileSync(join(folder, "network/localnet.env.sh"), `export NYM_API=${endpoints.nym_api}\n`);
+    const said = await shell(`set -o pipefail\n${commands("Which route gives what")}`);
+    assert.match(said, /^\[1,.*^\[9,.*^Bonded node 1$.*^Date,Sent Amount,/ms);
+  });
+
   await t.test("SQL", async () => {
     const rows = (await shell(example("Query with SQL", "sql"))).trim().split("\n").map((line) => line.split("|").map(Number));
     assert.ok(rows.length === 5 && rows[0][1] > 0, `${rows}`);
@@ -154,6 +162,58 @@ test("a nym-api's history has the client's types and errors", async () => {
   await assert.rejects(collect(history.networkDays({ since: "yesterday" })), { kind: "bad_request" });
   await assert.rejects(history.statement(bonds[0].owner, { since: "2001-01-01", until: "2001-12-31" }), { kind: "not_found" });
 });
+
+test("every GET route of a nym-api answers as its OpenAPI document says", async () => {
+  const [{ owner, node: { identity_key: identity } }] = bonds;
+  const { epoch, time } = await served("nym-nodes/table");
+  const date = new Date(time * 1000).toISOString().slice(0, 10);
+  const { valid, refused, faults } = await checkRoutes(endpoints.nym_api, {
+    node_id: 1, mix_id: 1, address: owner, identity, identity_key: identity, epoch: epoch - 1, country: "DE", position: "entry", id: "latest",
+    date, expiration_date: date, issuance_date: date, spend_date: date, version: "latest", base: "0", hash: "0".repeat(64), nonce: "1".repeat(32),
+  });
+  assert.deepEqual(faults, []);
+  assert.ok(valid.length > 100, `only ${valid.length} routes answered, and these refused: ${refused}`);
+});
+
+test("a nym-api serves what nym-cli prints", async () => {
+  const printed = (/** @type {string} */ command) =>
+    JSON.parse(run(join(repository, "target/release/nym-cli"), ["-c", envFile, "-o", "json", ...command.split(" ")], { env: { ...process.env, MNEMONIC: mnemonics["signer-1"] } }));
+  const { proposal_id: proposed } = printed("quorum propose periods --voting-period 5days");
+  await eventually("the proposal to be served", async () => (await served("governance/pending")).proposals.some(({ id }) => id === proposed));
+  // That of an open proposal moves with the clock.
+  const settled = (/** @type {{ proposals: object[] }} */ { proposals }) => proposals.map((proposal) => ({ ...proposal, earliest: null }));
+  assert.deepEqual(settled(await served("governance/pending")), settled(printed("quorum proposals --pending")));
+  assert.deepEqual((await served("governance/members")).keys, printed("status").member.keys);
+
+  await eventually("the table to equal nym-cli's", async () => isDeepStrictEqual((await served("nym-nodes/table")).nodes, printed("mixnet query nodes")));
+  const { nodes: [usual] } = await served("nym-nodes/table");
+  const { nodes: large } = await served("nym-nodes/table?node_id=1&amount=1000000000000000");
+  assert.deepEqual(large.map((node) => node.bond_information), [usual.bond_information]);
+  assert.ok(Number(large[0].yield_if_active) < Number(usual.yield_if_active), "a large delegation dilutes its yield");
+});
+
+test("a node's tickets are those that the chain paid its owner", async () => {
+  const events = new ContractEvents({ ecash: contracts.ecash });
+  const filter = { type: "ticket_payout" };
+  const payouts = (await chain.searchTx(events.query(filter))).flatMap((tx) => events.parse(tx.events, filter));
+  const paid = bonds.map(({ node_id, owner }) => ({ node_id, own: payouts.filter(({ gateway }) => gateway === owner) })).filter(({ own }) => own.length);
+  assert.ok(paid.length, "the localnet has paid no node's owner");
+  await historyCaughtUp();
+  const { nodes } = await history.ticketIncomes();
+  const sums = (/** @type {any[]} */ rows) => ["tickets", "ticket_income"].map((key) => rows.reduce((sum, row) => sum + Number(row[key]), 0));
+  for (const { node_id, own } of paid) {
+    const expected = sums(own.map(({ tickets, amount }) => ({ tickets, ticket_income: amount.amount })));
+    assert.deepEqual(sums(await collect(history.nodeDays(node_id))), expected);
+    assert.deepEqual(sums(nodes.filter((node) => node.node_id === node_id)), expected);
+  }
+});
+
+/** @param {string} route below `/v1` */
+async function served(route) {
+  const response = await fetch(new URL(`/v1/${route}`, endpoints.nym_api));
+  assert.equal(response.status, 200, await response.clone().text());
+  return response.json();
+}
 
 async function historyCaughtUp() {
   const height = await chain.getHeight();

@@ -59,8 +59,8 @@ fn with_defaults(given: &Value, mut defaults: Value) -> Value {
 }
 
 #[test]
-fn tax_files_are_those_of_the_cases_that_the_explorer_shares() {
-    let cases: Vec<Value> = serde_json::from_str(include_str!("../../../../explorer/test/tax-cases.json")).unwrap();
+fn tax_files_are_those_of_the_recorded_cases() {
+    let cases: Vec<Value> = serde_json::from_str(include_str!("tax-cases.json")).unwrap();
     for case in cases {
         let rows = Vec::from_iter(case["rows"].as_array().unwrap().iter().map(|given| {
             let mut row =
