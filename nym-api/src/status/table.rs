@@ -8,7 +8,7 @@ use cosmwasm_std::Uint128;
 use nym_history::nodes::{Listed, Profile, Realised, Sources, Terms, bonded, queued_costs};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::mixnet::contract::types::{Interval, NodeId};
-use nyxd_client::{Block, ClientError, QueryClient};
+use nyxd_client::{AccountId, Block, ClientError, QueryClient};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -21,11 +21,12 @@ use crate::workers::Busy;
 
 /// The table does without realised yields while they are being computed.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Every bonded node, with what a delegator compares.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct NodeTable {
-    /// The latest block when the chain was read.
+    /// The block whose state this is.
     height: u64,
     /// Its time, in Unix seconds.
     time: u64,
@@ -78,12 +79,11 @@ pub(super) async fn read(roles: Arc<Roles>, node: QueryClient) -> ApiResult<Tabl
     let days = roles.scores.all_days();
     let profiles = profiles(&roles, &days)?;
     let address = roles.directory.mixnet()?.address().clone();
-    let block = node.latest_block().await?;
-    let pinned = Mixnet::new(node.at(block.height)?, address.clone());
-    let (interval, chain) = match read_chain(&pinned).await {
-        // A node may not have that state yet, or no more.
+    let (block, interval, chain) = match read_chain(&node, &address).await {
+        // A node may not have the state of its latest block yet.
         Err(ClientError::Chain(_) | ClientError::Refused { .. } | ClientError::Behind { .. }) => {
-            read_chain(&Mixnet::new(node, address)).await?
+            nym_io::supervisor::sleep(RETRY_PAUSE).await;
+            read_chain(&node, &address).await?
         }
         read => read?,
     };
@@ -99,14 +99,16 @@ pub(super) async fn read(roles: Arc<Roles>, node: QueryClient) -> ApiResult<Tabl
     Ok(tasks::blocking(encode).await.map_err(|_| Busy)?)
 }
 
-/// Without profiles and realised yields.
-async fn read_chain(mixnet: &Mixnet) -> Result<(Interval, Sources), ClientError> {
+/// All of the latest block, and without profiles and realised yields.
+async fn read_chain(node: &QueryClient, address: &AccountId) -> Result<(Block, Interval, Sources), ClientError> {
+    let block = node.latest_block().await?;
+    let mixnet: Mixnet = Mixnet::new(node.at(block.height)?, address.clone());
     let interval = mixnet.current_interval().await?.interval;
     let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
-    let terms = Terms::read(mixnet, exponent).await?;
-    let nodes = bonded(mixnet).await?;
-    let queued_costs = queued_costs(mixnet).await?;
-    Ok((interval, Sources { nodes, terms, queued_costs, profiles: BTreeMap::new(), realised: BTreeMap::new() }))
+    let terms = Terms::read(&mixnet, exponent).await?;
+    let nodes = bonded(&mixnet).await?;
+    let queued_costs = queued_costs(&mixnet).await?;
+    Ok((block, interval, Sources { nodes, terms, queued_costs, profiles: BTreeMap::new(), realised: BTreeMap::new() }))
 }
 
 fn profiles(roles: &Roles, days: &Days) -> ApiResult<BTreeMap<NodeId, Profile>> {
