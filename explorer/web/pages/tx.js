@@ -4,6 +4,7 @@ import { hex, sha256 } from "../read/bytes.js";
 import { failureIn, wasSurplus } from "../read/failures.js";
 import { Refusal, absent } from "../read/http.js";
 import { known } from "../read/reading.js";
+import { plainLog } from "../read/refusals.js";
 import { byHash } from "../read/transactions.js";
 import { copyable } from "../view/copy.js";
 import { h } from "../view/elements.js";
@@ -35,8 +36,8 @@ async function transaction(ask, hash) {
   return [
     failure && [
       h(isSurplus ? "p" : "p.bad", isSurplus ? "Other signers had already completed this step of the epoch, which is normal."
-        : `${failure.at === undefined ? "It" : `Message ${failure.at + 1}`} failed, so no message of this transaction has taken effect.`),
-      h(isSurplus ? "pre" : "pre.bad", `Error ${tx.outcome?.code}: ${failure.cause}`),
+        : `${failure.at === undefined ? "It" : `Message ${failure.at + 1}`} failed, so no message of this transaction has taken effect. ${plainLog(failure.cause)}`),
+      folded("The chain's words", () => h("pre", `Error ${tx.outcome?.code}: ${tx.outcome?.log}`)),
     ],
     facts([
       ["Result", outcomeBadge(tx)],
