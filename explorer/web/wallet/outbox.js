@@ -63,8 +63,12 @@ export function migrate() {
     if (!address) continue;
     const signed = parse(key);
     const id = `${chainId}/${address}/${signed?.last}`;
-    if (signed && !entry(id)) write({ ...signed, version: VERSION, id, chainId, address, state: "pending", time: Date.now() });
-    localStorage.removeItem(key);
+    try {
+      if (signed && !entry(id)) write({ ...signed, version: VERSION, id, chainId, address, state: "pending", time: Date.now() });
+      localStorage.removeItem(key);
+    } catch {
+      // It stays for the next time. A full storage refuses new transactions too.
+    }
   }
 }
 

@@ -60,7 +60,8 @@ export async function review(wallet, order, shownFee) {
   };
   // With as much as there is, so that a refusal can name the fee.
   const tried = unsigned({ ...order, amount: amount < held ? amount : held - 1n }, feeOf(1n, 1));
-  const [{ used, received }, repeats] = await Promise.all([simulate(ask, tried.bytes, address), repeat(ask, wallet, order)]);
+  const trial = simulate(ask, tried.bytes, address).catch((error) => Promise.reject(amount < held ? error : new Error(`The balance is only ${nymText(held)}.`)));
+  const [{ used, received }, repeats] = await Promise.all([trial, repeat(ask, wallet, order)]);
   const gas = Math.ceil(used * GAS_MARGIN);
   const mostGas = Math.min(MOST_GAS + (tried.protobuf.length - 1) * MOST_GAS_PER_FURTHER_MESSAGE, MAX_FEE / UNYM_PER_GAS);
   if (gas > mostGas) throw new Error(`The node asks for ${gas} gas, far more than this transaction needs: choose another under Sources.`);
