@@ -24,7 +24,7 @@ export default (text) => ({ title: "Search", lead: h("code", clip(text, 200)), p
 async function results(ask, text) {
   const { hash } = location;
   const found = await meanings(ask, text);
-  if (found.length === 1 && hash === location.hash) location.replace(path(found[0][0], found[0][1]));
+  if (found.length === 1 && hash === location.hash && !document.querySelector("dialog")) location.replace(path(found[0][0], found[0][1]));
   const advice = "No results on this RPC node. Try a hash, a height, an address, a name, a contract such as “mixnet”, “proposal 16”, or a node's ID, name, country, identity or host.";
   return table(found, advice, [{ head: "Match", cell: (meaning) => link(...meaning) }]);
 }

@@ -3,7 +3,7 @@ import { isEarning } from "../read/earnings.js";
 import { coverage, dayOf, statement, taxFile } from "../read/history.js";
 import { Refusal, reason } from "../read/http.js";
 import { withMovesJoined } from "../read/moves.js";
-import { Missing } from "../read/reading.js";
+import { Missing, heights } from "../read/reading.js";
 import { stored } from "../read/settings.js";
 import { HOLDINGS, missing, statementCsv, timeOf, total, totals } from "../read/statement.js";
 import { cut, utcDays, zoneNamed } from "../read/zones.js";
@@ -41,6 +41,8 @@ export function statementPanel(address, fallback) {
     if (zoneNamed(zoneName.value)) stored.set("zone", zoneName.value);
     reloadSoon(section);
   });
+  /** @type {{ range: string, whole: Statement } | undefined} */
+  let kept;
   // A range can take many requests, so it is not read again by itself.
   const section = panel("Statement", async (ask) => {
     const covered = await coverage(ask, LACK).catch((error) => {
@@ -53,7 +55,12 @@ export function statementPanel(address, fallback) {
     const zone = zoneNamed(zoneName.value);
     if (!zone) return h("p.warn", "This browser knows no such time zone. Choose a name from the list, such as Europe/Berlin or UTC.");
     const period = { since: since.value, until: until.value, zone };
-    const whole = await statement(ask, address, utcDays(period)).catch((error) => Promise.reject(error instanceof Refusal ? new Missing(error.message) : error));
+    const days = utcDays(period);
+    const range = JSON.stringify(days);
+    // While the server lacks the reader's transaction, asking for all pages again is of no use.
+    const whole = kept?.range === range && covered.height < heights.needed ? kept.whole
+      : await statement(ask, address, days).catch((error) => Promise.reject(error instanceof Refusal ? new Missing(error.message) : error));
+    kept = { range, whole };
     ask.saw(whole.coverage.height);
     return shown(address, cut(whole, period), period);
   }, { controls, every: 0 });
