@@ -9,3 +9,4 @@ import "./browser/served.mjs";
 // These come last, because they move the clock by days.
 import "./browser/history.mjs";
 import "./browser/governance.mjs";
+import "./browser/quorum.mjs";
