@@ -16,7 +16,7 @@ export { go };
 const PATIENCE_MS = 120_000;
 const options = process.env.EXPLORER_LOCALNET ?? "--signers 3 --nodes 7 --signer-port 0 --lose 3=0.3";
 const { report, envFile, stop } = await startLocalnet(options.split(" "));
-export { envFile };
+export { envFile, stop };
 export const { addresses, contracts, endpoints, mnemonics, chain_id: chainId } = report;
 export const chain = await connect(endpoints.rpc);
 export const mixnet = new Mixnet.QueryClient(chain, contracts.mixnet);
