@@ -102,7 +102,9 @@ pub(in crate::args) enum Change {
         #[arg(value_enum, default_value = "reshare")]
         kind: Ceremony,
     },
-    /// Propose to migrate all contracts to the installed release, or only some. Uploads the code first, unless the chain has it
+    /// Propose to migrate all contracts to the installed release, or only some
+    ///
+    /// It uploads the code first, unless the chain has it.
     Migrate(Migration),
     /// Propose the price of a ticketbook
     Price {
@@ -119,7 +121,9 @@ pub(in crate::args) enum Change {
     SharedKey,
     /// Propose how many nodes get each role, from the next interval on
     Places(Places),
-    /// Propose the least stake that clients demand of each hop, from the next epoch on. `network check` advises the amounts
+    /// Propose the least stake that clients demand of each hop, from the next epoch on
+    ///
+    /// `network check` advises the amounts.
     Floors {
         /// Of each mix layer, like 500000nym; with 0 a floor follows from the stakes
         #[arg(long, value_name = "AMOUNT")]
