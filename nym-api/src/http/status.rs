@@ -142,14 +142,14 @@ async fn supply(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Res
 
 /// Tokens in circulation, in display units.
 #[utoipa::path(get, path = "/v1/circulating-supply/circulating-supply-value", tag = "status", params(OutputQuery),
-    responses((status = 200, body = f64), Refusal))]
+    responses((status = 200, body = f64, content_type = "application/json"), Refusal))]
 async fn circulating_supply(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.output.write(&status.in_display_units(&status.supply().await?.circulating_supply)?))
 }
 
 /// All tokens, in display units.
 #[utoipa::path(get, path = "/v1/circulating-supply/total-supply-value", tag = "status", params(OutputQuery),
-    responses((status = 200, body = f64), Refusal))]
+    responses((status = 200, body = f64, content_type = "application/json"), Refusal))]
 async fn total_supply(status: Extension<Arc<Status>>, wanted: Wanted) -> ApiResult<Response> {
     Ok(wanted.output.write(&status.in_display_units(&status.supply().await?.total_supply)?))
 }

@@ -169,7 +169,7 @@ test("every GET route of a nym-api answers as its OpenAPI document says", async 
   const date = new Date(time * 1000).toISOString().slice(0, 10);
   const { valid, refused, faults } = await checkRoutes(endpoints.nym_api, {
     node_id: 1, mix_id: 1, address: owner, identity, identity_key: identity, epoch: epoch - 1, country: "DE", position: "entry", id: "latest",
-    date, expiration_date: date, issuance_date: date, spend_date: date, version: "latest", base: "0", hash: "0".repeat(64), nonce: "1".repeat(32),
+    date, expiration_date: date, issuance_date: date, spend_date: date, version: "latest", base: "0", hash: "0".repeat(64), nonce: 1,
   });
   assert.deepEqual(faults, []);
   assert.ok(valid.length > 100, `only ${valid.length} routes answered, and these refused: ${refused}`);
@@ -196,7 +196,7 @@ test("a node's tickets are those that the chain paid its owner", async () => {
   const events = new ContractEvents({ ecash: contracts.ecash });
   const filter = { type: "ticket_payout" };
   const payouts = (await chain.searchTx(events.query(filter))).flatMap((tx) => events.parse(tx.events, filter));
-  const paid = bonds.map(({ node_id, owner }) => ({ node_id, own: payouts.filter(({ gateway }) => gateway === owner) })).filter(({ own }) => own.length);
+  const paid = bonds.map(({ node_id, owner }) => ({ node_id, own: payouts.filter(({ account }) => account === owner) })).filter(({ own }) => own.length);
   assert.ok(paid.length, "the localnet has paid no node's owner");
   await historyCaughtUp();
   const { nodes } = await history.ticketIncomes();
