@@ -15,6 +15,8 @@ export async function checkRoutes(api, values) {
   const found = { valid: [], refused: [], faults: [] };
   for (const [name, schema] of Object.entries(components.schemas)) {
     if (!ajv.validateSchema(schema)) found.faults.push(`${name} is no JSON schema: ${ajv.errorsText()}`);
+    // An empty map would pass.
+    if (/"propertyNames":{[^}]*"integer"/.test(JSON.stringify(schema))) found.faults.push(`${name} has keys that are no strings`);
   }
   for (const [route, { get }] of Object.entries(paths).filter(([, methods]) => methods.get)) {
     const response = await fetch(new URL(address(route, get.parameters ?? [], values), api));
