@@ -217,7 +217,7 @@ mod tests {
     /// Node 2 copies the key and the dealing of node 1. Node 3 registers the identity, and shares the secret zero.
     #[test]
     fn among_upstreams_signers_copies_and_identity_points_count() {
-        let (mut rng, binding) = (ChaCha20Rng::seed_from_u64(1), Binding::FORMAT_1);
+        let (mut rng, binding) = (ChaCha20Rng::seed_from_u64(1), Session::UPSTREAM.key_of(""));
         let (own, zero) = (KeyPair::generate(&binding, &mut rng), Scalar::from(0u64));
         let identity = PublicKeyWithProof::prove(&binding, &zero, &Scalar::random(&mut rng));
         let keys = [own.public.to_base58(), own.public.to_base58(), identity.to_base58()];

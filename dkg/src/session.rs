@@ -23,7 +23,7 @@ impl Session {
     pub const FORMAT_1: Self = Self { digest: None, is_lenient: false };
 
     /// Format 1 among upstream's signers. They count copied keys and dealings, and identity points. Whoever left those out
-    /// would derive another key than they do.
+    /// would derive another key than they do. They also draw other challenges for the proof of chunking.
     #[doc(hidden)]
     pub const UPSTREAM: Self = Self { digest: None, is_lenient: true };
 
@@ -49,11 +49,12 @@ impl Session {
     }
 
     fn bind(&self, kind: u8, parts: &[&[u8]]) -> Binding {
-        Binding(self.digest.map(|session| {
+        let digest = self.digest.map(|session| {
             let mut digest = Sha256::new_with_prefix(session).chain_update([kind]);
             parts.iter().for_each(|part| digest.update(part));
             digest.finalize().into()
-        }))
+        });
+        Binding { digest, discards_challenges: *self != Self::UPSTREAM }
     }
 }
 
@@ -70,14 +71,18 @@ impl Default for Session {
 /// Transcripts of format 1 are whole numbers of group elements long. These 32 bytes make every transcript of format 2
 /// another length, so that a proof of one format is none of the other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Binding(Option<[u8; 32]>);
+pub struct Binding {
+    digest: Option<[u8; 32]>,
+    /// Whether the oracle skips half of its stream. Upstream's signers do not, from nym-api 1.1.90 on.
+    pub(crate) discards_challenges: bool,
+}
 
 impl Binding {
     /// Of [`Session::FORMAT_1`]: none.
-    pub const FORMAT_1: Self = Self(None);
+    pub const FORMAT_1: Self = Self { digest: None, discards_challenges: true };
 
     pub(crate) fn as_bytes(&self) -> &[u8] {
-        self.0.as_ref().map_or(&[], |binding| binding)
+        self.digest.as_ref().map_or(&[], |binding| binding)
     }
 }
 

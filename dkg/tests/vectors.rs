@@ -87,6 +87,23 @@ fn published_key_decodes_and_verifies() {
     assert_eq!(key.to_bytes().as_slice(), bytes);
 }
 
+#[test]
+fn a_dealing_of_upstreams_nym_api_holds_only_among_its_signers() {
+    #[derive(Deserialize)]
+    struct Recorded {
+        public_key_with_proof: Hex,
+        dealing: Hex,
+    }
+    let recorded: Recorded = serde_json::from_slice(&std::fs::read(path("upstream.json")).unwrap()).unwrap();
+    let key = PublicKeyWithProof::from_bytes(&recorded.public_key_with_proof.0).unwrap().key();
+    let receivers = nym_dkg::Receivers::new([(node(1), key)]).unwrap();
+    let dealing = Dealing::from_bytes(&recorded.dealing.0).unwrap();
+    for session in [Session::UPSTREAM, Session::FORMAT_1] {
+        let verdict = dealing.verify(&session.dealing_of(node(1), 0), &receivers, 1, None, &mut rng(1));
+        assert_eq!(verdict.is_ok(), session == Session::UPSTREAM, "{verdict:?}");
+    }
+}
+
 /// The two formats, and where their ceremonies are.
 const FILES: [(&str, bool); 2] = [("ceremony.json", false), ("ceremony_format_2.json", true)];
 

@@ -282,6 +282,7 @@ fn mask<R: RngCore + CryptoRng + ?Sized>(
 struct Transcript {
     digest: Sha256,
     groups: usize,
+    discards: bool,
 }
 
 impl Transcript {
@@ -299,7 +300,7 @@ impl Transcript {
         put_g1s(&mut bytes, [y0]);
         put_g1s(&mut bytes, run_nonces);
         let digest = Sha256::new_with_prefix(ORACLE_DOMAIN).chain_update(binding.as_bytes()).chain_update(&bytes);
-        Self { digest, groups: CHUNKS * ciphertexts.c.len() }
+        Self { digest, groups: CHUNKS * ciphertexts.c.len(), discards: binding.discards_challenges }
     }
 
     fn seed(&self, run_masks: &[G1Affine; RUNS]) -> [u8; 32] {
@@ -310,7 +311,7 @@ impl Transcript {
     }
 
     fn challenges(&self, run_masks: &[G1Affine; RUNS]) -> Vec<Challenges> {
-        oracle::challenges(self.seed(run_masks), self.groups)
+        oracle::challenges(self.seed(run_masks), self.groups, self.discards)
     }
 }
 

@@ -7,13 +7,13 @@ use crate::proofs::chunking::RUNS;
 
 /// `groups` × 32 challenges of eight bits each, grown from `seed` (`docs/protocol/crypto.md` §8.5).
 ///
-/// The keystream is ChaCha20 with 64-bit counter and zero nonce, taken eight bytes at a time; a group whose seventh byte
-/// has its top bit set is discarded, of the others the eighth byte is the challenge.
-pub(crate) fn challenges(seed: [u8; 32], groups: usize) -> Vec<[u8; RUNS]> {
+/// The keystream is ChaCha20 with 64-bit counter and zero nonce, taken eight bytes at a time. The eighth byte is the
+/// challenge. With `discards`, a group whose seventh byte has its top bit set is skipped.
+pub(crate) fn challenges(seed: [u8; 32], groups: usize, discards: bool) -> Vec<[u8; RUNS]> {
     let mut stream = Stream { rng: ChaCha20Rng::from_seed(seed), block: [0; BLOCK], next: BLOCK };
     let mut out = vec![[0u8; RUNS]; groups];
     for challenge in out.iter_mut().flatten() {
-        *challenge = stream.challenge();
+        *challenge = stream.challenge(discards);
     }
     out
 }
@@ -27,7 +27,7 @@ struct Stream {
 }
 
 impl Stream {
-    fn challenge(&mut self) -> u8 {
+    fn challenge(&mut self, discards: bool) -> u8 {
         loop {
             if self.next == BLOCK {
                 self.rng.fill_bytes(&mut self.block);
@@ -35,7 +35,7 @@ impl Stream {
             }
             let group = &self.block[self.next..self.next + 8];
             self.next += 8;
-            if group[6] & 0x80 == 0 {
+            if !discards || group[6] & 0x80 == 0 {
                 return group[7];
             }
         }
@@ -51,7 +51,7 @@ mod tests {
     fn stream_matches_the_published_bytes() {
         for vector in crate::published::published().oracle {
             let seed = hex::decode(vector.seed).unwrap().try_into().unwrap();
-            assert_eq!(challenges(seed, 1)[0][..vector.challenges.len()], vector.challenges);
+            assert_eq!(challenges(seed, 1, true)[0][..vector.challenges.len()], vector.challenges);
         }
     }
 }
