@@ -253,6 +253,10 @@ async fn the_folders_of_later_releases_keep_their_account_and_their_keys() {
             let nyx = format!("nyxd_websocket_url = 'ws://127.0.0.1:1/'\nnyxd_urls = {urls}\n{fallbacks}");
             format!("{config}[nyx]\n{nyx}[directory]\nenabled = true\n")
         });
+        if release == 47 {
+            let recorded = include_str!("../upstream/053a6e54c1/config.toml");
+            assert_eq!(keys(&home.config().parse().unwrap()), keys(&recorded.parse().unwrap()));
+        }
         assert_eq!(details().await, before, "1.{release}");
 
         let config = home.config();
