@@ -70,7 +70,7 @@ impl Accounts {
             || "that account, or to the node's owner if the network pays only bonded nodes".to_owned(),
             ToString::to_string,
         );
-        format!("\nits account is {own}, which needs no funds\npayouts go to {payee}")
+        format!("\nits account is {own}, which needs a few NYM only on upstream's network\npayouts go to {payee}")
     }
 
     /// Adds those that exist to a JSON object.
