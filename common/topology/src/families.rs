@@ -99,14 +99,19 @@ mod tests {
 
     use super::*;
 
-    /// Answers as upstream's contract does, with one member on a page.
+    /// Recorded from upstream's contract 0.1.2, with two members on a page.
     async fn page(query: Value) -> Result<Page, ClientError> {
-        let after = query["get_all_family_members_paged"]["start_after"].as_u64().unwrap_or(0);
-        let next = [(1_u64, 5), (2, 5), (4, 6)].into_iter().find(|(node_id, _)| *node_id > after);
-        let member =
-            next.map(|(id, family)| json!({ "node_id": id, "membership": { "family_id": family, "joined_at": 1 } }));
-        let page = json!({ "members": Vec::from_iter(member), "start_next_after": next.map(|(node_id, _)| node_id) });
-        Ok(serde_json::from_value(page).unwrap())
+        let page = match query["get_all_family_members_paged"]["start_after"].as_u64() {
+            None => {
+                r#"{"members":[{"node_id":1,"membership":{"family_id":1,"joined_at":1799501896}},
+                {"node_id":2,"membership":{"family_id":1,"joined_at":1799501903}}],"start_next_after":2}"#
+            }
+            Some(2) => {
+                r#"{"members":[{"node_id":4,"membership":{"family_id":2,"joined_at":1799501896}}],"start_next_after":4}"#
+            }
+            Some(_) => r#"{"members":[],"start_next_after":null}"#,
+        };
+        Ok(serde_json::from_str(page).unwrap())
     }
 
     #[tokio::test]
@@ -128,6 +133,6 @@ mod tests {
         });
         Families { by_node: read_pages(page).await.unwrap(), epoch: None }.name_operators(&mut nodes);
         let operators = nodes.map(|node| node.vpn.unwrap().operator.unwrap_or_default());
-        assert_eq!(operators, ["family 5", "family 5", "", "family 6"]);
+        assert_eq!(operators, ["family 1", "family 1", "", "family 2"]);
     }
 }

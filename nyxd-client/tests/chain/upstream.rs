@@ -1,4 +1,4 @@
-//! Recorded answers of upstream's contracts (ecash and DKG 0.1.0, mixnet 1.5.1).
+//! Recorded answers of upstream's contracts (DKG 0.2.1, mixnet 1.5.1, and the ecash contract of May 2026, which names no latest deposit).
 
 use std::sync::Arc;
 
@@ -78,7 +78,7 @@ async fn upstreams_keys_and_their_rotation_are_read() {
     let (dkg, mixnet) = (Dkg::new(recorded("dkg"), recipient(1)), Mixnet::new(recorded("mixnet"), recipient(1)));
     assert!(dkg.is_upstream().await.unwrap() && mixnet.is_upstream().await.unwrap());
     let keys = dkg.in_service().await.unwrap().unwrap();
-    assert_eq!((keys.epoch_id, keys.threshold, keys.verified_keys), (0, 2, 3));
+    assert_eq!((keys.epoch_id, keys.threshold, keys.verified_keys), (0, 1, 1));
     let validity = mixnet.key_validity().await.unwrap();
     assert_eq!((validity.epochs, validity.next_rotation_start), (24, 24));
 }
