@@ -253,15 +253,15 @@ async fn a_hop_that_lacks_version_2_is_paid_once_in_version_1() {
     let taps = [Tap::before(&mut configs[ENTRY]).await, Tap::before(&mut configs[EXIT]).await];
     let (_gateways, person) = world(configs, None).await;
     give(&person, [50, 50]).await;
-    for (cuts, connections) in [
-        ([Cut::Nowhere, Cut::Version2], [2, 2]),
-        ([Cut::Version2, Cut::Nowhere], [2, 1]),
-        ([Cut::Nowhere, Cut::Nowhere], [1, 1]),
+    for (cuts, openers) in [
+        ([Cut::Nowhere, Cut::Version2], [vec![95, 91], vec![95, 91]]),
+        ([Cut::Version2, Cut::Nowhere], [vec![95, 91], vec![91]]),
+        ([Cut::Nowhere, Cut::Nowhere], [vec![95], vec![95]]),
     ] {
         taps.iter().zip(cuts).for_each(|(tap, cut)| tap.cut(cut));
         person.connects().await;
         person.types("disconnect").await;
-        assert_eq!(taps.each_ref().map(Tap::connections_seen), connections, "{cuts:?}");
+        assert_eq!(taps.each_ref().map(Tap::openers_seen), openers, "{cuts:?}");
         assert_eq!(person.left().await, [49, 49]);
     }
 }

@@ -44,6 +44,7 @@ struct Wire {
     has_cut: bool,
     long_datagrams: usize,
     connections: usize,
+    openers: Vec<usize>,
 }
 
 #[derive(Clone, Default)]
@@ -76,6 +77,11 @@ impl Tap {
         self.0.borrow().connections
     }
 
+    /// The sizes of the connections' first messages since the last [`Self::cut`]. A probe has none.
+    pub fn openers_seen(&self) -> Vec<usize> {
+        self.0.borrow().openers.clone()
+    }
+
     fn loses(&self, is_lost: impl FnOnce(&mut Wire) -> bool) -> bool {
         self.0.send_if_modified(|wire| {
             let is_lost = is_lost(wire);
@@ -102,6 +108,9 @@ impl Tap {
                 length = gateway.read(&mut answer) => (&answer[..length?], &mut client, 0),
             };
             number += u32::from(number % 2 != parity);
+            if number == 1 && !bytes.is_empty() {
+                self.0.send_modify(|wire| wire.openers.push(bytes.len()));
+            }
             let opens_version_2 = number == 1 && bytes.len() == OPENER_OF_VERSION_2;
             if bytes.is_empty() || self.loses(|wire| wire.cut == Cut::Version2 && opens_version_2) {
                 return Ok(());
