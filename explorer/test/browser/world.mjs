@@ -20,7 +20,7 @@ export { envFile, stop };
 export const { addresses, contracts, endpoints, mnemonics, chain_id: chainId } = report;
 export const chain = await connect(endpoints.rpc);
 export const mixnet = new Mixnet.QueryClient(chain, contracts.mixnet);
-const browser = await launch();
+export const browser = await launch();
 after(() => browser.close().finally(stop));
 
 /** A page on a static server of its own, or at `site`. It must not throw, break its policy, or ask outside this machine. */
@@ -68,8 +68,8 @@ export async function isAccessible(page) {
   assert.deepEqual(violations.map(({ id, nodes }) => `${page.url()} ${id}: ${nodes[0].html}`), []);
 }
 
-export async function until(what, ask) {
-  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await setTimeout(300)) {
+export async function until(what, ask, pauseMs = 300) {
+  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await setTimeout(pauseMs)) {
     const answer = await ask();
     if (answer) return answer;
   }

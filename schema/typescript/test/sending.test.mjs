@@ -225,6 +225,22 @@ pays(1, "explorer: an expired transaction in pruned blocks has an unknown outcom
   await sending.review(own, DELEGATION);
 });
 
+pays(1, "explorer: a transaction that release 0.4.0 stored is sent only on request", async () => {
+  const attempts = broadcastFees(() => undefined);
+  const { tx, first, last } = outbox.entry(await confirm());
+  while (!attempts.length) await setTimeout(50);
+  storage.clear();
+  storage.set(`/pending/${chainId}/${address}`, JSON.stringify({ tx, first, last }));
+  const later = broadcastFees();
+  outbox.migrate();
+  delivery.followAll();
+  await setTimeout(1000);
+  const [{ id, state }] = outbox.entries();
+  assert.deepEqual([state, later], ["pending", []]);
+  delivery.broadcast(id);
+  assert.equal((await outcome(id)).state, "done");
+});
+
 pays(0, "explorer: a fee that has risen since the review is shown before anything is signed", async () => {
   const shown = await sending.review(own, DELEGATION);
   reportsMinimum("0.5unym");
