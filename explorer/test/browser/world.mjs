@@ -13,7 +13,7 @@ import { go, launch } from "../chromium.mjs";
 export * from "../../../schema/typescript/dist/index.js";
 export { go };
 
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const options = process.env.EXPLORER_LOCALNET ?? "--signers 3 --nodes 7 --signer-port 0 --lose 3=0.3";
 const { report, envFile, stop } = await startLocalnet(options.split(" "));
 export { envFile, stop };
@@ -28,7 +28,7 @@ export async function visit(t, hash, { settings = { rpc: endpoints.rpc }, site, 
   const { url, server } = await serve(settings);
   const page = await browser.newPage(options);
   const faults = [];
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(TIMEOUT_MS);
   page.on("pageerror", (error) => faults.push(error.stack));
   page.on("console", (message) => message.type() === "error" && !message.text().startsWith("Failed to load") && faults.push(message.text()));
   page.on("request", (request) => new URL(request.url()).hostname !== "127.0.0.1" && faults.push(request.url()));
@@ -69,7 +69,7 @@ export async function isAccessible(page) {
 }
 
 export async function until(what, ask, pauseMs = 300) {
-  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await setTimeout(pauseMs)) {
+  for (const end = Date.now() + TIMEOUT_MS; Date.now() < end; await setTimeout(pauseMs)) {
     const answer = await ask();
     if (answer) return answer;
   }

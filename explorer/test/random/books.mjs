@@ -10,7 +10,7 @@ const { decodeTxRaw } = load("@cosmjs/proto-signing");
 const { MsgSend } = load("cosmjs-types/cosmos/bank/v1beta1/tx");
 const { MsgExecuteContract } = load("cosmjs-types/cosmwasm/wasm/v1/tx");
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const unitsIn = (text) => Math.round(Number(text.replaceAll(",", "")) * 1e6);
 
 export class Books {
@@ -39,7 +39,7 @@ export class Books {
 
   /** For a rule that must hold soon. One that is already broken is not waited for again. */
   async judgeSoon(rule, look) {
-    const end = Date.now() + (this.findings.has(rule) ? 0 : PATIENCE_MS);
+    const end = Date.now() + (this.findings.has(rule) ? 0 : TIMEOUT_MS);
     let problem = await look();
     for (; problem && Date.now() < end; problem = await look()) await setTimeout(100);
     this.judge(rule, problem);

@@ -1,7 +1,7 @@
 // Every request of the page: few at a time to a host, each with a deadline and a longest answer.
 import { plainLog } from "./refusals.js";
 
-const PATIENCE_MS = 15_000;
+const TIMEOUT_MS = 15_000;
 const LONGEST_ANSWER = 32 << 20;
 const AT_ONCE = 6;
 
@@ -48,7 +48,7 @@ async function exchange(url, body) {
   const away = () => Promise.reject(new Error(`${url.host} does not answer, or does not allow cross-origin requests (CORS).`));
   // Without a content type the browser needs no request beforehand.
   const post = body ? { method: "POST", body: JSON.stringify(body) } : {};
-  const response = await fetch(url, { ...post, signal: AbortSignal.timeout(PATIENCE_MS) }).catch(away);
+  const response = await fetch(url, { ...post, signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(away);
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
   while (reader) {

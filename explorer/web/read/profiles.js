@@ -1,7 +1,7 @@
 // Names, countries and scores of all nodes, from one answer of a nym-api. None of it is needed to list the nodes.
 import { absent, reason } from "./http.js";
 
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 const LONGEST_NAME = 64;
 const MOST_DAYS = 30;
 const MAX_MISSING_PORTS = 16;
@@ -29,7 +29,7 @@ export async function operatorText(ask, id) {
 
 /** What the chain says waits no longer for a signer. @template T @param {Promise<T>} answer @returns {Promise<T>} */
 export const inTime = (answer) => new Promise((resolve, reject) => {
-  const timer = setTimeout(reject, PATIENCE_MS, new Error("The nym-api is slow to answer."));
+  const timer = setTimeout(reject, TIMEOUT_MS, new Error("The nym-api is slow to answer."));
   answer.then(resolve, reject).finally(() => clearTimeout(timer));
 });
 

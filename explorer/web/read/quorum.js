@@ -5,7 +5,7 @@ import { shared } from "./reading.js";
 const MAX_MEMBERS = 300;
 /** The most that a page of cw3's lists has. */
 const PAGE = 30;
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 
 /** @typedef {"ready" | "silent" | "unasked" | "keyless" | "disabled" | "no share"} SignerState */
 /** @typedef {{ hasSigningKeys: boolean, signerDisabled: boolean, dkgEcashEpochId: number }} SignerStatus */
@@ -93,7 +93,7 @@ async function askSigner(announced, epoch) {
   const url = endpoint(announced);
   // A browser lets no secure page ask over plain HTTP.
   if (url?.protocol === "http:" && location.protocol === "https:") return "unasked";
-  const late = new Promise((resolve) => setTimeout(resolve, PATIENCE_MS));
+  const late = new Promise((resolve) => setTimeout(resolve, TIMEOUT_MS));
   const answer = url && (await Promise.race([fetchJson(new URL("v1/ecash/signer-status", url)).catch(() => undefined), late]));
   return stateOf(answer?.body, epoch);
 }
