@@ -97,7 +97,7 @@ pub fn execute(deps: DepsMut, env: Env, info: MessageInfo, msg: ExecuteMsg) -> R
         (Fault::Loops, ExecuteMsg::Undelegate { .. }) => loop {
             MIGRATION.load(deps.storage)?;
         },
-        (Fault::StopsEpochs, ExecuteMsg::AssignRoles { .. }) => return Err(StdError::generic_err("later").into()),
+        (Fault::StopsEpochs, ExecuteMsg::ApproveRoles { .. }) => return Err(StdError::generic_err("later").into()),
         _ => {}
     }
     let mut response = contract::execute(deps, env, info, msg)?;
