@@ -28,6 +28,8 @@ pub(crate) const JOURNAL: &str = ".restoring.journal";
 const COPY: &str = "copy";
 const INCOMING: &str = "incoming";
 const OUTGOING: &str = "outgoing";
+/// In the first stage: the number in the name for the earlier files.
+const NUMBER: &str = "number";
 
 /// The names of the folders whose entries a restore exchanges. The first has the most data, and `""` is the folder itself.
 pub type Parts = &'static [&'static str];
@@ -57,7 +59,8 @@ struct Move {
     to: PathBuf,
 }
 
-/// Undoes a restore that was killed, and removes its files. A command calls this before it looks at a server's folder.
+/// Undoes a restore that was killed, or completes it if it was committed, and removes its files. A command calls this before it
+/// looks at a server's folder.
 ///
 /// # Errors
 /// A restore is running, or the folder is still partly restored.
@@ -73,6 +76,12 @@ pub fn undo_interrupted_restore(folder: &Path, parts: Parts) -> Result<(), FileE
         tracing::warn!("a restore of {} was interrupted, so the earlier files are back in use", folder.display());
     }
     if lock.is_some() {
+        for place in site.recorded_name().map(|name| site.collect_earlier(&name)).unwrap_or_default() {
+            tracing::warn!(
+                "a restore was interrupted after it had taken effect: the earlier files are in {}",
+                place.display()
+            );
+        }
         let _tried_again = site.clear();
     }
     Ok(())
@@ -150,12 +159,14 @@ impl Restoration {
     pub(crate) fn commit(self, table: &Table, give_to_owner: impl FnOnce()) -> Result<Vec<PathBuf>, FileError> {
         let site = &self.site;
         assert_eq!(site.stage, STAGE, "a dry run is not committed");
-        let replaced = site.free_name();
+        let number = site.free_number();
+        let replaced = replaced_name(number);
         let mut moves = Vec::new();
         for part in site.parts {
             moves.extend(self.prepare(part, table, &replaced)?);
         }
         let (draft, journal) = (site.folder.join(site.stage_of(site.parts[0])).join(JOURNAL), site.journal());
+        create_private(&draft.with_file_name(NUMBER), number.to_string().as_bytes())?;
         create_private(&draft, &encode(&moves))?;
         give_to_owner();
         site.sync(&moves)?;
@@ -310,22 +321,31 @@ impl Site {
         folders.filter(|folder| folder.is_dir()).try_for_each(|folder| sync_folder(&folder))
     }
 
-    /// The name for the earlier files.
-    fn free_name(&self) -> String {
-        let is_free = |name: &String| {
+    /// The name that the restore of this stage has chosen for the earlier files. Nothing has that name before the commit.
+    fn recorded_name(&self) -> Option<String> {
+        let text = read(&self.folder.join(self.stage_of(self.parts[0])).join(NUMBER)).ok()??;
+        Some(replaced_name(str::from_utf8(&text).ok()?.parse().ok()?))
+    }
+
+    /// For the name of the earlier files.
+    fn free_number(&self) -> u32 {
+        let is_free = |number: &u32| {
+            let name = &replaced_name(*number);
             let places = |part: &&str| [name.into(), Path::new(part).join(name), format!("{name}.{part}").into()];
             !self.parts.iter().flat_map(places).any(|place: PathBuf| exists(&self.folder.join(place)))
         };
-        (1_u32..).map(|number| format!("replaced-{number}")).find(is_free).expect("some number is free")
+        (1_u32..).find(is_free).expect("some number is free")
     }
 
     /// Moves `PART/replaced-N` to `replaced-N/PART`, unless the part is a volume of its own.
     fn collect_earlier(&self, replaced: &str) -> Vec<PathBuf> {
         let (common, mut places) = (self.folder.join(replaced), Vec::new());
         for part in self.parts.iter().filter(|part| !part.is_empty()) {
-            let place = self.folder.join(part).join(replaced);
+            let from = Path::new(part).join(replaced);
+            let place = self.folder.join(&from);
             if exists(&place)
-                && (create_private_folder(&common).is_err() || fs::rename(&place, common.join(part)).is_err())
+                && (create_private_folder(&common).is_err()
+                    || self.rename(&from, &Path::new(replaced).join(part)).is_err())
             {
                 places.push(place);
             }
@@ -333,6 +353,10 @@ impl Site {
         let _not_empty = fs::remove_dir(&common);
         exists(&common).then_some(common).into_iter().chain(places).collect()
     }
+}
+
+fn replaced_name(number: u32) -> String {
+    format!("replaced-{number}")
 }
 
 fn exists(path: &Path) -> bool {

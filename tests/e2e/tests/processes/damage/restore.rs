@@ -400,3 +400,36 @@ async fn a_proxys_backup_may_be_edited_with_sqlite() {
     connection.close().await.unwrap();
     assert!(!has_hashes());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_command_after_a_restore_that_was_killed_after_its_commit_collects_and_names_the_earlier_files() {
+    let machine = Machine::new(&SIGNER);
+    machine.create().await;
+    machine.succeeds("backup media/backup");
+    let old = machine.snapshot("server");
+    let trial = Trial { machine, old, new: Snapshot::new() };
+    let (call, count) = trial.steps(RESTORE).into_iter().find(|(call, _)| call.starts_with("rename")).unwrap();
+    let undisturbed = trial.machine.snapshot("server");
+    trial.machine.reset("server", &trial.old);
+    // The last two renames collect the earlier files of the two parts.
+    trial.inject(RESTORE, &call, count - 1, "signal=KILL");
+    assert!(trial.machine.path("server/data/replaced-1").exists());
+
+    let notice = format!("the earlier files are in {}", trial.machine.path("server/replaced-1").display());
+    let [first, second] = [(); 2].map(|()| trial.machine.succeeds("identity show"));
+    assert!(first.contains(&notice) && !second.contains(&notice), "{first}{second}");
+    let earlier = |folder: Snapshot| Vec::from_iter(folder.into_keys().filter(|name| name.contains("replaced-")));
+    assert_eq!(earlier(trial.machine.snapshot("server")), earlier(undisturbed));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_signers_backup_onto_a_full_disk_says_so_and_leaves_no_files() {
+    let machine = Machine::new(&SIGNER);
+    machine.create().await;
+    let copy = machine.path("media/backup/data/db.sqlite").display().to_string();
+    let options = ["-f", "-P", &copy, "--inject=pwrite64,write:error=ENOSPC"].map(String::from);
+    let (output, _) = machine.trace(&options, "backup media/backup");
+    let cause = format!("cannot copy the database to {copy}: database or disk is full");
+    assert!(!output.status.success() && said(&output).contains(&cause), "{}", said(&output));
+    assert!(machine.snapshot("media").values().all(Option::is_none));
+}
