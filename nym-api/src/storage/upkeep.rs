@@ -127,21 +127,22 @@ pub(super) async fn set_layout(database: &Path) -> sqlx::Result<()> {
 /// Writes a copy of a database that others may be using, as it is at one moment.
 ///
 /// # Errors
-/// [`StorageError::Open`] naming the file that was the trouble.
+/// [`StorageError::Open`] for the database, or [`StorageError::Copy`].
 pub async fn copy(database: &Path, to: &Path) -> Result<()> {
-    let failed = |path: &Path| {
-        let path = path.to_owned();
-        move |reason: String| StorageError::Open { path, reason }
-    };
-    super::check_version(database).await.map_err(|error| failed(database)(error.source.to_string()))?;
-    let text = to.to_str().ok_or_else(|| failed(to)("the path is not valid UTF-8".into()))?;
+    let unopened = |reason: String| StorageError::Open { path: database.to_owned(), reason };
+    let failed = |reason: String| StorageError::Copy { path: to.to_owned(), reason };
+    super::check_version(database).await.map_err(|error| unopened(error.source.to_string()))?;
+    let text = to.to_str().ok_or_else(|| failed("the path is not valid UTF-8".into()))?;
     // What is written into an empty file keeps its mode.
-    create_private(to).map_err(|error| failed(to)(error.to_string()))?;
-    let mut connection = open_for_copy(database, to).await.map_err(|error| failed(database)(error.to_string()))?;
-    let copied = sqlx::query("VACUUM INTO ?").bind(text).execute(&mut connection).await;
-    copied.map_err(|error| failed(to)(error.to_string()))?;
+    create_private(to).map_err(|error| failed(error.to_string()))?;
+    let mut connection = open_for_copy(database, to).await.map_err(|error| unopened(error.to_string()))?;
+    if let Err(error) = sqlx::query("VACUUM INTO ?").bind(text).execute(&mut connection).await {
+        return Err(failed(
+            error.as_database_error().map_or_else(|| error.to_string(), |cause| cause.message().to_owned()),
+        ));
+    }
     sqlx::Connection::close(connection).await?;
-    std::fs::File::open(to).and_then(|file| file.sync_all()).map_err(|error| failed(to)(error.to_string()))
+    std::fs::File::open(to).and_then(|file| file.sync_all()).map_err(|error| failed(error.to_string()))
 }
 
 /// A connection that changes nothing in `database`.
