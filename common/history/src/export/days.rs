@@ -11,6 +11,8 @@ use crate::period::{DAY, day_of};
 use crate::{Movement, Statement};
 
 const SYSTEM_ZONES: &str = "/usr/share/zoneinfo";
+/// Entries of a zone database that stand for no place.
+const PLACEHOLDERS: [&str; 4] = ["Etc/Unknown", "Factory", "localtime", "posixrules"];
 /// The end of the year 9999.
 pub const MAX_TIME: i64 = 253_402_300_799;
 
@@ -39,8 +41,9 @@ pub struct Days {
 /// Reads a name like `Europe/Berlin`, or an offset.
 pub fn parse_zone(text: &str) -> Result<TimeZone, &'static str> {
     let folder = std::env::var_os("TZDIR").map_or_else(|| SYSTEM_ZONES.into(), PathBuf::from);
-    let named = || zone_named(text, &folder);
-    let zone = parse_offset(text).map(TimeZone::fixed).or_else(named).filter(|zone| !zone.is_unknown());
+    let is_placeholder = PLACEHOLDERS.iter().any(|name| name.eq_ignore_ascii_case(text));
+    let zone =
+        parse_offset(text).map(TimeZone::fixed).or_else(|| zone_named(text, &folder)).filter(|_| !is_placeholder);
     zone.ok_or("write a zone's name like Europe/Berlin or America/New_York, or an offset from UTC like +01:00")
 }
 
@@ -57,14 +60,15 @@ pub fn zone_named(name: &str, folder: &Path) -> Option<TimeZone> {
 
 /// Reads `+13:00`, `-5` or `UTC`.
 fn parse_offset(text: &str) -> Option<Offset> {
-    let text = text.strip_prefix("UTC").unwrap_or(text);
-    if text.is_empty() {
+    if text == "UTC" {
         return Some(Offset::UTC);
     }
+    let text = text.strip_prefix("UTC").unwrap_or(text);
     let (sign, rest) =
         text.strip_prefix('+').map(|rest| (1, rest)).or(text.strip_prefix('-').map(|rest| (-1, rest)))?;
     let (hours, minutes) = rest.split_once(':').unwrap_or((rest, "0"));
-    let (hours, minutes) = (i32::from(hours.parse::<u8>().ok()?), i32::from(minutes.parse::<u8>().ok()?));
+    let number = |digits: &str| digits.parse::<u8>().ok().filter(|_| !digits.starts_with('+')).map(i32::from);
+    let (hours, minutes) = (number(hours)?, number(minutes)?);
     Offset::from_seconds(sign * (hours * 3600 + minutes * 60)).ok().filter(|_| hours <= 14 && minutes < 60)
 }
 

@@ -152,11 +152,12 @@ fn a_time_zone_moves_the_days_of_transactions_but_not_of_earnings() {
         assert_eq!([days.time_of(&cut.rows[0]), cut.since, cut.until], [first, "1970-01-02", "1970-01-02"]);
         assert!(cut.rows.iter().all(|row| (days.span().from..=days.span().to).contains(&row.time)));
     }
-    assert!(
-        ["Europe/Bern", "Etc/Unknown", "../../etc/passwd", "1", "+15", "+01:60", "+0100"]
-            .iter()
-            .all(|zone| parse_zone(zone).is_err())
-    );
+    for name in ["", " ", "Europe/Bern", "Etc/Unknown", "Factory", "factory", "../../etc/passwd"] {
+        assert!(parse_zone(name).is_err(), "{name:?}");
+    }
+    for offset in ["1", "+15", "+01:60", "+0100", "++1", "-+1", "+1:+5", "UTC+"] {
+        assert!(parse_zone(offset).is_err(), "{offset}");
+    }
 }
 
 #[test]
@@ -332,7 +333,9 @@ fn adjacent_periods_add_up_to_the_year_in_every_zone() {
     let (mut random, database) = (StdRng::seed_from_u64(1), TimeZoneDatabase::bundled());
     let offsets = ["UTC", "+14", "-12:00", "+05:45"].map(String::from);
     let (mut zones, mut changes_at_midnight) = (0, 0);
-    for name in database.available().map(|name| name.as_str().to_owned()).chain(offsets) {
+    for name in
+        database.available().map(|name| name.as_str().to_owned()).filter(|name| name != "Factory").chain(offsets)
+    {
         let (zone, year) = (parse_zone(&name).unwrap(), random.gen_range(2010..2040));
         let first_of = |year: i32, month: i32| parse_date(&format!("{year}-{month}-1")).unwrap();
         let (first, end) = (first_of(year, 1), first_of(year + 1, 1));
