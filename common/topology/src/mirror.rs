@@ -13,6 +13,7 @@ use url::Url;
 
 use crate::approved::DescriptionList;
 use crate::body::{Body, Contents, LONGEST_BODY, Latest, ProvedVersion};
+use crate::ports::MAX_FILE_LENGTH;
 use crate::stakes::{MAX_TABLE_LENGTH, StakeTable};
 
 /// For a whole download over a slow line. The settings' timeout bounds each silence within it.
@@ -116,7 +117,7 @@ impl Mirror {
 
     /// The exits' statements. Nothing is checked here.
     pub(crate) async fn ports(&self) -> Result<Vec<u8>, MirrorError> {
-        self.get("ports", LONGEST_BODY).await
+        self.get("ports", MAX_FILE_LENGTH).await
     }
 
     async fn diff_or_whole(&self, version: &str, base: Option<&Body>) -> Result<(Body, Arc<Contents>), MirrorError> {

@@ -5,8 +5,8 @@ mod statement;
 mod tests;
 mod voted;
 
-use std::collections::{BTreeMap, HashMap};
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::io::{BufRead, BufReader, Read as _, Write as _};
 
 use flate2::Compression;
 use flate2::read::GzDecoder;
@@ -17,8 +17,10 @@ pub use nyxd_client::network_monitors::contract::Ports;
 pub use statement::PortStatement;
 pub use voted::VotedPorts;
 
-use crate::body::LONGEST_BODY;
+use crate::body::{LONGEST_BODY, MOST_NODES};
 
+/// Bytes of a server's file. That is 400 for each of the most nodes that there can be; a usual statement takes under 160.
+pub(crate) const MAX_FILE_LENGTH: usize = 400 * MOST_NODES;
 /// Bytes of a signed statement in JSON. The longest valid one is shorter.
 const MAX_LINE_LENGTH: usize = 2 << 10;
 
@@ -47,7 +49,7 @@ impl ExitPorts {
     /// These statements and those of a server's `file`, as far as they are valid for one of the `exits` at the Unix time `now`.
     /// So a server cannot remove a statement, or replace it with an earlier one.
     pub(crate) fn merged(&self, file: &[u8], exits: &[[u8; 32]], now: u64) -> Self {
-        let mut offered = decompress(file);
+        let mut offered = decompress(file, &exits.iter().collect());
         let newest = |exit: &[u8; 32]| {
             let held = self.0.get(exit).filter(|held| held.data.is_current(now));
             let is_news = |new: &Signed<PortStatement>| {
@@ -107,10 +109,20 @@ pub(crate) fn compress<'a>(statements: impl IntoIterator<Item = &'a Signed<PortS
     encoder.write_all(text.as_bytes()).and_then(|()| encoder.finish()).expect("a vector takes all bytes")
 }
 
-/// One statement for each identity, so that a file costs at most one verification for each exit. Malformed lines are skipped.
-fn decompress(file: &[u8]) -> HashMap<[u8; 32], Signed<PortStatement>> {
-    let lines = BufReader::new(GzDecoder::new(file).take(LONGEST_BODY as u64)).split(b'\n').map_while(Result::ok);
-    let lines = lines.take(crate::body::MOST_NODES).filter(|line| line.len() <= MAX_LINE_LENGTH);
+/// One statement for each of the `exits`, so that a file costs at most one verification for each. Malformed lines are skipped.
+fn decompress(file: &[u8], exits: &HashSet<&[u8; 32]>) -> HashMap<[u8; 32], Signed<PortStatement>> {
+    let mut text = BufReader::new(GzDecoder::new(file).take(LONGEST_BODY as u64));
+    let lines = std::iter::from_fn(|| next_line(&mut text)).take(MOST_NODES);
     let statements = lines.filter_map(|line| serde_json::from_slice::<Signed<PortStatement>>(&line).ok());
-    statements.filter_map(|signed| Some((signed.data.exit()?, signed))).collect()
+    statements.filter_map(|signed| Some((signed.data.exit().filter(|exit| exits.contains(exit))?, signed))).collect()
+}
+
+/// At most [`MAX_LINE_LENGTH`] bytes of it. The rest is skipped without being held.
+fn next_line(text: &mut impl BufRead) -> Option<Vec<u8>> {
+    let mut line = Vec::new();
+    text.by_ref().take(MAX_LINE_LENGTH as u64).read_until(b'\n', &mut line).ok()?;
+    if *line.last()? != b'\n' {
+        text.skip_until(b'\n').ok()?;
+    }
+    Some(line)
 }

@@ -102,6 +102,34 @@ fn statements_have_a_size_limit_and_a_bad_line_spoils_no_other() {
 }
 
 #[test]
+fn a_long_line_is_not_held() {
+    let mut text = BufReader::new(std::io::repeat(b'z').take(1 << 20).chain(&b"\nnext\nlast"[..]));
+    let lines = Vec::from_iter(std::iter::from_fn(|| next_line(&mut text)));
+    assert!(lines[0].capacity() <= 2 * MAX_LINE_LENGTH, "{}", lines[0].capacity());
+    assert_eq!(lines[1..], [b"next\n".to_vec(), b"last".to_vec()]);
+}
+
+#[tokio::test]
+async fn a_file_that_no_network_needs_is_not_downloaded() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    for (length, is_taken) in [(160 * MOST_NODES, true), (9 << 20, false)] {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap()).parse().unwrap();
+        tokio::spawn(async move {
+            let (mut socket, _) = listener.accept().await.unwrap();
+            assert_ne!(socket.read(&mut [0; 4096]).await.unwrap(), 0);
+            let head = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n");
+            let _has_left = socket.write_all(&[head.into_bytes(), vec![0; length]].concat()).await;
+        });
+        let http = reqwest::Client::builder().no_proxy().build().unwrap();
+        let file = crate::mirror::Mirror::new(http, &url).ports().await;
+        let expected = if is_taken { Ok(length) } else { Err("its answer is too long".to_owned()) };
+        assert_eq!(file.map(|file| file.len()).map_err(|error| error.to_string()), expected);
+    }
+}
+
+#[test]
 fn five_hundred_exits_with_a_common_policy_take_under_80_kb() {
     let policy = Ports::new((1..=100).map(|number| 97 * number..=97 * number + 1)).to_string();
     let statements = Vec::from_iter((0..500).map(|number| signed(number, &policy, NOON + u64::from(number))));
