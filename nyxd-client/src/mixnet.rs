@@ -8,6 +8,7 @@ mod lists;
 mod queries;
 mod rewarded_set;
 mod rewarders;
+mod stakes;
 mod transactions;
 
 pub use bonding::{Bonding, UnsignedBonding, check_host, cost_params};

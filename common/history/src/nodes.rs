@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use cosmwasm_std::Decimal;
 pub use costs::{CostRise, queued_costs};
-use futures::TryStreamExt;
 use nym_mixnet_contract::types::{NodeCostParams, NodeId, NodeRewarding, NymNodeDetails, Role};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{ClientError, Ledger};
@@ -99,8 +98,8 @@ pub struct Figures {
 
 /// All bonded nodes, by ascending ID.
 pub async fn bonded(mixnet: &Mixnet<impl Ledger>) -> Result<Vec<Node>, ClientError> {
-    let roles = mixnet.rewarded_set().await?.roles();
-    let all: Vec<NymNodeDetails> = mixnet.nodes_detailed().try_collect().await?;
+    let (set, all) = tokio::try_join!(mixnet.rewarded_set(), mixnet.all_nodes_detailed())?;
+    let roles = set.roles();
     let node = |details: NymNodeDetails| Node { role: roles.get(&details.bond_information.node_id).copied(), details };
     Ok(all.into_iter().map(node).collect())
 }

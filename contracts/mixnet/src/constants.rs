@@ -57,6 +57,12 @@ pub mod pages {
     pub const DELEGATIONS: PageSize = (100, 500);
     /// Queued requests.
     pub const PENDING_EVENTS: PageSize = (50, 100);
+    /// Queued requests that are searched for those of one account.
+    pub const SEARCHED_EVENTS: PageSize = (2500, 2500);
+    /// Delegations with their rewards.
+    pub const REWARDS: PageSize = (200, 250);
+    /// The most nodes that one query can name.
+    pub const MAX_NODE_IDS: usize = 100;
     /// Releases of the node software.
     pub const VERSIONS: PageSize = (100, 200);
     /// Payments that failed.

@@ -138,6 +138,15 @@ pub(crate) fn answer(deps: Deps, env: &Env, question: QueryMsg) -> Result<Binary
         QueryMsg::GetEstimatedNodeReward { node_id, estimated_performance, estimated_work } => {
             to_json_binary(&rewards::node_estimate(deps, env, node_id, estimated_performance, estimated_work)?)
         }
+        QueryMsg::GetDelegatorRewards { delegator, start_after, limit } => {
+            let delegator = deps.api.addr_validate(&delegator)?;
+            to_json_binary(&rewards::page_of_delegator(storage, delegator, start_after, limit)?)
+        }
+        QueryMsg::GetDelegatorPendingEvents { delegator, start_after, limit } => {
+            let delegator = deps.api.addr_validate(&delegator)?;
+            to_json_binary(&epochs::events_of_delegator(storage, env, &delegator, start_after, limit)?)
+        }
+        QueryMsg::GetNodesById { node_ids } => to_json_binary(&nodes::by_id(storage, &node_ids)?),
         addition @ (QueryMsg::GetSolvency {}
         | QueryMsg::GetUnpaid { .. }
         | QueryMsg::GetUnpaidPaged { .. }

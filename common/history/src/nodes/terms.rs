@@ -4,7 +4,7 @@ use cosmwasm_std::Decimal;
 use nym_contracts_common::Percent;
 use nym_mixnet_contract::rewards::work_factors;
 use nym_mixnet_contract::types::{NodeRewarding, OperatorsParams, RewardedSetParams, RewardingParams, Role};
-use nyxd_client::mixnet::Mixnet;
+use nyxd_client::mixnet::{Mixnet, RewardedSet};
 use nyxd_client::{ClientError, Ledger};
 
 /// Yields are those of a new delegation of so many display units, unless another amount is asked for.
@@ -16,6 +16,8 @@ const SECONDS_IN_A_YEAR: u64 = 365 * 86_400;
 pub struct Terms {
     /// With the budget that the contract can pay.
     pub params: RewardingParams,
+    /// The roles of this epoch.
+    pub set: RewardedSet,
     /// The places, or the actual set where that is larger.
     sizes: RewardedSetParams,
     limits: OperatorsParams,
@@ -28,14 +30,16 @@ pub struct Terms {
 impl Terms {
     /// `exponent` is that of the display unit.
     pub async fn read(mixnet: &Mixnet<impl Ledger>, exponent: u32) -> Result<Self, ClientError> {
-        let (mut params, state, current, set) = tokio::try_join!(
+        // The published contract has no such query, and does not limit its rewards.
+        let solvency = async { Ok::<_, ClientError>(mixnet.solvency().await.ok()) };
+        let (mut params, state, current, set, solvency) = tokio::try_join!(
             mixnet.rewarding_params(),
             mixnet.state_params(),
             mixnet.current_interval(),
-            mixnet.rewarded_set()
+            mixnet.rewarded_set(),
+            solvency
         )?;
-        // The published contract has no such query, and does not limit its rewards.
-        if let Ok(solvency) = mixnet.solvency().await {
+        if let Some(solvency) = solvency {
             let available = solvency.balance.amount.saturating_sub(solvency.owed.amount);
             let budget = &mut params.interval.epoch_reward_budget;
             *budget = Decimal::from_atomics(available, 0).map_or(*budget, |available| available.min(*budget));
@@ -50,6 +54,7 @@ impl Terms {
         Ok(Self {
             sizes: params.rewarded_set.at_least(&actual),
             params,
+            set,
             limits: state.operators_params,
             epochs_in_interval: current.interval.epochs_in_interval(),
             epoch_secs: current.interval.epoch_length().as_secs(),

@@ -488,4 +488,30 @@ pub enum QueryMsg {
     /// The seconds for which epochs have been ending, without the time in which the chain was halted.
     #[returns(u64)]
     GetUptime {},
+    /// Delegations of one account, each with what a payout would pay.
+    #[returns(DelegatorRewardsResponse)]
+    GetDelegatorRewards {
+        /// The account.
+        delegator: String,
+        /// `start_next_after` of the page before.
+        start_after: Option<DelegationKey>,
+        /// Page size: 200 by default, at most 250.
+        limit: Option<u32>,
+    },
+    /// The queued delegations and undelegations of one account. A page can be empty without being the last.
+    #[returns(PendingEpochEventsResponse)]
+    GetDelegatorPendingEvents {
+        /// The account.
+        delegator: String,
+        /// `start_next_after` of the page before.
+        start_after: Option<EpochEventId>,
+        /// How many requests of the queue are searched: 2,500 by default and at most.
+        limit: Option<u32>,
+    },
+    /// Those of these nodes that are bonded, in the same order.
+    #[returns(Vec<NodeWithQueuedCosts>)]
+    GetNodesById {
+        /// At most 100.
+        node_ids: Vec<NodeId>,
+    },
 }

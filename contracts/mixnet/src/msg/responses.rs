@@ -6,9 +6,9 @@ use nym_contracts_common::IdentityKey;
 
 use crate::types::{
     BlockHeight, Delegation, DelegationKey, EpochEventId, EpochId, GatewayBond, HistoricalNymNodeVersionEntry,
-    Interval, IntervalEventId, KeyRotationId, MixNodeBond, MixNodeDetails, NodeId, NodeRewarding, NymNodeBond,
-    NymNodeDetails, PendingEpochEvent, PendingEpochEventData, PendingIntervalEvent, PendingIntervalEventData,
-    PreassignedGatewayId, RewardedSetMetadata, Role, UnbondedMixNode, UnbondedNymNode,
+    Interval, IntervalEventId, KeyRotationId, MixNodeBond, MixNodeDetails, NodeCostParams, NodeId, NodeRewarding,
+    NymNodeBond, NymNodeDetails, PendingEpochEvent, PendingEpochEventData, PendingIntervalEvent,
+    PendingIntervalEventData, PreassignedGatewayId, RewardedSetMetadata, Role, UnbondedMixNode, UnbondedNymNode,
 };
 
 /// The current release of the node software.
@@ -563,4 +563,33 @@ pub struct PendingMovesResponse {
     pub moves: Vec<PendingMove>,
     /// Where the next page begins; absent if this page is empty.
     pub start_next_after: Option<(NodeId, EpochEventId)>,
+}
+
+/// A delegation with what it has earned.
+#[cw_serde]
+pub struct DelegationReward {
+    /// The contract's record.
+    pub delegation: Delegation,
+    /// What a payout would pay.
+    pub amount_earned: Option<Coin>,
+    /// False if the node has left or is leaving.
+    pub node_still_fully_bonded: bool,
+}
+
+/// A page of an account's delegations with their rewards.
+#[cw_serde]
+pub struct DelegatorRewardsResponse {
+    /// By ascending node.
+    pub rewards: Vec<DelegationReward>,
+    /// Where the next page begins; absent if this page is not full.
+    pub start_next_after: Option<DelegationKey>,
+}
+
+/// A bonded node, and what it charges from the next interval on.
+#[cw_serde]
+pub struct NodeWithQueuedCosts {
+    /// The contract's records.
+    pub details: NymNodeDetails,
+    /// Absent if no change is queued.
+    pub queued_costs: Option<NodeCostParams>,
 }

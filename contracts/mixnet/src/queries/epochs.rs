@@ -1,6 +1,6 @@
 //! Epochs, roles, queued requests and packet keys.
 
-use cosmwasm_std::{Env, Order, StdResult, Storage};
+use cosmwasm_std::{Addr, Env, Order, StdResult, Storage, from_json};
 
 use super::{after, limit_of};
 use crate::constants::pages;
@@ -10,7 +10,9 @@ use crate::msg::{
 };
 use crate::roles::{active_metadata, active_nodes};
 use crate::state::{EPOCH_EVENTS, INTERVAL, INTERVAL_EVENTS, KEY_ROTATION};
-use crate::types::{PendingEpochEvent, PendingIntervalEvent, Role};
+use crate::types::{
+    EpochEventId, PendingEpochEvent, PendingEpochEventData, PendingEpochEventKind, PendingIntervalEvent, Role,
+};
 
 pub(super) fn current_interval(storage: &dyn Storage, env: &Env) -> StdResult<CurrentIntervalResponse> {
     let interval = INTERVAL.load(storage)?;
@@ -48,6 +50,40 @@ pub(super) fn pending_epoch_events(
         start_next_after: events.last().map(|event| event.id),
         events,
     })
+}
+
+/// An index by owner would cost every delegator and every epoch gas, and would lack what earlier code has queued. So the queue is
+/// searched, and only requests that contain the address are parsed.
+#[inline(never)]
+pub(super) fn events_of_delegator(
+    storage: &dyn Storage,
+    env: &Env,
+    delegator: &Addr,
+    start_after: Option<EpochEventId>,
+    limit: Option<u32>,
+) -> StdResult<PendingEpochEventsResponse> {
+    let size = limit_of(limit, pages::SEARCHED_EVENTS);
+    let start = EPOCH_EVENTS.key(start_after.unwrap_or(0).saturating_add(1)).to_vec();
+    let end = EPOCH_EVENTS.key(EpochEventId::MAX).to_vec();
+    let address = delegator.as_bytes();
+    let mut events = Vec::new();
+    let mut start_next_after = None;
+    for (index, (key, stored)) in storage.range(Some(&start), Some(&end), Order::Ascending).take(size).enumerate() {
+        let id = key.last_chunk().copied().map_or(0, EpochEventId::from_be_bytes);
+        start_next_after = (index + 1 == size).then_some(id);
+        if !stored.windows(address.len()).any(|window| window == address) {
+            continue;
+        }
+        let event: PendingEpochEventData = from_json(&stored)?;
+        if let PendingEpochEventKind::Delegate { owner, .. } | PendingEpochEventKind::Undelegate { owner, .. } =
+            &event.kind
+            && owner == delegator
+        {
+            events.push(PendingEpochEvent { id, event });
+        }
+    }
+    let seconds_until_executable = INTERVAL.load(storage)?.seconds_until_epoch_end(env.block.time.seconds());
+    Ok(PendingEpochEventsResponse { seconds_until_executable, events, start_next_after })
 }
 
 pub(super) fn pending_interval_events(

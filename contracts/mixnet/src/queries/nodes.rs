@@ -1,6 +1,6 @@
 //! Nodes, their stake, and nodes that have left.
 
-use cosmwasm_std::{Addr, Decimal, Order, StdResult, Storage};
+use cosmwasm_std::{Addr, Decimal, Order, StdError, StdResult, Storage};
 use nym_contracts_common::IdentityKey;
 
 use super::{after, limit_of};
@@ -8,12 +8,12 @@ use crate::constants::pages;
 use crate::error::ContractError;
 use crate::msg::{
     NodeDetailsByIdentityResponse, NodeDetailsResponse, NodeOwnershipResponse, NodeRewardingDetailsResponse,
-    PagedNymNodeBondsResponse, PagedNymNodeDetailsResponse, PagedUnbondedNymNodesResponse, StakeSaturationResponse,
-    UnbondedNodeResponse,
+    NodeWithQueuedCosts, PagedNymNodeBondsResponse, PagedNymNodeDetailsResponse, PagedUnbondedNymNodesResponse,
+    StakeSaturationResponse, UnbondedNodeResponse,
 };
 use crate::nodes::{find_bond_of_owner, pending_changes};
-use crate::state::{REWARDING, REWARDING_PARAMS, STATE, bonds, unbonded};
-use crate::types::{NodeId, NymNodeBond, NymNodeDetails, OperatorsParams, UnbondedNymNode};
+use crate::state::{INTERVAL_EVENTS, REWARDING, REWARDING_PARAMS, STATE, bonds, unbonded};
+use crate::types::{NodeId, NymNodeBond, NymNodeDetails, OperatorsParams, PendingIntervalEventKind, UnbondedNymNode};
 
 pub(super) fn bonds_page(
     storage: &dyn Storage,
@@ -42,6 +42,28 @@ pub(super) fn details_page(
         .collect::<StdResult<Vec<_>>>()?;
     let start_next_after = nodes.last().map(|node| node.bond_information.node_id);
     Ok(PagedNymNodeDetailsResponse { nodes, start_next_after })
+}
+
+#[inline(never)]
+pub(super) fn by_id(storage: &dyn Storage, node_ids: &[NodeId]) -> StdResult<Vec<NodeWithQueuedCosts>> {
+    if node_ids.len() > pages::MAX_NODE_IDS {
+        return Err(StdError::generic_err("too many nodes: ask for at most 100 at once"));
+    }
+    let limits = limits(storage)?;
+    let mut nodes = Vec::new();
+    for &node_id in node_ids {
+        let Some(bond) = bonds().may_load(storage, node_id)? else { continue };
+        let details = with_details(storage, &limits, bond)?;
+        let mut queued_costs = None;
+        if let Some(id) = details.pending_changes.cost_params_change
+            && let Some(event) = INTERVAL_EVENTS.may_load(storage, id)?
+            && let PendingIntervalEventKind::ChangeNymNodeCostParams { new_costs, .. } = event.kind
+        {
+            queued_costs = Some(new_costs);
+        }
+        nodes.push(NodeWithQueuedCosts { details, queued_costs });
+    }
+    Ok(nodes)
 }
 
 /// Limits that the answers' costs are within: everybody sees what counts.

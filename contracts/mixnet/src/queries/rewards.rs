@@ -2,14 +2,19 @@
 
 use cosmwasm_std::{Addr, Coin, Decimal, Deps, Env, Storage};
 
-use super::delegations::find;
+use super::delegations::{self, find};
+use super::limit_of;
+use crate::constants::pages;
 use crate::error::ContractError;
-use crate::msg::{EstimatedCurrentEpochRewardResponse, EstimatedNodeRewardResponse, PendingRewardResponse};
+use crate::msg::{
+    DelegationReward, DelegatorRewardsResponse, EstimatedCurrentEpochRewardResponse, EstimatedNodeRewardResponse,
+    PendingRewardResponse,
+};
 use crate::nodes::{find_bond_of_owner, is_bonded};
 use crate::rewards::{RewardDistribution, decimal, funded_params, work_factors};
 use crate::roles::role_of;
 use crate::state::{INTERVAL, REWARDING, STATE, bonds};
-use crate::types::{NodeId, NodeRewarding, NymNodeBond, Performance, WorkFactor};
+use crate::types::{Delegation, DelegationKey, NodeId, NodeRewarding, NymNodeBond, Performance, WorkFactor};
 
 pub(super) fn of_operator(storage: &dyn Storage, owner: &Addr) -> Result<PendingRewardResponse, ContractError> {
     of_bond(storage, find_bond_of_owner(storage, owner)?)
@@ -34,13 +39,35 @@ pub(super) fn of_delegator(
     delegator: &Addr,
     proxy: Option<&Addr>,
 ) -> Result<PendingRewardResponse, ContractError> {
-    let node = REWARDING.may_load(storage, node_id)?;
-    let delegation = find(storage, node_id, delegator, proxy)?;
-    let (Some(node), Some(delegation)) = (node, delegation) else {
+    match find(storage, node_id, delegator, proxy)? {
+        Some(delegation) => of_delegation(storage, &delegation),
+        None => Ok(PendingRewardResponse::default()),
+    }
+}
+
+#[inline(never)]
+pub(super) fn page_of_delegator(
+    storage: &dyn Storage,
+    delegator: Addr,
+    start_after: Option<DelegationKey>,
+    limit: Option<u32>,
+) -> Result<DelegatorRewardsResponse, ContractError> {
+    let size = limit_of(limit, pages::REWARDS);
+    let page = delegations::page_of_delegator(storage, delegator, start_after, u32::try_from(size).ok())?;
+    let mut rewards = Vec::new();
+    for delegation in page.delegations {
+        let PendingRewardResponse { amount_earned, node_still_fully_bonded, .. } = of_delegation(storage, &delegation)?;
+        rewards.push(DelegationReward { delegation, amount_earned, node_still_fully_bonded });
+    }
+    let start_next_after = page.start_next_after.filter(|_| rewards.len() == size);
+    Ok(DelegatorRewardsResponse { rewards, start_next_after })
+}
+
+fn of_delegation(storage: &dyn Storage, delegation: &Delegation) -> Result<PendingRewardResponse, ContractError> {
+    let Some(node) = REWARDING.may_load(storage, delegation.node_id)? else {
         return Ok(PendingRewardResponse::default());
     };
-    let earned = node.accrued(&delegation)?;
-    Ok(pending(delegation.amount, earned, is_bonded(storage, node_id)?))
+    Ok(pending(delegation.amount.clone(), node.accrued(delegation)?, is_bonded(storage, delegation.node_id)?))
 }
 
 fn pending(staked: Coin, earned: Decimal, still_bonded: bool) -> PendingRewardResponse {
