@@ -35,6 +35,7 @@ use zeroize::Zeroizing;
 use crate::gate::Allowed;
 use crate::mixnet::NodeName;
 use crate::output::{self, Output};
+use crate::secrets::Indexes;
 use crate::unused::{GlobalOption, Unused};
 use crate::{CliError, Format, Mode, SecretSource, Session};
 
@@ -58,6 +59,8 @@ pub struct Cli {
 #[derive(Args)]
 struct Global {
     /// Stored key to sign with; any address for --dry-run and --generate-only
+    ///
+    /// `status`, `account send … all`, and an operator's claim, settings and unbonding also take a set: a,b or 'owner-*'.
     #[arg(long = "from", global = true, value_name = "NAME")]
     from_key: Option<String>,
     /// File with the stored key's passphrase [default: $NYM_KEY_PASSPHRASE, or a prompt]
@@ -78,9 +81,9 @@ struct Global {
     /// File with the mnemonic (mode 0600), or `-` for stdin
     #[arg(long, global = true, value_name = "FILE")]
     mnemonic_file: Option<PathBuf>,
-    /// Account index in the derivation path
-    #[arg(long, global = true, value_name = "N", default_value_t = 0)]
-    account_index: u32,
+    /// Account index in the derivation path, or a set like 1-20
+    #[arg(long, global = true, value_name = "N", default_value = "0")]
+    account_index: Indexes,
     /// Network env file; environment variables override it
     #[arg(short = 'c', long, global = true, value_name = "FILE", conflicts_with = "network")]
     config_env_file: Option<PathBuf>,
@@ -307,7 +310,7 @@ impl Global {
             (true, true) => return Err(CliError::Usage("give either --dry-run or --generate-only")),
         };
         if self.from_key.is_some()
-            && (self.mnemonic.is_some() || self.mnemonic_file.is_some() || self.account_index != 0)
+            && (self.mnemonic.is_some() || self.mnemonic_file.is_some() || self.account_index != Indexes::One(0))
         {
             return Err(CliError::Usage(
                 "--from names the account: leave out --mnemonic, --mnemonic-file and --account-index",
@@ -329,7 +332,7 @@ impl Global {
             passphrase_file: self.passphrase_file,
             words: self.mnemonic.map(Zeroizing::new),
             file: self.mnemonic_file,
-            index: self.account_index,
+            indexes: self.account_index,
             unlocked: OnceLock::new(),
             unused: unused.clone(),
         };
@@ -363,7 +366,7 @@ impl Global {
             (GlobalOption::GasPrices, gas_prices.is_some()),
             (GlobalOption::Mnemonic, mnemonic.is_some()),
             (GlobalOption::MnemonicFile, mnemonic_file.is_some()),
-            (GlobalOption::AccountIndex, *account_index != 0),
+            (GlobalOption::AccountIndex, *account_index != Indexes::One(0)),
             (GlobalOption::EnvFile, config_env_file.is_some()),
             (GlobalOption::Network, network.is_some()),
             (GlobalOption::NyxdUrl, nyxd_url.is_some()),

@@ -1,6 +1,6 @@
 //! Named keys: one encrypted file each, in the folder `keys` of nym-cli (`docs/keys.md`).
 
-mod passphrase;
+pub(crate) mod passphrase;
 mod sealed;
 
 use std::fs;
@@ -44,19 +44,12 @@ impl Keyring {
         Ok(Self(folder?.join("keys")))
     }
 
-    /// Asks for a new passphrase and stores an account of a mnemonic. The file appears whole or not at all.
-    pub(crate) fn add(
-        &self,
-        name: &str,
-        words: &str,
-        index: u32,
-        passphrase_file: Option<&Path>,
-    ) -> Result<StoredKey, CliError> {
+    /// Stores an account of a mnemonic. The file appears whole or not at all.
+    pub(crate) fn add(&self, name: &str, words: &str, index: u32, passphrase: &str) -> Result<StoredKey, CliError> {
         let path = self.unused(name)?;
         let public_key = AccountKey::from_mnemonic(words, index, "n")?.public_key();
         let unusable = |reason| CliError::KeyFile { path: path.clone(), reason };
-        let passphrase = passphrase::for_new_key(passphrase_file).map_err(unusable)?;
-        let sealed = Sealed::new(words, index, public_key, &passphrase).map_err(unusable)?;
+        let sealed = Sealed::new(words, index, public_key, passphrase).map_err(unusable)?;
         self.write(&path, &sealed).map_err(failed("write", &path))?;
         Ok(StoredKey { name: name.into(), path, sealed })
     }
@@ -99,23 +92,35 @@ impl Keyring {
         }
     }
 
-    /// All keys, ordered by name. One that cannot be read is reported and skipped.
+    /// All keys, in the order of [`Keyring::names`]. One that cannot be read is reported and skipped.
     pub(crate) fn list(&self) -> Result<Vec<StoredKey>, CliError> {
+        let mut keys = Vec::new();
+        for name in self.names()? {
+            match self.path(&name).and_then(|_| self.get(&name)) {
+                Ok(key) => keys.push(key),
+                Err(error) => {
+                    say(&format!("warning: {} is left out: {error}", self.0.join(name + EXTENSION).display()))
+                }
+            }
+        }
+        Ok(keys)
+    }
+
+    /// The names of all key files, with `owner-2` before `owner-10`.
+    pub(crate) fn names(&self) -> Result<Vec<String>, CliError> {
         let files = match fs::read_dir(&self.0) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
             files => files.map_err(failed("read", &self.0))?,
         };
-        let mut keys = Vec::new();
+        let mut names: Vec<String> = Vec::new();
         for file in files {
             let file = file.map_err(failed("read", &self.0))?.file_name();
-            let Some(name) = file.to_str().and_then(|file| file.strip_suffix(EXTENSION)) else { continue };
-            match self.path(name).and_then(|_| self.get(name)) {
-                Ok(key) => keys.push(key),
-                Err(error) => say(&format!("warning: {} is left out: {error}", self.0.join(&file).display())),
-            }
+            names.extend(file.to_str().and_then(|file| file.strip_suffix(EXTENSION)).map(str::to_owned));
         }
-        keys.sort_by(|one, other| one.name.cmp(&other.name));
-        Ok(keys)
+        names.sort_by_cached_key(|name| {
+            (name.trim_end_matches(|last: char| last.is_ascii_digit()).to_owned(), name.len(), name.clone())
+        });
+        Ok(names)
     }
 
     fn write(&self, path: &Path, sealed: &Sealed) -> io::Result<()> {
@@ -150,8 +155,15 @@ impl StoredKey {
 
     /// Asks for the passphrase and returns the mnemonic.
     pub(crate) fn unlock(&self, passphrase_file: Option<&Path>) -> Result<Zeroizing<String>, CliError> {
-        let unusable = |reason| CliError::KeyFile { path: self.path.clone(), reason };
-        self.sealed.open(&passphrase::existing(&self.name, passphrase_file).map_err(unusable)?).map_err(unusable)
+        self.open(&passphrase::existing(&self.name, passphrase_file).map_err(|reason| self.unusable(reason))?)
+    }
+
+    pub(crate) fn open(&self, passphrase: &str) -> Result<Zeroizing<String>, CliError> {
+        self.sealed.open(passphrase).map_err(|reason| self.unusable(reason))
+    }
+
+    pub(crate) fn unusable(&self, reason: String) -> CliError {
+        CliError::KeyFile { path: self.path.clone(), reason }
     }
 
     /// The key, from the result of [`StoredKey::unlock`].

@@ -1,16 +1,19 @@
 //! Where the mnemonic comes from. The first of these that is there counts: the stored key that `--from` names, the
 //! flag, the file, the variable `MNEMONIC`, a question on the terminal.
 
+mod set;
+
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use nym_files::{Kind, warn_if_others_can_read};
 use nyxd_client::{AccountId, AccountKey, PublicKey, parse_address};
+pub(crate) use set::{Account, Indexes, named};
 use zeroize::Zeroizing;
 
 use crate::CliError;
-use crate::keys::Keyring;
+use crate::keys::{Keyring, passphrase};
 use crate::unused::{GlobalOption, Unused};
 
 /// The variable that holds a mnemonic.
@@ -19,15 +22,15 @@ const VARIABLE: &str = "MNEMONIC";
 /// The source of the account's mnemonic. It has no `Debug`, so that no log can show the words.
 #[derive(Default)]
 pub struct SecretSource {
-    /// `--from`: the name of a stored key, or an address.
+    /// `--from`: names of stored keys, or addresses.
     pub from: Option<String>,
     pub passphrase_file: Option<PathBuf>,
     /// The words themselves. Other users of the machine can see arguments.
     pub words: Option<Zeroizing<String>>,
     /// A file with the words; `-` is standard input.
     pub file: Option<PathBuf>,
-    /// Which account of the mnemonic.
-    pub index: u32,
+    /// Which accounts of the mnemonic.
+    pub(crate) indexes: Indexes,
     /// The mnemonic of the stored key, so that the passphrase is asked for once.
     pub unlocked: OnceLock<Zeroizing<String>>,
     pub unused: Unused,
@@ -43,11 +46,55 @@ impl SecretSource {
         self.words.is_some() || self.file.is_some() || std::env::var_os(VARIABLE).is_some_and(|words| !words.is_empty())
     }
 
+    /// Whether the options are written as a set, however many accounts it has.
+    pub(crate) fn is_set(&self) -> bool {
+        matches!(self.indexes, Indexes::Set(_)) || self.from.as_ref().is_some_and(|from| from.contains([',', '*']))
+    }
+
+    /// The account or the set, which is never empty. No stored key is unlocked.
+    pub(crate) fn accounts(&self, prefix: &str) -> Result<Vec<Account>, CliError> {
+        if let Some(text) = self.named_key() {
+            return named(text, prefix);
+        }
+        self.unused.mark_used(&[GlobalOption::AccountIndex]);
+        let words = self.words()?;
+        self.indexes.all().into_iter().map(|index| Account::derived(&words, index, prefix)).collect()
+    }
+
+    /// The keys of these accounts. One passphrase has to open all that are stored.
+    pub(crate) fn signers(&self, accounts: &[&Account]) -> Result<Vec<Arc<AccountKey>>, CliError> {
+        let mut known: Option<Zeroizing<String>> = None;
+        let mut signers: Vec<Arc<AccountKey>> = Vec::new();
+        for account in accounts {
+            if let Some(key) = &account.derived {
+                signers.push(key.clone());
+                continue;
+            }
+            let key = Keyring::open()?.get(&account.name)?;
+            let passphrase = match known.take() {
+                Some(passphrase) => passphrase,
+                None => passphrase::existing("these keys", self.passphrase_file()).map_err(|why| key.unusable(why))?,
+            };
+            signers.push(Arc::new(key.signer(&key.open(&passphrase)?, account.address.prefix())?));
+            known = Some(passphrase);
+        }
+        Ok(signers)
+    }
+
+    /// The account index of a command that takes no set.
+    fn only_index(&self) -> Result<u32, CliError> {
+        match self.indexes {
+            Indexes::One(index) if !self.is_set() => Ok(index),
+            _ => Err(CliError::Usage("this command takes one account, and --from or --account-index names a set")),
+        }
+    }
+
     /// The account's key.
     pub fn signer(&self, prefix: &str) -> Result<AccountKey, CliError> {
+        let index = self.only_index()?;
         let Some(name) = self.named_key() else {
             self.unused.mark_used(&[GlobalOption::AccountIndex]);
-            return Ok(AccountKey::from_mnemonic(&self.words()?, self.index, prefix)?);
+            return Ok(AccountKey::from_mnemonic(&self.words()?, index, prefix)?);
         };
         let key = Keyring::open()?.get(name)?;
         if let Some(words) = self.unlocked.get() {
@@ -59,6 +106,7 @@ impl SecretSource {
 
     /// The account and, unless `--from` is an address, its public key. A stored key is not unlocked.
     pub(crate) fn account(&self, prefix: &str) -> Result<(AccountId, Option<PublicKey>), CliError> {
+        self.only_index()?;
         match self.named_key() {
             Some(address) if address.parse::<AccountId>().is_ok() => Ok((parse_address(address, prefix)?, None)),
             Some(name) => {
@@ -136,7 +184,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
     use zeroize::Zeroizing;
 
-    use super::SecretSource;
+    use super::{Indexes, SecretSource};
 
     const WORDS: &str = "abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon abandon about";
 
@@ -149,7 +197,7 @@ mod tests {
         let from_flag = SecretSource { words: Some(Zeroizing::new(WORDS.into())), ..SecretSource::default() };
         let address = from_file.signer("n").unwrap().address().clone();
         assert_eq!(from_flag.signer("n").unwrap().address(), &address);
-        assert_ne!(SecretSource { index: 1, ..from_flag }.signer("n").unwrap().address(), &address);
+        assert_ne!(SecretSource { indexes: Indexes::One(1), ..from_flag }.signer("n").unwrap().address(), &address);
 
         std::fs::write(&path, " \n").unwrap();
         assert!(from_file.signer("n").unwrap_err().to_string().contains("empty"));

@@ -3,8 +3,9 @@ use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
 use super::Ran;
-use crate::keys::{Keyring, StoredKey};
+use crate::keys::{Keyring, StoredKey, passphrase};
 use crate::output::{Output, confirm, progress, table};
+use crate::secrets::Indexes;
 use crate::unused::GlobalOption;
 use crate::{CliError, Session, account};
 
@@ -12,7 +13,7 @@ use crate::{CliError, Session, account};
 pub(super) enum Command {
     /// Create an account, store its key under a passphrase, and print its mnemonic once
     Add {
-        /// Name for --from
+        /// Name for --from. With --recover --account-index 1-20, the keys are NAME-1 to NAME-20
         name: String,
         /// Store an existing mnemonic, from --mnemonic-file, $MNEMONIC, a prompt or standard input
         #[arg(long)]
@@ -42,33 +43,8 @@ impl Command {
     pub(super) fn run(self, session: &Session) -> Ran {
         let (keyring, prefix) = (Keyring::open()?, session.prefix()?);
         match self {
-            Self::Add { name, recover } => {
-                session.refuse_preview("this command sends no transaction, and changes the stored keys")?;
-                keyring.unused(&name)?;
-                if !recover && (session.secret.words.is_some() || session.secret.file.is_some()) {
-                    return Err(CliError::Usage("pass --recover to store the given mnemonic"));
-                }
-                let words = if recover { recovered(session)? } else { account::create(24, &prefix)?.mnemonic };
-                session.unused.mark_used(&[GlobalOption::AccountIndex]);
-                let key = keyring.add(&name, &words, session.secret.index, session.secret.passphrase_file())?;
-                let (mut json, mut text) = describe(&key, &prefix)?;
-                if !recover {
-                    progress(
-                        "Write down the mnemonic: it is not shown again, and it is the only way to restore the key.",
-                    );
-                    json["mnemonic"] = words.as_str().into();
-                    text = format!("{text}\nmnemonic: {}", words.as_str());
-                }
-                Output::large(&json, text)
-            }
-            Self::List => {
-                let (mut list, mut rows) = (Vec::new(), Vec::new());
-                for key in keyring.list()? {
-                    list.push(describe(&key, &prefix)?.0);
-                    rows.push([key.name.clone(), key.address(&prefix)?.to_string()]);
-                }
-                Output::list(&list, if rows.is_empty() { "No keys".into() } else { table(&["Name", "Address"], rows) })
-            }
+            Self::Add { name, recover } => add(session, &keyring, &name, recover, &prefix),
+            Self::List => listed(&keyring.list()?, &prefix),
             Self::Show { name, address: true } => Ok(Output::value(keyring.get(&name)?.address(&prefix)?)),
             Self::Show { name, .. } => {
                 let (json, text) = describe(&keyring.get(&name)?, &prefix)?;
@@ -89,6 +65,46 @@ impl Command {
             }
         }
     }
+}
+
+fn add(session: &Session, keyring: &Keyring, name: &str, recover: bool, prefix: &str) -> Ran {
+    session.refuse_preview("this command sends no transaction, and changes the stored keys")?;
+    let secret = &session.secret;
+    let is_set = matches!(secret.indexes, Indexes::Set(_));
+    let name_of = |index: u32| if is_set { format!("{name}-{index}") } else { name.to_owned() };
+    let indexes = secret.indexes.all();
+    let paths: Vec<_> = indexes.iter().map(|index| keyring.unused(&name_of(*index))).collect::<Result<_, _>>()?;
+    if !recover && (secret.words.is_some() || secret.file.is_some()) {
+        return Err(CliError::Usage("pass --recover to store the given mnemonic"));
+    }
+    if !recover && is_set {
+        return Err(CliError::Usage("for several keys, make a mnemonic with `account create`, and pass --recover"));
+    }
+    let words = if recover { recovered(session)? } else { account::create(24, prefix)?.mnemonic };
+    session.unused.mark_used(&[GlobalOption::AccountIndex]);
+    let passphrase = passphrase::for_new_key(secret.passphrase_file())
+        .map_err(|reason| CliError::KeyFile { path: paths[0].clone(), reason })?;
+    let store = |index: &u32| keyring.add(&name_of(*index), &words, *index, &passphrase);
+    let keys: Vec<StoredKey> = indexes.iter().map(store).collect::<Result<_, _>>()?;
+    if is_set {
+        return listed(&keys, prefix);
+    }
+    let (mut json, mut text) = describe(&keys[0], prefix)?;
+    if !recover {
+        progress("Write down the mnemonic: it is not shown again, and it is the only way to restore the key.");
+        json["mnemonic"] = words.as_str().into();
+        text = format!("{text}\nmnemonic: {}", words.as_str());
+    }
+    Output::large(&json, text)
+}
+
+fn listed(keys: &[StoredKey], prefix: &str) -> Ran {
+    let (mut list, mut rows) = (Vec::new(), Vec::new());
+    for key in keys {
+        list.push(describe(key, prefix)?.0);
+        rows.push([key.name.clone(), key.address(prefix)?.to_string()]);
+    }
+    Output::list(&list, if rows.is_empty() { "No keys".into() } else { table(&["Name", "Address"], rows) })
 }
 
 /// The words alone, without the numbers or comments that a backup may have.

@@ -13,12 +13,12 @@ const VARIABLE: &str = "NYM_KEY_PASSPHRASE";
 const MIN_CHARACTERS: usize = 8;
 
 /// The passphrase of a stored key.
-pub(super) fn existing(name: &str, file: Option<&Path>) -> Result<Zeroizing<String>, String> {
+pub(crate) fn existing(name: &str, file: Option<&Path>) -> Result<Zeroizing<String>, String> {
     given(file)?.map_or_else(|| ask(&format!("passphrase of {name} (not shown): ")), Ok)
 }
 
 /// A prompt asks twice.
-pub(super) fn for_new_key(file: Option<&Path>) -> Result<Zeroizing<String>, String> {
+pub(crate) fn for_new_key(file: Option<&Path>) -> Result<Zeroizing<String>, String> {
     let given = given(file)?;
     let is_typed = given.is_none();
     let passphrase = given.map_or_else(|| ask("new passphrase (not shown): "), Ok)?;
