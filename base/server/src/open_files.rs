@@ -26,6 +26,15 @@ pub fn check(needed: usize) -> Check {
     Fact::OpenFiles { limit: limit(), needed }.judge()
 }
 
+/// What a running server observes. A connection that fails for want of a file says nothing about its other end.
+pub fn observe(needed: usize) -> Fact {
+    let error = std::os::unix::net::UnixDatagram::unbound().err().and_then(|error| error.raw_os_error());
+    match error {
+        Some(nix::libc::EMFILE | nix::libc::ENFILE) => Fact::NoFileLeft,
+        _ => Fact::OpenFiles { limit: limit(), needed },
+    }
+}
+
 /// The soft limit, if the system has one.
 pub fn limit() -> Option<usize> {
     rlimit::Resource::NOFILE.get_soft().ok().map(|limit| limit.try_into().unwrap_or(usize::MAX))

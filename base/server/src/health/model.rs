@@ -61,6 +61,8 @@ pub enum Fact {
     Files { folder: PathBuf, owner: u32, foreign: Option<PathBuf> },
     /// The `free` bytes, how many should stay in `reserve`, and whether a write has just succeeded.
     Disk { free: Option<u64>, reserve: u64, takes_writes: Option<bool> },
+    /// A write has not ended within so many `seconds`.
+    DiskHangs { seconds: u64 },
     /// Whether `file` holds the share that the chain lists for this signer.
     Share { file: PathBuf, epoch: u64, is_held: bool },
     /// What answers at the `address` that others use, and the ID of the process that serves this folder.
@@ -71,6 +73,8 @@ pub enum Fact {
     Tasks { stalled: Vec<&'static str> },
     /// The process's `limit` on open files, and how many the server needs for all its connections.
     OpenFiles { limit: Option<usize>, needed: usize },
+    /// The process cannot open another file or connection.
+    NoFileLeft,
     /// Whether a cause is present, where the observer has decided that.
     Cause(Cause, Option<bool>),
 }
@@ -97,7 +101,7 @@ impl Cause {
                 ("not_running", "process", "it is not running", "start it, and read its log if it stops again")
             }
             Self::FileOwner => ("file_owner", "files", "the folder's owner cannot use a file", "run this as root"),
-            Self::Disk => ("disk", "disk", "its files cannot be written", "make room on the disk"),
+            Self::Disk => ("disk", "disk", "its files cannot be written", "make room on the disk, or repair it"),
             Self::DiskLow => ("disk_low", "disk", "its disk is nearly full", "make room on the disk"),
             Self::ClockBehind => ("clock", "clock", "its clock is behind the chain's", "set up time synchronisation"),
             Self::NodeSilent => ("node_silent", "rpc", "its RPC node does not answer", "repair the RPC node"),
@@ -164,6 +168,7 @@ impl Fact {
                 check
             }
             Self::Disk { free, reserve, takes_writes } => disk(*free, *reserve, *takes_writes),
+            Self::DiskHangs { seconds } => Cause::Disk.check(format_args!("a write has been hanging for {seconds} s")),
             Self::Share { file, epoch, is_held: true } => {
                 Check::new("share", Verdict::Good, format_args!("{} holds that of DKG epoch {epoch}", file.display()))
             }
@@ -185,6 +190,7 @@ impl Fact {
             Self::OpenFiles { limit: Some(limit), .. } => {
                 Check::new("open files", Verdict::Good, format_args!("the limit is {limit}"))
             }
+            Self::NoFileLeft => Cause::FileLimit.check("it has reached its limit on open files, so it cannot connect"),
             Self::Cause(cause, is_present) => {
                 let (_, name, found, _) = cause.describe();
                 match is_present {
@@ -301,6 +307,8 @@ mod tests {
             (disk(Some(4096), None), Bad, Some(Cause::Disk), "the disk is full: make room"),
             (disk(Some(9_000_000_000), Some(false)), Bad, Some(Cause::Disk), "a write has failed"),
             (disk(None, None), Unknown, None, "not known"),
+            (Fact::DiskHangs { seconds: 10 }, Bad, Some(Cause::Disk), "hanging for 10 s"),
+            (Fact::NoFileLeft, Doubtful, Some(Cause::FileLimit), "reached its limit on open files"),
             (share(true), Good, None, "DKG epoch 3"),
             (share(false), Bad, Some(Cause::ShareMissing), "data/coconut.pem is missing"),
             (share(false), Bad, Some(Cause::ShareMissing), "`nym-api restore`"),
