@@ -224,15 +224,19 @@ impl Chain {
     /// The table with this hash, which the contract had after block `height`. Any endpoint will do.
     pub(crate) async fn stakes(&self, hash: Hash, height: u64) -> Result<StakeTable, TopologyError> {
         let order = self.order.lock().clone();
+        let mut failure = None;
         for endpoint in order.into_iter().map(|index| &self.endpoints[index]) {
-            for ledger in [endpoint.at(height)?, endpoint.clone()] {
-                let stored = ledger.raw_query(&self.contract, STAKES_KEY).await.ok();
-                if let Some(table) = stored.and_then(StakeTable::new).filter(|table| table.hash() == hash) {
-                    return Ok(table);
+            for (ledger, is_latest) in [(endpoint.at(height)?, false), (endpoint.clone(), true)] {
+                match ledger.raw_query(&self.contract, STAKES_KEY).await.map(StakeTable::new) {
+                    Ok(Some(table)) if table.hash() == hash => return Ok(table),
+                    // An earlier state may rightly be pruned.
+                    Err(error) if is_latest => failure = Some(TopologyError::from(error)),
+                    _ => {}
                 }
             }
         }
-        Err(TopologyError::Disagreement("nobody serves the table of stakes that the mixnet contract names".into()))
+        let unserved = "nobody serves the table of stakes that the mixnet contract names";
+        Err(failure.unwrap_or_else(|| TopologyError::Disagreement(unserved.into())))
     }
 
     pub(crate) async fn agreed<T: PartialEq + Send>(
