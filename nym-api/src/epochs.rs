@@ -111,11 +111,11 @@ impl Evidence for Rewarder {
     /// A copy is kept and served, so that its writer cannot take it back.
     async fn sheet(&self, epoch: EpochId, holder: &Holder) -> Option<Sheet> {
         let Roles { epochs: archive, directory, .. } = &self.roles;
-        if let Some(sheet) = archive.sheet(epoch, &holder.sheet) {
+        if let Some(sheet) = archive.sheet(epoch, &holder.sheet).await {
             return Some(sheet);
         }
         let sheet = fetch_sheet(&directory.peers(), epoch, &holder.sheet).await?;
-        if let Err(error) = archive.keep_sheet(epoch, &sheet) {
+        if let Err(error) = archive.keep_sheet(epoch, &sheet).await {
             tracing::warn!(%error, "cannot store another rewarder's reward inputs");
         }
         Some(sheet)

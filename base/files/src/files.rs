@@ -136,6 +136,7 @@ fn commit<'a>(
     path: &'a Path,
     persist: fn(NamedTempFile, &'a Path) -> Result<File, PersistError>,
 ) -> io::Result<()> {
+    tracing::trace!(file = %path.display(), "syncing");
     beside.as_file_mut().write_all(content)?;
     beside.as_file().sync_all()?;
     persist(beside, path)?;
@@ -170,6 +171,7 @@ pub fn folder_of(path: &Path) -> &Path {
 pub fn wipe(path: &Path) -> Result<(), FileError> {
     let wiped = OpenOptions::new().write(true).open(path).and_then(|mut file| {
         let length = usize::try_from(file.metadata()?.len()).unwrap_or(0);
+        tracing::trace!(file = %path.display(), "syncing");
         file.write_all(&vec![0; length])?;
         file.sync_all()?;
         fs::remove_file(path)

@@ -8,6 +8,7 @@ pub mod accept;
 pub mod backoff;
 pub mod clock;
 pub mod database;
+pub mod disk;
 pub mod environment;
 pub mod http;
 pub mod net;

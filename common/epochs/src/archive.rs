@@ -4,6 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use nym_files::{FileError, write_private};
+use nym_io::disk::blocking;
 use nym_mixnet_contract::types::EpochId;
 
 use crate::{Audit, Sheet};
@@ -27,44 +28,59 @@ impl Archive {
     }
 
     /// The sheet with this hash; `None` if it is missing or damaged.
-    pub fn sheet(&self, epoch: EpochId, hash: &str) -> Option<Sheet> {
-        Sheet::from_bytes(&self.sheet_bytes(epoch, hash)?, hash)
+    pub async fn sheet(&self, epoch: EpochId, hash: &str) -> Option<Sheet> {
+        Sheet::from_bytes(&self.sheet_bytes(epoch, hash).await?, hash)
     }
 
     /// The same unchecked, for those who check it themselves.
-    pub fn sheet_bytes(&self, epoch: EpochId, hash: &str) -> Option<Vec<u8>> {
+    pub async fn sheet_bytes(&self, epoch: EpochId, hash: &str) -> Option<Vec<u8>> {
         // It comes from outside and becomes part of a path.
-        hash.bytes().all(|digit| digit.is_ascii_hexdigit()).then(|| fs::read(self.file(epoch, hash)).ok())?
+        if hash.bytes().all(|digit| digit.is_ascii_hexdigit()) { self.read(epoch, hash).await } else { None }
     }
 
     /// Keeps a sheet of the transition out of `epoch`.
     ///
     /// # Errors
     /// When it cannot be written.
-    pub fn keep_sheet(&self, epoch: EpochId, sheet: &Sheet) -> Result<(), FileError> {
-        self.write(epoch, &sheet.hash(), &sheet.to_bytes())
+    pub async fn keep_sheet(&self, epoch: EpochId, sheet: &Sheet) -> Result<(), FileError> {
+        self.write(epoch, &sheet.hash(), sheet.to_bytes()).await
     }
 
     /// The audit of an epoch; `None` if it is missing or damaged.
-    pub fn audit(&self, epoch: EpochId) -> Option<Audit> {
-        serde_json::from_slice(&self.audit_bytes(epoch)?).ok()
+    pub async fn audit(&self, epoch: EpochId) -> Option<Audit> {
+        serde_json::from_slice(&self.audit_bytes(epoch).await?).ok()
     }
 
     /// The same as JSON.
-    pub fn audit_bytes(&self, epoch: EpochId) -> Option<Vec<u8>> {
-        fs::read(self.file(epoch, AUDIT)).ok()
+    pub async fn audit_bytes(&self, epoch: EpochId) -> Option<Vec<u8>> {
+        self.read(epoch, AUDIT).await
     }
 
     /// Keeps an audit instead of an earlier one of its epoch.
     ///
     /// # Errors
     /// When it cannot be written.
-    pub fn keep_audit(&self, audit: &Audit) -> Result<(), FileError> {
-        self.write(audit.epoch, AUDIT, &serde_json::to_vec(audit).expect("an audit has a JSON form"))
+    pub async fn keep_audit(&self, audit: &Audit) -> Result<(), FileError> {
+        self.write(audit.epoch, AUDIT, serde_json::to_vec(audit).expect("an audit has a JSON form")).await
+    }
+
+    async fn read(&self, epoch: EpochId, name: &str) -> Option<Vec<u8>> {
+        let file = self.file(epoch, name);
+        blocking(move || fs::read(file).ok()).await
     }
 
     /// Whatever is written pushes out what is too old.
-    fn write(&self, epoch: EpochId, name: &str, bytes: &[u8]) -> Result<(), FileError> {
+    async fn write(&self, epoch: EpochId, name: &str, bytes: Vec<u8>) -> Result<(), FileError> {
+        let archive = self.clone();
+        let file = self.file(epoch, name);
+        blocking(move || {
+            archive.prune(epoch);
+            write_private(&file, &bytes)
+        })
+        .await
+    }
+
+    fn prune(&self, epoch: EpochId) {
         for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
             let kept = entry.file_name().to_str().and_then(|name| name.parse::<EpochId>().ok());
             if kept.is_some_and(|kept| epoch.saturating_sub(kept) >= Self::EPOCHS)
@@ -73,7 +89,6 @@ impl Archive {
                 tracing::warn!(%error, folder = %entry.path().display(), "an old epoch cannot be removed");
             }
         }
-        write_private(&self.file(epoch, name), bytes)
     }
 
     fn file(&self, epoch: EpochId, name: &str) -> PathBuf {
@@ -87,17 +102,21 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn sheets_are_found_by_their_hash_until_they_are_too_old() {
+    #[tokio::test]
+    async fn sheets_are_found_by_their_hash_until_they_are_too_old() {
         let folder = tempfile::tempdir().unwrap();
         let archive = Archive::at(folder.path().join("epochs"));
         let sheet = |epoch| Sheet { epoch, height: 1, reports: Vec::new(), nodes: [].into() };
         let epochs = [0, 1, Archive::EPOCHS];
-        epochs.iter().for_each(|epoch| archive.keep_sheet(*epoch, &sheet(*epoch)).unwrap());
-        assert_eq!(epochs.map(|epoch| archive.sheet(epoch, &sheet(epoch).hash()).is_some()), [false, true, true]);
+        for epoch in epochs {
+            archive.keep_sheet(epoch, &sheet(epoch)).await.unwrap();
+        }
+        for epoch in epochs {
+            assert_eq!(archive.sheet(epoch, &sheet(epoch).hash()).await.is_some(), epoch > 0);
+        }
         let hash = sheet(1).hash();
-        assert_eq!(archive.sheet_bytes(1, &format!("../1/{hash}")), None);
+        assert_eq!(archive.sheet_bytes(1, &format!("../1/{hash}")).await, None);
         fs::write(archive.file(1, &hash), sheet(2).to_bytes()).unwrap();
-        assert_eq!(archive.sheet(1, &hash), None);
+        assert_eq!(archive.sheet(1, &hash).await, None);
     }
 }

@@ -117,7 +117,10 @@ impl Driver {
                 return self.step_with_approvals(&facts, &approvals, &account).await;
             }
             let holder = facts.holder.as_ref().filter(|holder| holder.rewarder.as_str() == account);
-            let held = holder.and_then(|holder| Some((holder, self.archive.sheet(facts.epoch, &holder.sheet)?)));
+            let held = match holder {
+                Some(holder) => self.archive.sheet(facts.epoch, &holder.sheet).await.map(|sheet| (holder, sheet)),
+                None => None,
+            };
             let offers = self.observer.offers();
             let own = Own { account: &account, holds: held.is_some(), sees_nodes: !offers.is_empty() };
             let Some(action) = next_action(&facts, own) else { return Ok(Step::Waiting) };
@@ -167,7 +170,7 @@ impl Driver {
             let stakes = self.history.stakes(self.mixnet.address(), facts.height).await?;
             Sheet::new(facts.height, &stakes, &self.observer.scores(facts.epoch), &offers)
         };
-        self.archive.keep_sheet(facts.epoch, &sheet)?;
+        self.archive.keep_sheet(facts.epoch, &sheet).await?;
         Ok(self.draft.insert(sheet).clone())
     }
 

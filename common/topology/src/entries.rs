@@ -4,11 +4,12 @@ mod relaying;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use nym_client_core::entries::{Candidate, EntryList, Site};
-use nym_files::FileLock;
+use nym_files::{FileError, FileLock};
+use nym_io::disk::Saver;
 use nym_network::NymNetworkDetails;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,9 @@ pub struct Entries {
 struct Cached {
     kept: Kept,
     is_unsaved: bool,
+    /// The file's lock, which a write holds until it has ended. Meanwhile the file is older than `kept`.
+    writing: Weak<Result<FileLock, FileError>>,
+    saver: Saver,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,21 +107,31 @@ impl Entries {
     fn change_all<T>(&self, change: impl FnOnce(&mut Kept, u64) -> T) -> T {
         let mut cached = self.cached.lock();
         let Some(file) = &self.file else { return change(&mut cached.kept, now()) };
-        let lock = FileLock::wait_beside(file);
+        let lock = cached.writing.upgrade().unwrap_or_else(|| Arc::new(FileLock::wait_beside(file)));
         let is_newer = cached.load(file);
         let before = cached.kept.clone();
         let result = change(&mut cached.kept, now());
-        if cached.kept != before {
-            let text = serde_json::to_vec(&Stored { format: FORMAT, kept: &cached.kept }).expect("its keys are text");
-            let written = match lock {
-                _ if is_newer => Err(format!("a newer release has written {}", file.display())),
-                lock => lock.and_then(|_lock| nym_files::write_private(file, &text)).map_err(|error| error.to_string()),
-            };
-            if let (Err(error), false) = (&written, cached.is_unsaved) {
-                tracing::warn!(error, "cannot store the entry gateways, so the next run will draw others");
-            }
-            cached.is_unsaved = written.is_err();
+        if cached.kept == before {
+            return result;
         }
+        if is_newer {
+            cached.note_write(Err(format!("a newer release has written {}", file.display())));
+            return result;
+        }
+        cached.writing = Arc::downgrade(&lock);
+        let saver = cached.saver.clone();
+        drop(cached);
+        let cached = self.cached.clone();
+        let file = file.clone();
+        saver.save(move || {
+            let kept = cached.lock().kept.clone();
+            let text = serde_json::to_vec(&Stored { format: FORMAT, kept }).expect("its keys are text");
+            let written = match &*lock {
+                Ok(_) => nym_files::write_private(&file, &text).map_err(|error| error.to_string()),
+                Err(error) => Err(error.to_string()),
+            };
+            cached.lock().note_write(written);
+        });
         result
     }
 
@@ -137,8 +151,18 @@ impl Entries {
 }
 
 impl Cached {
+    fn note_write(&mut self, written: Result<(), String>) {
+        if let (Err(error), false) = (&written, self.is_unsaved) {
+            tracing::warn!(error, "cannot store the entry gateways, so the next run will draw others");
+        }
+        self.is_unsaved = written.is_err();
+    }
+
     /// Returns whether the file has a later format. A damaged file is as good as none. If it cannot be read, the last list stays.
     fn load(&mut self, file: &Path) -> bool {
+        if self.writing.strong_count() > 0 {
+            return false;
+        }
         let Ok(text) = nym_files::read(file).map(Option::unwrap_or_default) else { return false };
         let format = serde_json::from_slice::<Format>(&text).map(|stored| stored.format);
         let is_newer = format.is_ok_and(|format| format > FORMAT);

@@ -135,7 +135,7 @@ impl Stored {
             let text = serde_json::to_vec(&self).expect("it is a plain structure");
             write_private(&file, &text)
         };
-        if let Ok(Err(error)) = nym_io::runtime::spawn_blocking(write).await {
+        if let Err(error) = nym_io::disk::blocking(write).await {
             tracing::warn!(%error, "cannot save the topology cache");
         }
     }

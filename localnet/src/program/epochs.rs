@@ -178,7 +178,7 @@ impl Observer for Own {
 #[async_trait]
 impl Evidence for Own {
     async fn sheet(&self, epoch: EpochId, holder: &Holder) -> Option<Sheet> {
-        self.archive.sheet(epoch, &holder.sheet)
+        self.archive.sheet(epoch, &holder.sheet).await
     }
 
     async fn recompute(&self, epoch: EpochId, _: &Sheet) -> Result<Scores, String> {

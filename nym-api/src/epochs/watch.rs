@@ -60,8 +60,10 @@ impl Rewarder {
             let known = watched.keys().next_back().copied();
             watched.retain(|epoch, _| epochs.contains(epoch));
             for epoch in epochs {
-                let kept = || self.roles.epochs.audit(epoch).map(|audit| audit.findings);
-                watched.entry(epoch).or_insert_with(|| Progress { findings: kept(), ..Progress::default() });
+                if let std::collections::btree_map::Entry::Vacant(entry) = watched.entry(epoch) {
+                    let findings = self.roles.epochs.audit(epoch).await.map(|audit| audit.findings);
+                    entry.insert(Progress { findings, ..Progress::default() });
+                }
             }
             let mut is_changed = known != facts.epoch.checked_sub(1);
             if let Some((&epoch, progress)) = watched.iter_mut().rev().find(|(_, progress)| progress.is_due()) {
@@ -95,7 +97,7 @@ impl Rewarder {
                 }
             }
         }
-        Ok(self.roles.epochs.keep_audit(&audit)?)
+        Ok(self.roles.epochs.keep_audit(&audit).await?)
     }
 
     fn show(&self, watched: &BTreeMap<EpochId, Progress>) {

@@ -188,8 +188,8 @@ async fn a_backup_is_restored() {
     SECOND.assert_signer(signer.path()).await;
 }
 
-#[test]
-fn reports_and_epoch_files_keep_their_hashes() {
+#[tokio::test]
+async fn reports_and_epoch_files_keep_their_hashes() {
     let reports = files(&SECOND.path("signer/data/scores/reports"));
     assert_eq!(reports.len(), 3);
     for (path, bytes) in reports {
@@ -198,10 +198,10 @@ fn reports_and_epoch_files_keep_their_hashes() {
         assert!(path.ends_with(report.entry().file_name()));
     }
     let archive = Archive::at(SECOND.path("signer/data/epochs"));
-    let audit = archive.audit(22).unwrap();
+    let audit = archive.audit(22).await.unwrap();
     assert!(audit.holds());
     assert_eq!(audit.rewards.len(), 6);
-    assert_eq!(archive.sheet(22, &audit.sheets[0]).unwrap().hash(), audit.sheets[0]);
+    assert_eq!(archive.sheet(22, &audit.sheets[0]).await.unwrap().hash(), audit.sheets[0]);
 }
 
 #[test]

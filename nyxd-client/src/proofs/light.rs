@@ -271,7 +271,7 @@ impl LightClient {
         let Some(file) = self.file.clone().filter(|_| before.map(hour) != Some(hour(new))) else { return };
         let stored = Stored { version: VERSION, anchor: self.anchor.to_string(), trusted: new.clone() };
         let text = serde_json::to_vec(&stored).expect("headers have a JSON form");
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || nym_files::write_private(&file, &text)).await {
+        if let Err(error) = nym_io::disk::blocking(move || nym_files::write_private(&file, &text)).await {
             tracing::warn!(%error, "cannot save the latest verified block");
         }
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use nym_io::disk::Saver;
 use nym_network::ListedGateway;
 use serde::{Deserialize, Serialize};
 
@@ -66,6 +67,7 @@ pub(crate) struct Known {
     /// Addresses that have taken no connection. They become failures once another takes one, which shows that this machine is online.
     unreachable: BTreeMap<String, i64>,
     file: Option<PathBuf>,
+    saver: Saver,
     pub(crate) needs_tls: bool,
     /// Every gateway has failed, and none has answered since.
     pub(crate) has_outage: bool,
@@ -96,6 +98,7 @@ impl Known {
             failures: BTreeMap::new(),
             unreachable: BTreeMap::new(),
             file,
+            saver: Saver::default(),
             needs_tls: false,
             has_outage: false,
         }
@@ -150,12 +153,14 @@ impl Known {
             return;
         }
         self.entry = addresses.to_vec();
-        let Some(file) = &self.file else { return };
+        let Some(file) = self.file.clone() else { return };
         let stored = Stored { entry: addresses.iter().map(ToString::to_string).collect() };
         let text = serde_json::to_vec(&stored).expect("it is a plain structure");
-        if let Err(error) = nym_files::write_private(file, &text) {
-            tracing::debug!(%error, "cannot save the gateway that relays requests");
-        }
+        self.saver.save(move || {
+            if let Err(error) = nym_files::write_private(&file, &text) {
+                tracing::debug!(%error, "cannot save the gateway that relays requests");
+            }
+        });
     }
 
     /// The gateway has taken a connection, so the addresses that have taken none are at fault.

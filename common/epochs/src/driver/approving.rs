@@ -162,7 +162,7 @@ impl Driver {
         if sheet.height != proposal.height || self.performances(&sheet).await? != proposal.performances.as_slice() {
             return Ok(Some("its performances are not those of its reward inputs".into()));
         }
-        self.archive.keep_sheet(facts.epoch, &sheet)?;
+        self.archive.keep_sheet(facts.epoch, &sheet).await?;
         Ok(None)
     }
 
@@ -178,7 +178,7 @@ impl Driver {
 
     /// The roles that follow from the approved inputs, unless it has approved them already.
     async fn approve_roles(&self, epoch: EpochId, holder: &Holder) -> Result<Option<ExecuteMsg>, EpochError> {
-        let sheet = match (self.archive.sheet(epoch, &holder.sheet), &self.evidence) {
+        let sheet = match (self.archive.sheet(epoch, &holder.sheet).await, &self.evidence) {
             (None, Some(evidence)) => evidence.sheet(epoch, holder).await,
             (kept, _) => kept,
         };

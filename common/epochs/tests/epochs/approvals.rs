@@ -27,7 +27,7 @@ async fn propose(world: &World, forge: fn(&mut Sheet), performance: Option<u8>) 
     let stakes = world.node.stakes(world.mixnet.address(), height).await.unwrap();
     let mut sheet = Sheet::new(height, &stakes, &world.view.scores(1), &world.view.offers);
     forge(&mut sheet);
-    world.archive(&world.members[1].account).keep_sheet(1, &sheet).unwrap();
+    world.archive(&world.members[1].account).keep_sheet(1, &sheet).await.unwrap();
     let due = world.mixnet.work_factors().await.unwrap().into_iter();
     let percent = |(node_id, _)| performance.unwrap_or(sheet.nodes[&node_id].paying.round_to_integer());
     let performances = due.map(percent).collect::<Vec<_>>().into();

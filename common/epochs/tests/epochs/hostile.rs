@@ -64,7 +64,7 @@ async fn a_forged_sheet_is_named() {
         let stakes = world.node.stakes(world.mixnet.address(), height).await.unwrap();
         let mut sheet = Sheet::new(height, &stakes, &world.view.scores(1), &world.view.offers);
         forge(&mut sheet);
-        world.archive(&world.members[1].account).keep_sheet(1, &sheet).unwrap();
+        world.archive(&world.members[1].account).keep_sheet(1, &sheet).await.unwrap();
         let take = ExecuteMsg::TakeEpochTransition { epoch: 1, sheet: sheet.hash() };
         world.members[1].mixnet.execute(&take, vec![], "").await.unwrap();
         let audit = world.run().await;

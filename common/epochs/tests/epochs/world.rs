@@ -245,7 +245,7 @@ struct Served {
 #[async_trait]
 impl Evidence for Served {
     async fn sheet(&self, epoch: u32, holder: &Holder) -> Option<Sheet> {
-        Archive::at(self.disks.join(holder.rewarder.as_str())).sheet(epoch, &holder.sheet)
+        Archive::at(self.disks.join(holder.rewarder.as_str())).sheet(epoch, &holder.sheet).await
     }
 
     async fn recompute(&self, epoch: u32, sheet: &Sheet) -> Result<Scores, String> {

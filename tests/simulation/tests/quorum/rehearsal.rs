@@ -109,7 +109,10 @@ impl Rehearsal {
         nodes::write_reports(&signers, chain.mixnet(admin.ecash.ledger().clone()).address().as_ref(), nodes, hours);
         // The admin advances the first day's epochs, which leaves nothing to verify.
         for (signer, epoch) in signers.iter().flat_map(|signer| (0..WINDOW).map(move |epoch| (signer, epoch))) {
-            Archive::at(signer.config().epochs_folder()).keep_audit(&Audit { epoch, ..Audit::default() }).unwrap();
+            Archive::at(signer.config().epochs_folder())
+                .keep_audit(&Audit { epoch, ..Audit::default() })
+                .await
+                .unwrap();
         }
         for _ in 1..WINDOW {
             skip_epoch(&chain, &admin).await;
@@ -206,7 +209,8 @@ impl Rehearsal {
         for epoch in WINDOW..WINDOW + hours {
             sleep(HOUR).await;
             for signer in &self.signers {
-                let audit = Archive::at(signer.config().epochs_folder()).audit(epoch).expect("the epoch has advanced");
+                let audit =
+                    Archive::at(signer.config().epochs_folder()).audit(epoch).await.expect("the epoch has advanced");
                 let rewarded = audit.rewards.iter().filter(|paid| !paid.operator.is_zero()).count();
                 assert_eq!((rewarded, audit.findings), (self.places.rewarded_set_size().unwrap() as usize, Vec::new()));
             }
