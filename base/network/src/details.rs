@@ -1,5 +1,7 @@
 //! The JSON description of a network (`docs/protocol/clients-and-exit.md §0.1`), as nym-api serves it and SDKs take it.
 
+use std::collections::BTreeSet;
+
 use nym_files::is_private_host;
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -79,10 +81,12 @@ impl NymNetworkDetails {
         }
     }
 
-    /// The nym-apis that it names, in their list or beside an endpoint of the chain. One may come twice.
+    /// The nym-apis that it names, in their list or beside an endpoint of the chain. Each comes once.
     pub fn nym_apis(&self) -> impl Iterator<Item = &Url> {
         let listed = self.nym_api_urls.iter().flatten().map(|api| &api.url);
-        listed.chain(self.endpoints.iter().filter_map(|endpoint| endpoint.api_url.as_ref()))
+        let beside = self.endpoints.iter().filter_map(|endpoint| endpoint.api_url.as_ref());
+        let mut seen: BTreeSet<&Url> = BTreeSet::new();
+        listed.chain(beside).filter(move |url| seen.insert(*url))
     }
 
     /// Whether the network is local and has no trust anchor. It hides nobody, and its clock may have been moved.

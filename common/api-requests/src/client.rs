@@ -421,7 +421,7 @@ impl NymApiClient {
     pub(crate) fn request(&self, method: Method, path: &str) -> Result<RequestBuilder> {
         let no_url = |_| ClientError::Build("a nym-api URL must begin with http:// or https://".to_owned());
         let url = self.base.join(path).map_err(no_url)?;
-        Ok(self.http.request(method, url))
+        Ok(nym_io::http::accept_gzip(self.http.request(method, url)))
     }
 
     pub(crate) async fn json<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<T> {

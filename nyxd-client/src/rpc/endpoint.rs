@@ -4,8 +4,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use futures::FutureExt as _;
+use futures::future::{BoxFuture, Shared, WeakShared};
 use nym_io::backoff::doubled;
-use nym_io::http::{BodyError, read_body};
+use nym_io::http::{BodyError, accept_gzip, read_body};
 use nym_net::{Proxy, Route, check_proxy, fronting, innermost, redacted};
 use reqwest::header::{CONNECTION, CONTENT_TYPE, LOCATION, RETRY_AFTER};
 use reqwest::redirect::Policy;
@@ -37,7 +39,9 @@ const MAX_ERROR_TEXT: usize = 500;
 /// What to do about a failure whose cause is unknown.
 pub(super) const CHECK_THE_NODE: &str = "check that the node runs and that the address is its RPC port";
 
-#[derive(Debug)]
+/// A request for an endpoint's status.
+pub(super) type StatusRequest = BoxFuture<'static, Result<Option<Status>, Silence>>;
+
 pub(super) struct Endpoint {
     pub(super) url: Url,
     /// The chain that a fallback must belong to.
@@ -45,6 +49,8 @@ pub(super) struct Endpoint {
     http: reqwest::Client,
     refuses_get: AtomicBool,
     health: Mutex<Health>,
+    /// The latest one, while somebody waits for it.
+    status_request: Mutex<Option<WeakShared<StatusRequest>>>,
 }
 
 #[derive(Debug, Default)]
@@ -61,7 +67,7 @@ struct Health {
 }
 
 /// Why an endpoint counts as silent.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub(super) enum Silence {
     #[error("{0}")]
     Failed(String),
@@ -144,7 +150,14 @@ impl Endpoint {
         });
         let http = route.http().timeout(timeout).pool_idle_timeout(LONGEST_IDLE).redirect(redirects);
         let http = http.build().map_err(|error| innermost(&error))?;
-        Ok(Self { url, chain_id: None, http, refuses_get: AtomicBool::default(), health: Mutex::default() })
+        Ok(Self {
+            url,
+            chain_id: None,
+            http,
+            refuses_get: AtomicBool::default(),
+            health: Mutex::default(),
+            status_request: Mutex::default(),
+        })
     }
 
     /// Sends a JSON-RPC request; as a GET if it is `cacheable` and the endpoint takes that.
@@ -171,6 +184,15 @@ impl Endpoint {
     /// The status that it reported a moment ago.
     pub(super) fn recent_status(&self) -> Option<Status> {
         self.health().status.filter(|(at, _)| at.elapsed() < STATUS_VALIDITY).map(|(_, status)| status)
+    }
+
+    /// The request for its status that is on its way, or else this one. So reads that begin together send only one.
+    pub(super) fn share(&self, request: StatusRequest) -> Shared<StatusRequest> {
+        let mut latest = self.status_request.lock().expect("no holder of this lock panics");
+        let open = latest.as_ref().and_then(WeakShared::upgrade).filter(|open| open.peek().is_none());
+        let shared = open.unwrap_or_else(|| request.shared());
+        *latest = shared.downgrade();
+        shared
     }
 
     pub(super) fn is_resting(&self) -> bool {
@@ -210,7 +232,7 @@ impl Endpoint {
         if self.health().reconnects {
             request = request.header(CONNECTION, "close");
         }
-        let response = fronting::send(request).await.map_err(|error| self.failed(&error))?;
+        let response = fronting::send(accept_gzip(request)).await.map_err(|error| self.failed(&error))?;
         // A node answers its refusals with 200 as well; anything else comes from what stands before it.
         if response.status() != StatusCode::OK {
             return Err(match self.refusal(&response) {

@@ -46,7 +46,7 @@ pub struct HttpClient {
 
 struct Pool {
     /// The configured node, then its fallbacks.
-    endpoints: Vec<Endpoint>,
+    endpoints: Vec<Arc<Endpoint>>,
     /// Index of the one that is asked first.
     current: AtomicUsize,
     /// The highest state that a query has read, and when one last did.
@@ -101,7 +101,7 @@ impl HttpClient {
         let (compares, has_warned) = (endpoints.len() > 1 && endpoints.iter().any(has_anchor), AtomicBool::default());
         let refuses_reverts = AtomicBool::default();
         let pool = Arc::new(Pool {
-            endpoints,
+            endpoints: endpoints.into_iter().map(Arc::new).collect(),
             current,
             highest,
             patience: timeout / 2,
@@ -149,7 +149,7 @@ impl HttpClient {
 
     /// Whether every endpoint has failed a moment ago.
     pub(crate) fn is_resting(&self) -> bool {
-        self.pool.endpoints.iter().all(Endpoint::is_resting)
+        self.pool.endpoints.iter().all(|endpoint| endpoint.is_resting())
     }
 
     pub(super) fn urls(&self) -> impl Iterator<Item = &Url> {
@@ -222,7 +222,7 @@ impl HttpClient {
     }
 
     /// An endpoint's status says whether it is catching up. A sole one is checked only before it is asked for state.
-    async fn ensure_fit(&self, endpoint: &Endpoint, method: Method) -> Result<(), Silence> {
+    async fn ensure_fit(&self, endpoint: &Arc<Endpoint>, method: Method) -> Result<(), Silence> {
         let is_sole = self.pool.endpoints.len() == 1;
         if method == Method::Status || (is_sole && (self.cacheable || method != Method::AbciQuery)) {
             return Ok(());
@@ -234,12 +234,17 @@ impl HttpClient {
         }
     }
 
-    async fn status_of(&self, endpoint: &Endpoint) -> Result<Option<Status>, Silence> {
+    async fn status_of(&self, endpoint: &Arc<Endpoint>) -> Result<Option<Status>, Silence> {
         if let Some(status) = endpoint.recent_status() {
             return Ok(Some(status));
         }
-        let request = status::Request.into_json();
-        Ok(self.ask_status(endpoint, &request).await?.status)
+        let client = self.clone();
+        let asked = endpoint.clone();
+        let request = async move {
+            let request = status::Request.into_json();
+            client.ask_status(&asked, &request).await.map(|answer| answer.status)
+        };
+        endpoint.share(Box::pin(request)).await
     }
 
     async fn ask_status(&self, endpoint: &Endpoint, request: &str) -> Result<Answer, Silence> {

@@ -148,6 +148,20 @@ async fn a_rate_limit_is_waited_out() {
 }
 
 #[tokio::test]
+async fn reads_that_begin_together_share_one_status_and_its_failure() {
+    let chain = chain(Mining::OnDemand);
+    for (mode, requests) in [(Mode::Pass, 11), (Mode::CatchingUp, 1)] {
+        let front = Front::start(&chain.rpc_url(), mode).await;
+        let pool = front.client(None);
+        let reads = futures::future::join_all((0..10).map(|_| balance(&pool))).await;
+        assert!(reads.iter().all(|read| read.is_ok() == matches!(mode, Mode::Pass)), "{reads:?}");
+        assert_eq!(front.requests.load(SeqCst), requests);
+        front.set(Mode::Pass);
+        assert_eq!(balance(&pool).await, Ok(0));
+    }
+}
+
+#[tokio::test]
 async fn state_never_goes_backwards() {
     let chain = chain(Mining::OnDemand);
     let front = Front::start(&chain.rpc_url(), Mode::Pass).await;
