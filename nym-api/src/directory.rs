@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 
 use asking::Asker;
 pub(crate) use asking::Description;
-pub(crate) use document::Document;
+pub(crate) use document::{Derived, Document};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};

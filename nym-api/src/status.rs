@@ -36,7 +36,7 @@ use time::OffsetDateTime;
 use tokio::sync::Semaphore;
 
 use crate::context::Context;
-use crate::directory::{Directory, Document};
+use crate::directory::{Derived, Directory, Document};
 use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
 use crate::workers::Busy;
@@ -66,6 +66,8 @@ pub(crate) struct Status {
     table: Cached<Table>,
     pending: Cached<Document>,
     members: Cached<Document>,
+    pub(crate) profiles: Derived,
+    pub(crate) scores: Derived,
     accounts: Semaphore,
 }
 
@@ -92,6 +94,8 @@ impl Status {
             table: Cached::new(briefly),
             pending: Cached::new(briefly),
             members: Cached::new(briefly),
+            profiles: Derived::default(),
+            scores: Derived::default(),
             accounts: Semaphore::new(ACCOUNTS_AT_ONCE),
         }
     }

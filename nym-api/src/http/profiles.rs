@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::{Path, State};
+use axum::response::Response;
+use axum::{Extension, Json};
 use nym_api_requests::ErrorCode;
 use nym_epochs::scores::Hundredths;
 use nym_node_requests::NodeDescription;
@@ -12,8 +13,11 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::openapi::Refusal;
+use super::wanted::Wanted;
+use crate::directory::Document;
 use crate::error::{ApiError, ApiResult};
 use crate::service::Roles;
+use crate::status::Status;
 
 /// Every bonded node, by ascending ID.
 #[derive(Debug, Serialize, ToSchema)]
@@ -47,7 +51,11 @@ struct NodeProfile {
 
 /// Every bonded node's name, country, score and daily scores.
 #[utoipa::path(get, path = "/profiles", tag = "nodes", responses((status = 200, body = NodeProfiles), Refusal))]
-pub(super) async fn profiles(State(roles): State<Arc<Roles>>) -> ApiResult<Json<NodeProfiles>> {
+pub(super) async fn profiles(
+    State(roles): State<Arc<Roles>>,
+    status: Extension<Arc<Status>>,
+    wanted: Wanted,
+) -> ApiResult<Response> {
     let (snapshot, scores, days) = (roles.directory.snapshot()?, roles.directory.scores(), roles.scores.all_days());
     let nodes = snapshot.registry().bonds().map(|bond| {
         let (node_id, said) = (bond.node_id, snapshot.description(bond.node_id));
@@ -63,7 +71,8 @@ pub(super) async fn profiles(State(roles): State<Arc<Roles>>) -> ApiResult<Json<
             missing_ports: ports.map(Ports::missing_usual),
         }
     });
-    Ok(Json(NodeProfiles { days: days.keys().cloned().collect(), nodes: nodes.collect() }))
+    let make = || Document::json_only(&NodeProfiles { days: days.keys().cloned().collect(), nodes: nodes.collect() });
+    Ok(wanted.answer(&status.profiles.get(&[snapshot.clone(), scores.clone(), days.clone()], make)))
 }
 
 /// The `moniker`, `website`, `security_contact` and `details` that a node's operator states. Nobody has checked them.

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use nym_api_requests::directory::Paged;
 use nym_api_requests::{ErrorCode, SignedMessage};
 use nym_ecash::EcashDay;
@@ -21,9 +21,12 @@ use utoipa_axum::router::OpenApiRouter;
 use super::ecash::OutputQuery;
 use super::handler::route;
 use super::openapi::{BodyRefusal, Refusal};
+use super::wanted::Wanted;
+use crate::directory::Document;
 use crate::error::{ApiError, ApiResult};
 use crate::scores::digest;
 use crate::service::Roles;
+use crate::status::Status;
 
 /// Which day is wanted.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -60,8 +63,10 @@ pub(super) fn routes() -> OpenApiRouter<Arc<Roles>> {
 
 /// The scores of all nodes that are measured.
 #[utoipa::path(get, path = "/v1/scores/nodes", tag = "scores", responses((status = 200, body = ScoreList), Refusal))]
-async fn scores(State(roles): State<Arc<Roles>>) -> Json<ScoreList> {
-    Json(roles.directory.scores().list())
+async fn scores(State(roles): State<Arc<Roles>>, status: Extension<Arc<Status>>, wanted: Wanted) -> Response {
+    let scores = roles.directory.scores();
+    let source: Arc<dyn Send + Sync> = scores.clone();
+    wanted.answer(&status.scores.get(&[source], || Document::json_only(&scores.list())))
 }
 
 /// A node's score with every number that went into it.

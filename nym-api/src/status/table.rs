@@ -103,12 +103,18 @@ pub(super) async fn read(roles: Arc<Roles>, node: QueryClient) -> ApiResult<Tabl
 async fn read_chain(node: &QueryClient, address: &AccountId) -> Result<(Block, Interval, Sources), ClientError> {
     let block = node.latest_block().await?;
     let mixnet: Mixnet = Mixnet::new(node.at(block.height)?, address.clone());
-    let interval = mixnet.current_interval().await?.interval;
     let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
-    let terms = Terms::read(&mixnet, exponent).await?;
-    let nodes = bonded(&mixnet).await?;
-    let queued_costs = queued_costs(&mixnet).await?;
-    Ok((block, interval, Sources { nodes, terms, queued_costs, profiles: BTreeMap::new(), realised: BTreeMap::new() }))
+    let (current, terms, nodes, queued_costs) = futures::try_join!(
+        mixnet.current_interval(),
+        Terms::read(&mixnet, exponent),
+        bonded(&mixnet),
+        queued_costs(&mixnet)
+    )?;
+    Ok((
+        block,
+        current.interval,
+        Sources { nodes, terms, queued_costs, profiles: BTreeMap::new(), realised: BTreeMap::new() },
+    ))
 }
 
 fn profiles(roles: &Roles, days: &Days) -> ApiResult<BTreeMap<NodeId, Profile>> {
