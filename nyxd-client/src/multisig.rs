@@ -84,7 +84,7 @@ impl<L: Ledger> Multisig<L> {
         paged(move |start_before: Option<u64>| async move {
             let question = QueryMsg::ReverseProposals { start_before, limit: None };
             let proposals = self.ask::<ProposalListResponse<Empty>>(&question).await?.proposals;
-            let next = proposals.last().map(|proposal| proposal.id);
+            let next = proposals.last().map(|proposal| proposal.id).filter(|id| *id > 1);
             Ok((proposals, next))
         })
     }

@@ -121,8 +121,9 @@ impl KeyGeneration {
     /// As [`Self::new`], and [`KeyGenerationError::Chain`].
     pub async fn read(dkg: &Dkg<impl Ledger>, generation: &Listed) -> Result<Self, KeyGenerationError> {
         let epoch_id = generation.epoch_id;
-        let shares: Vec<ContractVKShare> = dkg.verification_keys(epoch_id).try_collect().await?;
-        let dealers: Vec<DealerDetails> = dkg.epoch_dealers(epoch_id).try_collect().await?;
+        let shares = dkg.verification_keys(epoch_id).try_collect::<Vec<ContractVKShare>>();
+        let dealers = dkg.epoch_dealers(epoch_id).try_collect::<Vec<DealerDetails>>();
+        let (shares, dealers) = futures::future::try_join(shares, dealers).await?;
         let (mut signers, mut left_out) = (Vec::<Signer>::new(), Vec::new());
         for share in shares {
             let owner = share.owner.to_string();

@@ -93,10 +93,11 @@ impl Published {
     /// Boxed, so that it is not compiled again in each crate that awaits it.
     fn explain_boxed(&self, node_id: NodeId, epoch: Option<EpochId>) -> BoxFuture<'_, Result<Explained, EpochError>> {
         Box::pin(async move {
-            if self.mixnet.node(node_id).await?.is_none() && self.mixnet.unbonded_node(node_id).await?.is_none() {
+            let (node, current) = futures::try_join!(self.mixnet.node(node_id), self.mixnet.current_interval())?;
+            if node.is_none() && self.mixnet.unbonded_node(node_id).await?.is_none() {
                 return Err(EpochError::UnknownNode(node_id));
             }
-            let current = self.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
+            let current = current.interval.current_epoch_absolute_id();
             match epoch.filter(|epoch| *epoch != current) {
                 Some(epoch) => self.explain_paid(node_id, epoch).await,
                 None => self.explain_listed(node_id, current).await,

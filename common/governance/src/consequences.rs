@@ -55,9 +55,18 @@ impl Governance {
         own: Option<u64>,
         pending: Option<&Pending>,
     ) -> Result<Vec<String>> {
-        let before = self.members().await?;
+        let multisig = self.multisig()?;
+        let dkg = self.contract(ContractKind::Dkg)?;
+        let pending = async {
+            Ok(match pending {
+                Some(pending) => Cow::Borrowed(pending),
+                None => Cow::Owned(self.pending_with_votes().await),
+            })
+        };
+        let (before, config, needed, pending) =
+            futures::try_join!(self.members(), multisig.config(), Departure::of_all(&dkg), pending)?;
         let mut after = before.clone();
-        let mut threshold = self.multisig()?.config().await?.threshold;
+        let mut threshold = config.threshold;
         for change in changes {
             match change {
                 Message::Group(GroupMsg::UpdateMembers { remove, add }) => after.update(add, &remove),
@@ -65,12 +74,7 @@ impl Governance {
                 _ => {}
             }
         }
-        let needed = Departure::of_all(&self.contract(ContractKind::Dkg)?).await?;
         let mut lines = leavers(&before, &after, &needed);
-        let pending = match pending {
-            Some(pending) => Cow::Borrowed(pending),
-            None => Cow::Owned(self.pending_with_votes().await),
-        };
         let others = pending.proposals.iter().filter(|proposal| proposal.id != own);
         lines.extend(others.filter_map(|proposal| blocked(proposal, &after, &threshold)));
         if !pending.gaps.is_empty() {

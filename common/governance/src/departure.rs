@@ -47,11 +47,11 @@ impl Departure {
 
     /// By address, for all whose records are needed, members too.
     pub(crate) async fn of_all(dkg: &Dkg) -> Result<BTreeMap<String, Self>> {
-        let now = dkg.ledger().latest_block().await?.time;
-        let generations: Vec<_> = dkg.key_generations_history().try_collect().await?;
+        let generations = dkg.key_generations_history().try_collect::<Vec<_>>();
+        let (block, generations) = futures::try_join!(dkg.ledger().latest_block(), generations)?;
         let mut all = BTreeMap::<String, Self>::new();
         for generation in generations {
-            let Some(departure) = Self::of_generation(&generation, now) else { continue };
+            let Some(departure) = Self::of_generation(&generation, block.time) else { continue };
             let shares: Vec<_> = dkg.verification_keys(generation.epoch_id).try_collect().await?;
             for share in shares.into_iter().filter(|share| share.verified) {
                 let latest = all.entry(share.owner.into_string()).or_default();

@@ -38,8 +38,18 @@ pub struct Explanation {
 impl Governance {
     /// Reads all that a voter needs to know of a proposal. The details must include the votes.
     pub async fn explain(&self, details: ProposalDetails) -> Result<Explanation> {
-        let now = self.chain.latest_block().await?.time;
-        let members = self.members().await?;
+        let messages = if details.state.is_pending() { details.proposal.msgs.as_slice() } else { &[] };
+        let (block, members, described, effects, consequences) = futures::join!(
+            self.chain.latest_block(),
+            Box::pin(self.members()),
+            Box::pin(self.described(&details.proposal.msgs)),
+            Box::pin(self.effects(messages)),
+            Box::pin(self.consequences(messages, Some(details.proposal.id)))
+        );
+        let now = block?.time;
+        let members = members?;
+        let (actions, reaches_stakes) = described?;
+        let effects = [effects?.lines(), consequences].concat();
         let mut refusal = members.shortfall(&details);
         let is_due = details.state == ProposalState::Passed && details.earliest.is_some_and(|from| from <= now);
         if is_due && refusal.is_none() {
@@ -47,10 +57,6 @@ impl Governance {
         }
         let standing = standing(&details);
         let ProposalDetails { proposal, state, schedule, votes, .. } = details;
-        let (actions, reaches_stakes) = self.described(&proposal.msgs).await?;
-        let messages = if state.is_pending() { proposal.msgs.as_slice() } else { &[] };
-        let mut effects = self.effects(messages).await?.lines();
-        effects.extend(self.consequences(messages, Some(proposal.id)).await);
         let votes = votes.unwrap_or_default();
         let names = members.0.iter().filter_map(|member| Some((member.address.clone(), member.name.clone()?)));
         Ok(Explanation {

@@ -105,10 +105,11 @@ pub fn host_name(announced_url: &str) -> Option<String> {
 impl Governance {
     /// Today's members. One that has not registered in a ceremony has no name.
     pub async fn members(&self) -> Result<Members> {
-        let voters: Vec<_> = self.multisig()?.voters().try_collect().await?;
+        let multisig = self.multisig()?;
+        let (voters, names) = futures::join!(multisig.voters().try_collect::<Vec<_>>(), self.names());
         // Addresses are enough to vote by, so a DKG contract that does not answer costs only the names.
-        let mut names = self.names().await.unwrap_or_default();
-        let members = voters.into_iter().map(|voter| Member {
+        let mut names = names.unwrap_or_default();
+        let members = voters?.into_iter().map(|voter| Member {
             name: names.remove(&voter.addr),
             address: voter.addr,
             weight: voter.weight,
@@ -118,12 +119,13 @@ impl Governance {
 
     async fn names(&self) -> Result<BTreeMap<String, String>> {
         let dkg: Dkg = self.contract(ContractKind::Dkg)?;
-        let mut dealers = Vec::new();
         // While a ceremony begins, its list is still empty.
-        if let Some(key) = dkg.in_service().await? {
-            dealers = dkg.epoch_dealers(key.epoch_id).try_collect().await?;
-        }
-        dealers.extend(dkg.current_dealers().try_collect::<Vec<_>>().await?);
+        let in_service = async {
+            let Some(key) = dkg.in_service().await? else { return Ok(Vec::new()) };
+            dkg.epoch_dealers(key.epoch_id).try_collect::<Vec<_>>().await
+        };
+        let (mut dealers, current) = futures::try_join!(in_service, dkg.current_dealers().try_collect::<Vec<_>>())?;
+        dealers.extend(current);
         let named =
             dealers.iter().map(|dealer| Some((dealer.address.to_string(), host_name(&dealer.announce_address)?)));
         Ok(named.flatten().collect())

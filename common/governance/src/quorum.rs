@@ -15,7 +15,7 @@ use crate::{Governance, Pending, PendingProposal, ProposalDetails, ProposalState
 
 /// The proposals that a list of what is pending reads.
 const MAX_PROPOSALS: usize = 300;
-pub(crate) const PARALLEL_QUERIES: usize = 8;
+pub(crate) const PARALLEL_QUERIES: usize = 16;
 const REMEDY: &str = "`nym-cli quorum proposals --governance` reads all";
 
 /// What a search has found so far.

@@ -59,11 +59,11 @@ impl Governance {
     pub fn quorum_state(&self, now: u64) -> BoxFuture<'_, Result<QuorumState, KeyGenerationError>> {
         Box::pin(async move {
             let dkg: Dkg = self.contract(ContractKind::Dkg)?;
-            let members = self.members().await?.0;
-            let epoch = dkg.current_epoch().await?;
+            let (members, epoch, keys) = futures::join!(self.members(), dkg.current_epoch(), Keys::read(&dkg, now));
+            let members = members?.0;
+            let epoch = epoch?;
             let is_in_ceremony = epoch.state.resharing().is_some();
-            let keys = Keys::read(&dkg, now).await?;
-            Ok(QuorumState { time: now, members, epoch_id: epoch.epoch_id, is_in_ceremony, keys })
+            Ok(QuorumState { time: now, members, epoch_id: epoch.epoch_id, is_in_ceremony, keys: keys? })
         })
     }
 }

@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use clap::{Args, Subcommand};
+use futures::FutureExt as _;
+use futures::future::join;
 use nym_files::{Kind, failed, format_time, write_public};
 use nym_governance::founding::{
     Draft, Founding, FoundingError, Home, Join, PREFIX, Plan, Roles, advice, duration, renewed,
@@ -398,14 +400,21 @@ async fn deploy(session: &Session, founding: &Founding) -> Ran {
 
 async fn check(session: &Session, network: &Network, founding: Option<&Founding>, timeout: Duration) -> Ran {
     let (start, mut awaited) = (Instant::now(), String::new());
+    let hops = Box::pin(hops::check(session, network)).shared();
+    let notices = Box::pin(Notices::read(network)).shared();
     loop {
-        let findings = nym_governance::founding::check(network, founding).await?;
+        let mut checks = Box::pin(nym_governance::founding::check(network, founding));
+        // Unless they would be out of date after a wait, the other rows are read meanwhile.
+        let findings = tokio::select! {
+            findings = &mut checks => findings?,
+            _ = join(hops.clone(), notices.clone()), if timeout.is_zero() => checks.await?,
+        };
         let failed: Vec<_> = findings.iter().filter(|one| one.result == Verdict::Bad).map(|one| one.name).collect();
         if failed.is_empty() || start.elapsed() >= timeout {
             let is_deployed = findings.iter().any(|one| one.name == "contracts" && one.result != Verdict::Bad);
-            let hops =
-                async { if is_deployed { Box::pin(hops::check(session, network)).await } else { Default::default() } };
-            let notices = Box::pin(Notices::read(network, !failed.contains(&"RPC endpoints")));
+            let hops = async { if is_deployed { hops.await } else { Default::default() } };
+            let unread = Notices::unread("the check of the RPC endpoints has failed");
+            let notices = async { if failed.contains(&"RPC endpoints") { unread } else { notices.await } };
             let ((more, overview), notices) = tokio::join!(hops, notices);
             let rows = notices.around([findings, more].concat());
             let text = rows.iter().map(line).collect::<Vec<_>>().join("\n") + &overview;

@@ -145,9 +145,10 @@ struct Shown {
 }
 
 async fn show(session: &Session, multisig: &Multisig, id: u64) -> Ran {
-    known(multisig, id).await?;
     let governance = session.governance()?;
-    let details = governance.details(id, true).await?;
+    let (proposal, details) = tokio::join!(known(multisig, id), governance.details(id, true));
+    proposal?;
+    let details = details?;
     let rehearsal = (details.state.is_pending() && details.schedule.is_some()).then(|| {
         let file = session.network.env_file.as_deref().map_or_else(|| "network.env".to_owned(), nym_program::quoted);
         format!("localnet rehearse {id} -c {file}")

@@ -4,6 +4,8 @@ mod chain;
 pub(crate) mod contracts;
 pub(crate) mod votes;
 
+use futures::FutureExt as _;
+use futures::future::join_all;
 use nym_network::Network;
 use nym_program::{Check, Verdict};
 use nyxd_client::{ClientError, QueryClient};
@@ -22,29 +24,37 @@ pub async fn check(network: &Network, founding: Option<&Founding>) -> Result<Vec
     if findings[0].result == Verdict::Bad {
         return Ok(findings);
     }
-    findings.push(finding("chain", checker.chain_rules().await));
-    let code = finding("contracts", checker.code().await);
+    let (rules, code) = futures::join!(checker.chain_rules(), checker.code());
+    let code = finding("contracts", code);
     let is_deployed = code.result != Verdict::Bad;
-    findings.push(code);
+    findings.extend([finding("chain", rules), code]);
     if !is_deployed {
         return Ok(findings);
     }
-    if let Some(founding) = founding {
-        findings.push(finding("founding", checker.founding(&founding.deployer()?, &founding.deployment()?).await));
+    let planned = match founding {
+        Some(founding) => Some((founding.deployer()?, founding.deployment()?)),
+        None => None,
+    };
+    let mut checks = Vec::new();
+    if let Some((deployer, deployment)) = &planned {
+        checks.push(("founding", checker.founding(deployer, deployment).boxed_local()));
     }
-    findings.extend([
-        finding("links", checker.links().await),
-        finding("admins", checker.admins().await),
-        finding("governance", checker.governance().await),
-        finding("threshold", checker.threshold().await),
-        finding("reward pool", checker.solvency().await),
-        finding("payouts", checker.payouts().await),
-        finding("shared key", checker.shared_key().await),
-        finding("epochs", checker.epochs().await),
-        finding("roles", checker.roles().await),
-        finding("signers", checker.signers().await),
+    checks.extend([
+        ("links", checker.links().boxed_local()),
+        ("admins", checker.admins().boxed_local()),
+        ("governance", checker.governance().boxed_local()),
+        ("threshold", checker.threshold().boxed_local()),
+        ("reward pool", checker.solvency().boxed_local()),
+        ("payouts", checker.payouts().boxed_local()),
+        ("shared key", checker.shared_key().boxed_local()),
+        ("epochs", checker.epochs().boxed_local()),
+        ("roles", checker.roles().boxed_local()),
+        ("signers", checker.signers().boxed_local()),
     ]);
-    findings.extend(checker.votes().await.map(|checked| finding("chain votes", checked)));
+    let (names, checks): (Vec<&'static str>, Vec<_>) = checks.into_iter().unzip();
+    let (checked, votes) = futures::join!(join_all(checks), checker.votes());
+    findings.extend(names.into_iter().zip(checked).map(|(name, checked)| finding(name, checked)));
+    findings.extend(votes.map(|checked| finding("chain votes", checked)));
     Ok(findings)
 }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use cosmwasm_std::{CosmosMsg, WasmMsg};
+use futures::future::try_join_all;
 use nym_governance::Comparison;
 use nym_governance::founding::{CONTRACTS, Wasm, addresses_of};
 use nyxd_client::QuorumContracts;
@@ -35,9 +36,8 @@ pub(super) async fn compare(session: &Session, folder: &Path, proposal: Option<u
             }
         }
     } else {
-        for address in addresses.values() {
-            used.push((address.to_string(), chain.contract_info(address).await?.code_id));
-        }
+        let infos = try_join_all(addresses.values().map(|address| chain.contract_info(address))).await?;
+        used.extend(addresses.values().zip(infos).map(|(address, info)| (address.to_string(), info.code_id)));
         let unnamed = CONTRACTS.iter().filter(|contract| !addresses.contains_key(contract.name));
         unchecked.extend(unnamed.map(|contract| format!("{}, which the network file does not name", contract.name)));
     }
@@ -50,8 +50,8 @@ pub(super) async fn compare(session: &Session, folder: &Path, proposal: Option<u
 
     let governance = session.governance()?.with_release(folder.to_owned());
     let mut comparisons = Vec::new();
-    for (address, code_id) in used {
-        let code = governance.compare(&address, code_id).await?;
+    let codes = try_join_all(used.iter().map(|(address, code_id)| governance.compare(address, *code_id))).await?;
+    for ((address, code_id), code) in used.into_iter().zip(codes) {
         if let (Some(kind), None) = (governance.kind_of(&address), &code.local_checksum) {
             // Its error says what is wrong with the file.
             Wasm::read(&folder.join(kind.contract().file))?;

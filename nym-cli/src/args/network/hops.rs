@@ -29,14 +29,21 @@ const HISTORY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The findings, and the text that follows all findings.
 pub(super) async fn check(session: &Session, network: &Network) -> (Vec<Check>, String) {
-    let (floors, staked) = match read(session, network).await {
+    let apis = Vec::<Url>::from_iter(network.details.nym_apis().cloned());
+    let history = async {
+        let route = "v1/history/nodes/lowest-stakes";
+        Ok(from_best_history::<LowestStakes>(&apis, LOWEST_STAKE_DAYS, route, "list of stakes", HISTORY_TIMEOUT)
+            .await
+            .ok())
+    };
+    let ((floors, staked), history) = match tokio::try_join!(read(session, network), history) {
         Ok(read) => read,
         Err(reason) => return (vec![Check::doubtful("stakes", reason)], String::new()),
     };
     let report = report_hops(&staked);
     let rows = vec![
         Check { figures: Some(("report", json!(report))), ..stakes(&staked, &report) },
-        Box::pin(check_floors(network, &staked, &report, floors)).await,
+        check_floors(network, &staked, &report, floors, history),
     ];
     (rows, overview(&report))
 }
@@ -76,7 +83,13 @@ fn stakes(staked: &Topology, report: &HopsReport) -> Check {
     }
 }
 
-async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport, floors: Floors) -> Check {
+fn check_floors(
+    network: &Network,
+    staked: &Topology,
+    report: &HopsReport,
+    floors: Floors,
+    history: Option<LowestStakes>,
+) -> Check {
     let in_use = || report.hops.iter().filter(|hop| hop.is_in_use());
     let unset = Vec::from_iter(in_use().filter(|hop| hop.floor == 0).map(|hop| hop.service.name()));
     let mut problems = Vec::from_iter((!unset.is_empty()).then(|| {
@@ -90,7 +103,7 @@ async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport,
         format!("{} has {} NYM, below its floor of {} NYM", hop.service.name(), hop.stake.unwrap_or(0), hop.floor)
     }));
 
-    let (advised, basis) = advise(network, staked, report).await;
+    let (advised, basis) = advise(staked, report, history);
     let figures = json!({"layer": advised.layer, "entry": advised.entry, "exit": advised.exit, "basis": basis});
     let denom = &network.details.chain_details.mix_denom.base;
     let [layer, entry, exit] = [advised.layer, advised.entry, advised.exit]
@@ -109,14 +122,11 @@ async fn check_floors(network: &Network, staked: &Topology, report: &HopsReport,
 }
 
 /// The advised floors, and in words what they follow.
-async fn advise(network: &Network, staked: &Topology, report: &HopsReport) -> (Floors, String) {
-    let (apis, route) = (Vec::<Url>::from_iter(network.details.nym_apis().cloned()), "v1/history/nodes/lowest-stakes");
-    let history =
-        from_best_history::<LowestStakes>(&apis, LOWEST_STAKE_DAYS, route, "list of stakes", HISTORY_TIMEOUT).await;
+fn advise(staked: &Topology, report: &HopsReport, history: Option<LowestStakes>) -> (Floors, String) {
     let lack = match history {
-        Err(_) => "no nym-api gives a history".to_owned(),
-        Ok(history) if history.since == format_date(history.coverage.time) => "the history began today".to_owned(),
-        Ok(LowestStakes { since, nodes, .. }) => {
+        None => "no nym-api gives a history".to_owned(),
+        Some(history) if history.since == format_date(history.coverage.time) => "the history began today".to_owned(),
+        Some(LowestStakes { since, nodes, .. }) => {
             let whole = |units: i128| u64::try_from(units / NYM.cast_signed()).unwrap_or(0);
             let lowest: BTreeMap<NodeId, u64> = nodes.iter().map(|node| (node.node_id, whole(node.stake))).collect();
             let advised = two_thirds(staked, report, |node_id| lowest.get(&node_id).copied().unwrap_or(0));

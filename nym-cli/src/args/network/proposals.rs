@@ -13,7 +13,7 @@ use crate::session::installed_contracts;
 const NAMES_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Rows that warn, and never fail.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Notices {
     /// What is pending.
     first: Vec<Check>,
@@ -23,15 +23,14 @@ pub(super) struct Notices {
 }
 
 impl Notices {
-    pub(super) async fn read(network: &Network, has_endpoint: bool) -> Self {
-        let unread = |reason: String| Self {
-            last: vec![Check::doubtful("proposals", format!("not checked: {reason}"))],
-            ..Self::default()
-        };
+    pub(super) fn unread(reason: impl std::fmt::Display) -> Self {
+        Self { last: vec![Check::doubtful("proposals", format!("not checked: {reason}"))], ..Self::default() }
+    }
+
+    pub(super) async fn read(network: &Network) -> Self {
         let governance = match QueryClient::from_network(network).and_then(|chain| Governance::new(chain, network)) {
-            Ok(governance) if has_endpoint => governance.with_release(installed_contracts()),
-            Ok(_) => return unread("the check of the RPC endpoints has failed".to_owned()),
-            Err(error) => return unread(error.to_string()),
+            Ok(governance) => governance.with_release(installed_contracts()),
+            Err(error) => return Self::unread(error),
         };
         let (checks, members) = tokio::join!(governance.checks(), timeout(NAMES_TIMEOUT, governance.members()));
         let mut notices = Self { members: members.ok().and_then(Result::ok).unwrap_or_default(), ..Self::default() };

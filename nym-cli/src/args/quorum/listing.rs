@@ -1,8 +1,8 @@
 //! `quorum proposals`. What is pending leads every list.
 
 use cw3::Status;
-use futures::future::{join_all, try_join_all};
-use futures::{StreamExt, TryStreamExt};
+use futures::future::join_all;
+use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use nym_governance::{
     Governance, Pending, PendingProposal, ProposalDetails, ProposalState, Voters, one_line, standing,
 };
@@ -19,6 +19,7 @@ use crate::output::{Output, fit, say, shows_progress, table};
 
 /// More pending proposals would push the first off the screen.
 const MAX_LEADING: usize = 10;
+const PARALLEL_ROWS: usize = 20;
 
 pub(super) async fn pending(session: &Session) -> Ran {
     // Without the quorum's contracts, the list would look empty.
@@ -36,16 +37,13 @@ pub(super) async fn pending(session: &Session) -> Ran {
 /// The latest proposals of every kind.
 pub(super) async fn latest(session: &Session, limit: usize) -> Ran {
     let (governance, multisig) = (session.governance()?, contracts(session, session.queries()?)?.multisig);
-    let found: Vec<Proposal> = multisig.latest_proposals().take(limit).try_collect().await?;
-    let pending = read_pending(&governance).await;
-    let (mut entries, mut rows) = (Vec::new(), Vec::new());
-    for some in found.chunks(MAX_LEADING) {
-        let read = try_join_all(some.iter().map(|proposal| row(&governance, proposal))).await?;
-        for (entry, row) in read {
-            entries.push(entry);
-            rows.push(row);
-        }
-    }
+    let read = async {
+        let found: Vec<Proposal> = multisig.latest_proposals().take(limit).try_collect().await?;
+        let rows = stream::iter(&found).map(|proposal| row(&governance, proposal));
+        rows.buffered(PARALLEL_ROWS).try_collect::<(Vec<Value>, Vec<[String; 3]>)>().await
+    };
+    let ((entries, rows), pending) = tokio::try_join!(read, governance.pending_with_votes().map(Ok))?;
+    let pending = with_warnings(&governance, pending).await;
     let table = table(&["Proposal", "Status", "Description"], rows);
     Output::list(&entries, format!("{}\n\nThe latest proposals:\n{table}", fit::text(&pending.text(MAX_LEADING))))
 }
@@ -75,13 +73,14 @@ async fn row(governance: &Governance, proposal: &Proposal) -> Result<(Value, [St
 /// Every governance proposal that is pending, however many there are, and the latest `finished` others.
 pub(super) async fn governance(session: &Session, finished: usize) -> Ran {
     let governance = session.governance()?;
-    let found = governance.recent(finished).await?;
-    let pending = read_pending(&governance).await;
+    let (found, pending) = tokio::try_join!(governance.recent(finished), governance.pending_with_votes().map(Ok))?;
+    let pending = with_warnings(&governance, pending).await;
+    let actions = stream::iter(&found).map(|details| governance.actions(&details.proposal.msgs));
+    let actions: Vec<Vec<String>> = actions.buffered(PARALLEL_ROWS).try_collect().await?;
     let mut entries = Vec::new();
     let mut lines: Vec<String> = pending.proposals.iter().map(ToString::to_string).collect();
-    for details in &found {
+    for (details, actions) in found.iter().zip(actions) {
         let ProposalDetails { proposal, state, schedule, .. } = details;
-        let actions = governance.actions(&proposal.msgs).await?;
         if !pending.proposals.iter().any(|listed| listed.voters == Voters::Quorum && listed.id == Some(proposal.id)) {
             lines.push(format!("proposal {}: {}\n  {}", proposal.id, standing(details), actions.join("\n  ")));
         }
@@ -96,8 +95,7 @@ pub(super) async fn governance(session: &Session, finished: usize) -> Ran {
 
 /// The lists in JSON have no place for the validators' proposals or for gaps, so these are warnings in every format. A script
 /// is also warned of what reaches stakes, which the latest proposals may not include.
-async fn read_pending(governance: &Governance) -> Pending {
-    let pending = governance.pending_with_votes().await;
+async fn with_warnings(governance: &Governance, pending: Pending) -> Pending {
     let warned = pending
         .proposals
         .iter()

@@ -53,12 +53,15 @@ impl Checker<'_> {
             return Ok(report);
         }
         // Without a height, CometBFT reads the parameters of the next block, which are missing while it executes the latest.
-        let rpc = self.chain.rpc();
-        let height = self.chain.within("status", rpc.status()).await?.sync_info.latest_block_height;
-        let consensus = self.chain.within("consensus_params", rpc.consensus_params(height)).await?;
-        let wasm: wasm::QueryParamsResponse = self.chain.service("/cosmwasm.wasm.v1.Query/Params", &()).await?;
-        let slashing: slashing::QueryParamsResponse =
-            self.chain.service("/cosmos.slashing.v1beta1.Query/Params", &()).await?;
+        let consensus = async {
+            let rpc = self.chain.rpc();
+            let height = self.chain.within("status", rpc.status()).await?.sync_info.latest_block_height;
+            self.chain.within("consensus_params", rpc.consensus_params(height)).await
+        };
+        let wasm = self.chain.service::<wasm::QueryParamsResponse>("/cosmwasm.wasm.v1.Query/Params", &());
+        let slashing =
+            self.chain.service::<slashing::QueryParamsResponse>("/cosmos.slashing.v1beta1.Query/Params", &());
+        let (consensus, wasm, slashing) = futures::try_join!(consensus, wasm, slashing)?;
         let upload = wasm.params.and_then(|params| params.code_upload_access).unwrap_or_default().permission();
         judge(consensus.consensus_params.block.max_gas, upload, &slashing.params.unwrap_or_default())
     }
@@ -85,7 +88,8 @@ fn judge(max_gas: i64, upload: AccessType, slashing: &slashing::Params) -> Check
 
 async fn head_of(url: &Url) -> Result<(String, u64), ClientError> {
     let endpoint = QueryClient::connect(Config { request_timeout: PATIENCE, ..Config::new(url.clone()) })?;
-    Ok((endpoint.chain_id().await?.to_string(), endpoint.height().await?))
+    let status = endpoint.within("status", endpoint.rpc().status()).await?;
+    Ok((status.node_info.network.to_string(), status.sync_info.latest_block_height.value()))
 }
 
 #[cfg(test)]

@@ -6,8 +6,8 @@ use std::time::Duration;
 use cosmrs::proto::cosmos::tx::v1beta1::{TxBody, TxRaw};
 use cosmrs::proto::traits::Message;
 use cw_utils::{Expiration, ThresholdResponse};
-use futures::future::join_all;
-use futures::{StreamExt, TryStreamExt};
+use futures::future::{join_all, try_join_all};
+use futures::{StreamExt, TryStreamExt, join, try_join};
 use nym_net::Route;
 use nyxd_client::dkg::Dkg;
 use nyxd_client::ecash::Ecash;
@@ -47,13 +47,13 @@ impl Checker<'_> {
 
     pub(super) async fn code(&self) -> Checked {
         let (mut report, mut found) = (Report::default(), Vec::new());
-        let codes: Vec<Code> = self.chain.codes().try_collect().await?;
-        for name in CONTRACTS.iter().map(|contract| contract.name) {
-            let Some(address) = self.addresses.get(name) else {
-                report.fail_if(!OPTIONAL.contains(&name), format!("the env file has no {name} contract"));
-                continue;
-            };
-            match deployed(&self.chain, address).await? {
+        let infos = Vec::from_iter(self.named().map(|(_, address)| deployed(&self.chain, address)));
+        let (codes, infos) = try_join!(self.chain.codes().try_collect::<Vec<Code>>(), try_join_all(infos))?;
+        for name in CONTRACTS.iter().map(|contract| contract.name).filter(|name| !self.addresses.contains_key(*name)) {
+            report.fail_if(!OPTIONAL.contains(&name), format!("the env file has no {name} contract"));
+        }
+        for (name, info) in self.named().map(|(contract, _)| contract.name).zip(infos) {
+            match info {
                 None => report.failures.push(format!("{name} is not deployed")),
                 Some(info) => {
                     let checksum =
@@ -74,8 +74,11 @@ impl Checker<'_> {
             return Ok(report);
         }
         let (mut code_ids, mut height, mut migrated) = (BTreeMap::new(), None, Vec::new());
-        for (contract, address) in self.named() {
-            let history: Vec<_> = self.chain.contract_history(address).take(2).try_collect().await?;
+        let histories = Vec::from_iter(
+            self.named().map(|(_, address)| self.chain.contract_history(address).take(2).try_collect::<Vec<_>>()),
+        );
+        let histories = try_join_all(histories).await?;
+        for ((contract, _), history) in self.named().zip(histories) {
             code_ids.insert(contract.name, history.first().map_or(0, |first| first.code_id));
             height = height.or(history.first().and_then(|first| first.height));
             migrated.extend((history.len() > 1).then_some(contract.name));
@@ -106,8 +109,11 @@ impl Checker<'_> {
 
     pub(super) async fn links(&self) -> Checked {
         let mut report = Report::default();
-        for (contract, _) in self.named() {
-            for link in broken_links(&self.chain, &self.addresses, contract.name).await? {
+        let broken =
+            Vec::from_iter(self.named().map(|(contract, _)| broken_links(&self.chain, &self.addresses, contract.name)));
+        let broken = try_join_all(broken).await?;
+        for ((contract, _), links) in self.named().zip(broken) {
+            for link in links {
                 report.failures.push(format!("{} does not have the address of {}", contract.name, link.to));
             }
         }
@@ -116,19 +122,26 @@ impl Checker<'_> {
 
     pub(super) async fn admins(&self) -> Checked {
         let (mut report, multisig) = (Report::default(), &self.addresses["multisig"]);
-        for (contract, address) in self.named() {
+        let reads = Vec::from_iter(self.named().map(|(contract, address)| {
+            let admins = async move {
+                let Some(key) = contract.admin_key else { return Ok(None) };
+                try_join!(stored(&self.chain, address, key), stored(&self.chain, address, "offered_admin")).map(Some)
+            };
+            futures::future::try_join(self.chain.contract_info(address), admins)
+        }));
+        let reads = try_join_all(reads).await?;
+        for ((contract, _), (info, admins)) in self.named().zip(reads) {
             let name = contract.name;
-            match self.chain.contract_info(address).await?.admin {
+            match info.admin {
                 None => report.warnings.push(format!("{name} can never be migrated")),
                 Some(admin) => report.fail_if(admin != *multisig, format!("{admin} can replace the code of {name}")),
             }
-            let Some(key) = contract.admin_key else { continue };
-            let admin = stored(&self.chain, address, key).await?;
+            let Some((admin, offered)) = admins else { continue };
             report.fail_if(
                 admin != json!(multisig),
                 format!("the admin of {name} is {}", admin.as_str().unwrap_or("nobody")),
             );
-            if let Some(offered) = stored(&self.chain, address, "offered_admin").await?.as_str() {
+            if let Some(offered) = offered.as_str() {
                 report.warnings.push(format!("{name} is offered to {offered}"));
             }
         }
@@ -144,28 +157,27 @@ impl Checker<'_> {
                 .push(format!("members cannot propose in multisig {version}: migrate it before it becomes an admin"));
             return Ok(report);
         }
+        let (named_mixnet, rules, epoch, exposed) = try_join!(
+            stored(&self.chain, multisig.address(), "mixnet"),
+            multisig.rules(),
+            longest_epoch(&mixnet),
+            self.without_governance_key(&multisig)
+        )?;
         report.warn_if(
-            stored(&self.chain, multisig.address(), "mixnet").await?.is_null(),
+            named_mixnet.is_null(),
             "the multisig names no mixnet contract, so proposals wait neither for exits nor after a chain halt: migrate it \
              with `mixnet_contract_address`",
         );
-        let rules = multisig.rules().await?;
         report.warn_if(
             rules.is_none(),
             "no delay is set for `propose_admin_action`: run `nym-cli quorum propose periods`",
         );
         let delay = Duration::from_secs(rules.unwrap_or_default().delay_secs);
-        let (epoch, shown) = (longest_epoch(&mixnet).await?, humantime::format_duration(delay));
+        let shown = humantime::format_duration(delay);
         report.fail_if(
             delay < epoch.saturating_mul(2),
             format!("the delay of {shown} is shorter than the two epochs that stakers need to leave"),
         );
-        let mut exposed = Vec::new();
-        for voter in multisig.voters().try_collect::<Vec<_>>().await? {
-            if multisig.governance_key(&self.chain.address(&voter.addr)?).await?.is_none() {
-                exposed.push(voter.addr);
-            }
-        }
         report.warn_if(
             !exposed.is_empty(),
             format!(
@@ -174,6 +186,15 @@ impl Checker<'_> {
             ),
         );
         report.or(format!("migrations and changes to money wait {shown}"))
+    }
+
+    async fn without_governance_key(&self, multisig: &Multisig) -> Result<Vec<String>, ClientError> {
+        let voters: Vec<_> = multisig.voters().try_collect().await?;
+        let reads = Vec::from_iter(voters.into_iter().map(|voter| async move {
+            let key = multisig.governance_key(&self.chain.address(&voter.addr)?).await?;
+            Ok::<_, ClientError>(key.is_none().then_some(voter.addr))
+        }));
+        Ok(try_join_all(reads).await?.into_iter().flatten().collect())
     }
 
     pub(super) async fn threshold(&self) -> Checked {
@@ -229,26 +250,27 @@ impl Checker<'_> {
             Err(error) if error.is_unknown_message() => Vec::new(),
             passed => passed?,
         };
-        let (now, mut waiting) = (self.chain.latest_block().await?.time, Vec::new());
-        for id in passed.into_iter().map(|open| open.proposal_id) {
-            if matches!(multisig.proposal(id).await?.expires, Expiration::AtTime(end) if end.seconds() <= now) {
-                waiting.push(id);
-            }
-        }
-        Ok(waiting)
+        let proposals = Vec::from_iter(passed.iter().map(|open| multisig.proposal(open.proposal_id)));
+        let (block, mut proposals) = try_join!(self.chain.latest_block(), try_join_all(proposals))?;
+        proposals.retain(|proposal| matches!(proposal.expires, Expiration::AtTime(end) if end.seconds() <= block.time));
+        Ok(proposals.iter().map(|proposal| proposal.id).collect())
     }
 
     pub(super) async fn epochs(&self) -> Checked {
         let (mut report, mixnet): (_, Mixnet) = (Report::default(), self.contract("mixnet"));
-        let is_group =
-            mixnet.rewarders().await?.group.is_some_and(|group| group.as_str() == self.addresses["group"].as_ref());
-        let approvals = mixnet.epoch_approvals().await?;
+        let (rewarders, approvals, current, block) = try_join!(
+            mixnet.rewarders(),
+            mixnet.epoch_approvals(),
+            mixnet.current_interval(),
+            self.chain.latest_block()
+        )?;
+        let is_group = rewarders.group.is_some_and(|group| group.as_str() == self.addresses["group"].as_ref());
         let is_shared = is_group && approvals.as_ref().is_some_and(|approvals| approvals.required);
         report.fail_if(!is_shared, "one account decides rewards and roles");
         let unpaid = approvals.map_or(0, |approvals| approvals.unpaid_epochs);
         report.warn_if(unpaid > 0, format!("{unpaid} epochs have ended without enough approvals"));
-        let (interval, now) = (mixnet.current_interval().await?.interval, self.chain.latest_block().await?.time);
-        let late = now.saturating_sub(interval.epoch_end_unix().unsigned_abs());
+        let interval = current.interval;
+        let late = block.time.saturating_sub(interval.epoch_end_unix().unsigned_abs());
         let shown = humantime::format_duration(Duration::from_secs(late));
         report.fail_if(late > 600, format!("the epoch should have ended {shown} ago"));
         report.or(format!("epoch {}, approved by the quorum", interval.current_epoch_absolute_id()))
@@ -274,28 +296,34 @@ impl Checker<'_> {
     pub(super) async fn signers(&self) -> Checked {
         let (dkg, group): (Dkg, Group) = (self.contract("dkg"), self.contract("group"));
         let mut report = Report::default();
-        let Some(keys) = dkg.in_service().await? else {
+        let (keys, members) = try_join!(dkg.in_service(), group.members().try_collect::<Vec<_>>())?;
+        let Some(keys) = keys else {
             report.failures.push("there are no keys yet: `nym-api dkg status` on a signer says why".to_owned());
             return Ok(report);
         };
         let shares: Vec<_> = dkg.verification_keys(keys.epoch_id).try_collect().await?;
         let shares: Vec<_> = shares.into_iter().filter(|share| share.verified).collect();
-        for member in group.members().try_collect::<Vec<_>>().await? {
+        let balances = Vec::from_iter(
+            members
+                .iter()
+                .map(|member| async move { self.chain.balance(&self.chain.address(&member.addr)?, DENOM).await }),
+        );
+        let silent = Vec::from_iter(shares.iter().map(|share| async move {
+            ping(&share.announce_address).await.err().map(|fault| format!("{} at {fault}", share.owner))
+        }));
+        let (balances, silent) = join!(try_join_all(balances), join_all(silent));
+        for (member, balance) in members.iter().zip(balances?) {
             let has_share = shares.iter().any(|share| share.owner.as_str() == member.addr);
             report.warn_if(
                 !has_share,
                 format!("{} has no key share, and begins a resharing once its nym-api runs", member.addr),
             );
-            let balance = self.chain.balance(&self.chain.address(&member.addr)?, DENOM).await?;
             report.warn_if(
                 balance.amount.u128() < LEAST_SIGNER_BALANCE,
                 format!("{} has only {} for fees", member.addr, self.amount(balance.amount.u128())),
             );
         }
-        let silent = shares.iter().map(async |share| {
-            ping(&share.announce_address).await.err().map(|fault| format!("{} at {fault}", share.owner))
-        });
-        let silent: Vec<_> = join_all(silent).await.into_iter().flatten().collect();
+        let silent: Vec<_> = silent.into_iter().flatten().collect();
         let (answering, needed) = ((shares.len() - silent.len()) as u64, keys.threshold);
         report.fail_if(answering < needed, format!("{answering} signers answer, and tickets need {needed}"));
         report.warnings.extend(silent);
@@ -308,8 +336,10 @@ impl Checker<'_> {
 /// # Errors
 /// When the chain does not answer.
 pub async fn longest_epoch(mixnet: &Mixnet) -> Result<Duration, ClientError> {
-    let mut epoch = mixnet.current_interval().await?.interval.epoch_length();
-    for queued in mixnet.pending_interval_events().try_collect::<Vec<_>>().await? {
+    let (current, queue) =
+        try_join!(mixnet.current_interval(), mixnet.pending_interval_events().try_collect::<Vec<_>>())?;
+    let mut epoch = current.interval.epoch_length();
+    for queued in queue {
         if let PendingIntervalEventKind::UpdateIntervalConfig { epoch_duration_secs, .. } = queued.event.kind {
             epoch = epoch.max(Duration::from_secs(epoch_duration_secs));
         }

@@ -22,11 +22,17 @@ impl Checker<'_> {
 
     async fn voting_rules(&self) -> Checked {
         let multisig: Multisig = self.contract("multisig");
-        let delay = multisig.rules().await?.map_or(0, |rules| rules.delay_secs);
-        let powers = self.chain.voting_powers(self.chain.height().await?).await?;
-        let version = self.chain.application().await?.version;
-        let mut report = judge(&version, &params(&self.chain).await?, delay, &Vec::from_iter(powers.into_values()))?;
-        match ChainProposal::open(&self.chain).await {
+        let powers = async { self.chain.voting_powers(self.chain.height().await?).await };
+        let (rules, powers, application, params, open) = futures::join!(
+            multisig.rules(),
+            powers,
+            self.chain.application(),
+            params(&self.chain),
+            ChainProposal::open(&self.chain)
+        );
+        let delay = rules?.map_or(0, |rules| rules.delay_secs);
+        let mut report = judge(&application?.version, &params?, delay, &Vec::from_iter(powers?.into_values()))?;
+        match open {
             Ok(open) => report.warnings.extend(open.iter().map(ToString::to_string)),
             Err(error) => report.warnings.push(format!("the open votes cannot be read: {error}")),
         }
