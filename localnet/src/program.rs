@@ -1,6 +1,7 @@
 //! The program: a network from start to stop, with its walk, its report and what a person sees of it.
 
 mod bandwidth;
+mod demonstration;
 mod directory;
 mod epochs;
 mod fetch;
@@ -24,6 +25,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use demonstration::Demonstration;
 pub(crate) use epochs::{advance_as_rewarder, own_rewarders};
 pub use epochs::{appoint_rewarders, next_epoch};
 use futures::FutureExt as _;
@@ -38,6 +40,7 @@ use traffic::Meter;
 
 use crate::error::LocalnetError;
 use crate::network::Localnet;
+use crate::proxy::LocalProxy;
 use crate::setup::{Setup, parse_duration, parse_pause};
 use crate::steps::Steps;
 use crate::{artefacts, floors, governance, home, parameters};
@@ -66,7 +69,12 @@ pub struct Options {
     #[arg(long)]
     pub once: bool,
 
-    /// Write a JSON report with endpoints, addresses, mnemonics and step results.
+    /// Run the demonstration of `--once` on a new network, and keep that running with its tickets, payouts and blacklist.
+    #[arg(long)]
+    pub demo: bool,
+
+    /// Write a JSON report with endpoints, addresses, mnemonics and step results. Except with `--once`, it exists only while the
+    /// network is up.
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
 
@@ -81,6 +89,17 @@ pub struct Options {
     /// How long passed proposals wait with `--governed`, up to 30d. A founded network has 3d [default: six epochs].
     #[arg(long, value_name = "DURATION", value_parser = parse_delay, requires = "governed")]
     pub delay: Option<Duration>,
+}
+
+/// How far a walk goes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    /// Until clients can use the network.
+    Start,
+    /// A new network is then demonstrated.
+    Demonstration,
+    /// Any network is, and at the end a node earns and leaves.
+    SmokeTest,
 }
 
 fn parse_delay(text: &str) -> Result<Duration, String> {
@@ -98,6 +117,14 @@ impl Options {
             setup.test_packets.get_or_insert(FEW_TEST_PACKETS);
         }
         setup
+    }
+
+    fn extent(&self) -> Extent {
+        match (self.once, self.demo) {
+            (true, _) => Extent::SmokeTest,
+            (false, true) => Extent::Demonstration,
+            (false, false) => Extent::Start,
+        }
     }
 }
 
@@ -171,8 +198,8 @@ async fn end(network: Localnet, has_failed: bool) -> Result<String, LocalnetErro
     Ok(format!("stopped; {left}"))
 }
 
-/// A network on which the whole walk was done, as the program does it; with `leaving`, a node has earned and left, as with
-/// `--once`. Every step held, and [`Localnet::steps`] tells how long it took.
+/// A network as the program starts it; with `leaving`, it was demonstrated and a node has earned and left, as with `--once`.
+/// Every step held, and [`Localnet::steps`] tells how long it took.
 ///
 /// # Errors
 /// As [`Localnet::start`].
@@ -180,7 +207,7 @@ pub fn walked(setup: Setup, leaving: bool) -> LocalBoxFuture<'static, Result<Loc
     async move {
         let key_validity = setup.key_validity.or(leaving.then_some(SHORTEST_ROTATION));
         let mut network = Localnet::prepare(Setup { key_validity, ..setup }, Steps::announced_by(|_| {})).await?;
-        walk(&mut network, leaving).await?;
+        walk(&mut network, if leaving { Extent::SmokeTest } else { Extent::Start }).await?;
         network.check_servers()?;
         network.steps.check()?;
         Ok(network)
@@ -217,7 +244,7 @@ async fn walk_then_turn(
 ) -> Result<(), LocalnetError> {
     let (mut stop, meter) = (std::pin::pin!(stop), Meter::new(Instant::now()));
     let start = async {
-        walk(network, options.once).await?;
+        walk(network, options.extent()).await?;
         if options.governed {
             let epoch = network.mixnet.current_interval().await?.interval.epoch_length();
             network.hand_over(options.delay.unwrap_or((epoch * governance::DELAY_EPOCHS).min(MAX_DELAY))).await?;
@@ -236,7 +263,7 @@ async fn walk_then_turn(
     let has_playground = invitation.is_some() && !network.signers.is_empty();
     let served = if has_playground { Some(Playground::start(network).await?) } else { None };
     let playground = served.as_ref().map(|served| served.url.as_str());
-    if let Some(file) = &options.json {
+    if let Some(file) = options.json.as_ref().filter(|_| result.is_ok() || options.once) {
         report::write(network, result.is_ok(), playground, file)?;
     }
     result?;
@@ -251,30 +278,29 @@ async fn walk_then_turn(
         &format!("env file {}\n{}\n", invitation::typed(env_file), advice.join("\n")),
         &json!({ "env_file": env_file.to_string_lossy(), "next": commands }),
     );
-    tokio::select! {
+    let result = tokio::select! {
         result = watch::for_ever(network, options.pace, screen, meter, &advice) => result,
         result = watch::servers(network) => result,
         () = stop => Ok(()),
-    }
+    };
+    result.and(options.json.as_deref().map_or(Ok(()), report::remove))
 }
 
-async fn walk(network: &mut Localnet, leaving: bool) -> Result<(), LocalnetError> {
+async fn walk(network: &mut Localnet, extent: Extent) -> Result<(), LocalnetError> {
     network.fill().await?;
     let is_set_up = resumed::is_set_up(network).await?;
     if is_set_up {
         resumed::admit_new_signers(network).await?;
     }
-    if !network.signers.is_empty() {
+    let has_signers = !network.signers.is_empty();
+    if has_signers {
         network.start_signers().await?;
         report::write_signers(network)?;
     }
-    let has_signers = !network.signers.is_empty();
+    let leaving = extent == Extent::SmokeTest;
     if is_set_up && !leaving {
         resumed::await_service(network).await?;
-        if has_signers {
-            network.proxy = Some(Box::pin(crate::proxy::LocalProxy::start(network)).await?);
-        }
-        return Ok(());
+        return start_proxy(network).await;
     }
     // Who withdraws and leaves counts to the unit, so no epoch may end in between. In real time the signers would not wait.
     let holds_epochs = has_signers && leaving && !network.setup.warp;
@@ -290,57 +316,27 @@ async fn walk(network: &mut Localnet, leaving: bool) -> Result<(), LocalnetError
         network.steps.run("floors", floors::set(network)).await?;
     }
     next_epoch(network).await?;
-    let mut example = None;
     if has_signers {
         network.steps.run("directory", directory::complete(network)).await?;
-        // Whether the quorum has its keys from an earlier run on the same home.
-        let goes_on = network.quorum.dkg.key_generations().await?.in_service.is_some();
-        // Signers measure as soon as they have keys.
-        if leaving && network.setup.warp && !network.setup.no_monitors {
-            example = scores::Example::choose(network, goes_on).await?;
-        }
+    }
+    let demonstration = match extent {
+        Extent::Start => None,
+        Extent::Demonstration | Extent::SmokeTest => Some(Demonstration::prepare(network, leaving).await?),
+    };
+    if has_signers {
         network.make_keys().await?;
-        // While they measure, which is mostly waiting.
-        quorum::walk(network, goes_on).await?;
-        if let Some(example) = &example {
-            network.steps.run("measure", example.measure(network)).await?;
-        }
-        // Before anybody leaves: five nodes are just enough for a message.
-        if !network.accounts.operators.is_empty() {
-            let mut conversation = network.steps.run("send", messages::send(network)).await?;
-            network.steps.run("reply", conversation.reply()).await?;
-            network.steps.run("pay", bandwidth::pay(network, goes_on)).await?;
-            network.steps.run("fetch", fetch::fetch(network)).await?;
-            network.steps.run("tunnel", fetch::tunnel(network)).await?;
-            let proxy = Box::pin(crate::proxy::LocalProxy::start(network)).await?;
-            network.steps.run("vpn", Box::pin(vpn::vpn(network, &proxy.service, goes_on))).await?;
-            network.proxy = Some(proxy);
-            if leaving && keys_change_next(network).await? {
-                let change = conversation.change_keys(network, next_epoch(network));
-                network.steps.run("packet keys", change).await?;
-            }
-            conversation.end().await;
-        }
     }
-    if leaving {
-        network.steps.run("withdraw rewards", walk::withdraw(network)).await?;
-        let leaving = network.steps.run("leave", walk::leave(network)).await?;
-        let turn = next_epoch(network).await?;
-        network.steps.run("left", walk::left(network, &leaving, &turn)).await?;
-        if has_signers {
-            network.steps.run("delisted", directory::complete(network)).await?;
-        }
-    }
-    if let Some(example) = &example {
-        network.steps.run("explain", example.explain(network)).await?;
-    }
+    let Some(demonstration) = demonstration else { return start_proxy(network).await };
+    Box::pin(demonstration.run(network)).await?;
     if holds_epochs {
         appoint_rewarders(network, true).await?;
     }
     Ok(())
 }
 
-async fn keys_change_next(network: &Localnet) -> Result<bool, LocalnetError> {
-    let epoch = network.mixnet.current_interval().await?.interval.current_epoch_absolute_id();
-    Ok(network.mixnet.key_rotation_state().await?.next_rotation_start(epoch) == epoch + 1)
+async fn start_proxy(network: &mut Localnet) -> Result<(), LocalnetError> {
+    if !network.signers.is_empty() {
+        network.proxy = Some(Box::pin(LocalProxy::start(network)).await?);
+    }
+    Ok(())
 }

@@ -56,6 +56,8 @@ impl Outcome {
 
 /// What somebody who waits is told.
 pub enum News<'a> {
+    /// What the next steps are for.
+    Heading(&'a str),
     /// The step of this name has begun, perhaps within another one.
     Begun(&'a str),
     /// How far the latest has come.
@@ -98,6 +100,11 @@ impl Steps {
         (self.announce)(News::Done(&step));
         self.done.lock().push(step);
         value
+    }
+
+    /// Says what the next steps are for.
+    pub(crate) fn heading(&self, words: &str) {
+        (self.announce)(News::Heading(words));
     }
 
     /// Says how far the running step has come.

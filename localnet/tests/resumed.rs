@@ -191,7 +191,7 @@ async fn an_interrupted_setup_goes_on_to_a_governed_network_that_resumes() {
     Localnet::deploy(Setup { home, epoch, nodes: Some(5), signers: 1, ..Setup::default() }).await.unwrap().stop().await;
 
     let first = Running::start(folder.path(), &["--nodes=5", "--signers=1", "--governed"]);
-    assert!(["floors", "ceremony", "vpn"].iter().all(|name| first.step(name).is_some()), "{}", first.report["steps"]);
+    assert!(["floors", "ceremony"].iter().all(|name| first.step(name).is_some()), "{}", first.report["steps"]);
     assert_eq!(first.stored("multisig", "governance_rules").await["delay_secs"], 6 * 3600);
     let script = "source home/localnet.env.sh; member 1 quorum propose pause-payouts 1day";
     let proposed = Command::new("bash").args(["-c", script]).current_dir(&folder).env("HOME", folder.path()).output();

@@ -124,6 +124,8 @@ fn the_walk_holds_from_the_chain_to_paid_providers() {
     let log = String::from_utf8_lossy(&output.stderr);
     assert!(!log.contains('\u{1b}') && !log.contains("twice"), "{log}");
     assert!(!text.contains("unym"), "{text}");
+    let (start, demonstration) = text.split_once("are a demonstration:\n").expect(&text);
+    assert!(start.contains("ok  ceremony") && demonstration.starts_with("ok  issue ticketbook"), "{text}");
     // All are in the localnet's own process, which nobody shall kill in their place.
     assert_eq!([report["signers"][3].get("pid"), report["nodes"][8].get("pid")], [Some(&Value::Null); 2]);
 }
@@ -152,8 +154,16 @@ fn the_walk_holds_with_signers_and_nodes_in_processes_that_end_with_it() {
 fn a_killed_signer_stops_nobody_and_is_named() {
     let files = tempfile::tempdir().unwrap();
     let home = files.path().join("home");
-    let arguments =
-        ["--nodes", "5", "--processes", "--nodes-in-process", "--phase", "20s", "--home", home.to_str().unwrap()];
+    let arguments = [
+        "--demo",
+        "--nodes=5",
+        "--processes",
+        "--nodes-in-process",
+        "--phase",
+        "20s",
+        "--home",
+        home.to_str().unwrap(),
+    ];
     let terminal = Terminal::open(files.path());
     terminal.run(&command(files.path(), &arguments));
     terminal.until(|_| home.join("signers.json").exists());
@@ -344,16 +354,30 @@ fn addresses_are_the_same_every_time_and_a_localnet_ends_with_its_reader() {
     let hasty = ["--nodes", "5", "--no-quorum", "--warp", "--pace", "0s", "-o", "json"];
     let mut localnet = KilledOnDrop(command(files.path(), &hasty).stdout(Stdio::piped()).spawn().unwrap());
     let lines = BufReader::new(localnet.0.stdout.take().unwrap()).lines();
-    let objects = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
-    let said: Vec<_> = objects.take_while(|object| object["epoch"] != 3).collect();
+    let mut objects = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    let said: Vec<_> = objects.by_ref().take_while(|object| object["epoch"] != 3).collect();
+    let second = read(&files.path().join("report.json"));
+    drop(objects);
     assert_eq!(said[0]["step"]["name"], "chain");
     assert_eq!(said.last().unwrap()["last_rewards"].as_object().unwrap().len(), 5);
     wait_for_within(Duration::from_secs(120), "its end without a reader", || localnet.0.try_wait().unwrap().is_some());
     assert_eq!(fs::read_to_string(foreign).unwrap(), "mine");
-    let second = read(&files.path().join("report.json"));
     let (first, second) = (first.unwrap(), second.unwrap());
     assert_eq!(first["contracts"], second["contracts"]);
     assert_eq!(first["mnemonics"], second["mnemonics"]);
+}
+
+#[test]
+fn an_interrupted_start_leaves_no_report() {
+    let files = tempfile::tempdir().unwrap();
+    let report = files.path().join("report.json");
+    fs::write(&report, "of an earlier run").unwrap();
+    let mut localnet = KilledOnDrop(command(files.path(), &[]).stdout(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(localnet.0.stdout.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.next().unwrap().starts_with("ok  chain"));
+    signal(localnet.0.id(), Signal::SIGTERM).unwrap();
+    assert!(!lines.any(|line| line.starts_with("Next")));
+    assert!(!localnet.0.wait().unwrap().success() && !report.exists());
 }
 
 #[test]

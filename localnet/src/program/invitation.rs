@@ -71,6 +71,8 @@ impl Invitation {
             ("member 1 quorum propose price 60nym", network.is_governed && is_installed("nym-cli")),
             ("localnet client", has_signers),
             ("vpnc connect --wait", has_signers && is_installed("nym-vpnc")),
+            // The VPN's proxy has the usual port.
+            ("nym-client socks5 run --port 1081", has_signers && is_installed("nym-client")),
         ];
         invitation.commands = vec![format!("source {}", typed(&file))];
         invitation.commands.extend(suggestions.iter().filter(|(_, works)| *works).map(|&(command, _)| command.into()));

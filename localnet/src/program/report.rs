@@ -124,7 +124,7 @@ pub(crate) fn check_writable(file: &Path) -> Result<(), LocalnetError> {
     fs::remove_file(&trial).map_err(failed)
 }
 
-/// Removes an old report, which nobody shall take for this run's.
+/// Removes a report, which others take for the sign that the network is up.
 pub fn remove(file: &Path) -> Result<(), LocalnetError> {
     match fs::remove_file(file) {
         Err(source) if source.kind() != ErrorKind::NotFound => Err(LocalnetError::Write { file: file.into(), source }),

@@ -85,6 +85,10 @@ impl Screen {
     pub fn announce(&self, news: News<'_>) {
         let mut state = self.state.lock();
         match news {
+            News::Heading(words) => {
+                self.erase(&mut state);
+                self.print(&format!("\n{words}"), &json!({ "heading": words }));
+            }
             News::Begun(name) => state.running.push((name.to_owned(), Instant::now())),
             News::Progress(words) => words.clone_into(&mut state.progress),
             News::Done(step) => {

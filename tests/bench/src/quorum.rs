@@ -39,8 +39,8 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
         ));
         if signers == 4 {
             rows.push(Row::figure(
-                "localnet from its start to the first spent tickets, 4 signers",
-                network.steps().iter().take_while(|step| step.name != "double spend").map(|step| step.seconds).sum(),
+                "the steps of a localnet's start, 4 signers",
+                network.steps().iter().map(|step| step.seconds).sum(),
                 "s",
             ));
         }
@@ -65,7 +65,6 @@ pub async fn measure_signer(options: &Options) -> Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// A network whose walk is over.
 async fn start(options: &Options, signers: u16) -> Result<Localnet> {
     let (contracts, nym_api) = (options.contracts.clone(), Some(options.programs.join("nym-api")));
     Ok(localnet::walked(

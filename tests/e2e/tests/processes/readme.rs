@@ -43,6 +43,7 @@ async fn the_commands_of_the_manual_run_as_printed() {
     let shared = tempfile::tempdir().unwrap();
     let (localnet, report) = start_localnet(shared.path()).await;
     assert_eq!(report["ok"], true, "{:#}", report["steps"]);
+    assert_eq!(report["steps"].as_array().unwrap().last().unwrap()["name"], "ceremony", "a start demonstrates nothing");
     for page in PAGES {
         let folder = tempfile::tempdir().unwrap();
         for file in ["localnet.env", "localnet.env.sh", "localnet.json"] {
@@ -51,6 +52,7 @@ async fn the_commands_of_the_manual_run_as_printed() {
         run_page(page, report["endpoints"]["rpc"].as_str().unwrap(), folder.path()).await;
     }
     assert!(localnet.stop().await);
+    assert!(!shared.path().join("localnet.json").exists(), "it says that the network is up");
 }
 
 #[test]

@@ -33,6 +33,7 @@ impl LocalnetProgram {
         let compat = "--compat-payments-without-coin-index-proof";
         Ok(Self {
             localnet: ChainProgram::with(&[
+                "--demo",
                 "--signers",
                 "4",
                 "--signer-port",
@@ -47,7 +48,7 @@ impl LocalnetProgram {
 
     /// One whose signers measure the nodes. On two cores that leaves no time for published clients.
     pub fn measured() -> Result<Self> {
-        Ok(Self { localnet: ChainProgram::with(&["--signers", "2", "--nodes", "5", "--signer-port", "0"])? })
+        Ok(Self { localnet: ChainProgram::with(&["--demo", "--signers", "2", "--nodes", "5", "--signer-port", "0"])? })
     }
 
     /// The published client of the chain for one of the localnet's accounts.
