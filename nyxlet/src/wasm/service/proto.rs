@@ -1,7 +1,7 @@
 //! Protobuf messages of `cosmwasm.wasm.v1` as wasmd v0.61 puts them on the wire and into its store.
 //!
-//! They are written out here because the published Rust bindings are generated from older releases: they lack
-//! `ibc2_port_id`, label updates, address building and the limits query, and a missing field changes stored bytes and
+//! Some are written out here because the published Rust bindings are generated from older releases: they lack
+//! `ibc2_port_id` and the limits query, and a missing field changes stored bytes and
 //! with them gas. Fields that Go marks non-nullable are `required`, so that they are written even when they are empty.
 //!
 //! Source: `proto/cosmwasm/wasm/v1` of the wasmd release that `deploy/nyxd/go.mod` names.
@@ -9,6 +9,12 @@
 #![allow(missing_docs, reason = "field and message names are the protocol's own; the module says where they come from")]
 
 use cosmos_sdk_proto::cosmos::base::v1beta1::Coin;
+// Both instantiate messages have the same answer, and so have execute, migrate and sudo.
+pub use cosmos_sdk_proto::cosmwasm::wasm::v1::{
+    Model, MsgClearAdmin, MsgExecuteContract, MsgExecuteContractResponse as ContractDataResponse,
+    MsgInstantiateContract, MsgInstantiateContract2, MsgInstantiateContractResponse, MsgMigrateContract,
+    MsgStoreAndMigrateContractResponse, MsgStoreCodeResponse, MsgSudoContract, MsgUpdateAdmin, MsgUpdateContractLabel,
+};
 use prost::Message;
 
 /// The permission to upload or instantiate code.
@@ -96,14 +102,6 @@ pub struct AbsoluteTxPosition {
     pub tx_index: u64,
 }
 
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct Model {
-    #[prost(bytes = "vec", tag = "1")]
-    pub key: Vec<u8>,
-    #[prost(bytes = "vec", tag = "2")]
-    pub value: Vec<u8>,
-}
-
 // Transactions
 
 #[derive(Clone, PartialEq, Eq, Message)]
@@ -117,108 +115,6 @@ pub struct MsgStoreCode {
 }
 
 #[derive(Clone, PartialEq, Eq, Message)]
-pub struct MsgStoreCodeResponse {
-    #[prost(uint64, tag = "1")]
-    pub code_id: u64,
-    #[prost(bytes = "vec", tag = "2")]
-    pub checksum: Vec<u8>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub struct MsgInstantiateContract {
-    #[prost(string, tag = "1")]
-    pub sender: String,
-    #[prost(string, tag = "2")]
-    pub admin: String,
-    #[prost(uint64, tag = "3")]
-    pub code_id: u64,
-    #[prost(string, tag = "4")]
-    pub label: String,
-    #[prost(bytes = "vec", tag = "5")]
-    pub msg: Vec<u8>,
-    #[prost(message, repeated, tag = "6")]
-    pub funds: Vec<Coin>,
-}
-
-/// Answer of both instantiate messages: they have the same fields.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct MsgInstantiateContractResponse {
-    #[prost(string, tag = "1")]
-    pub address: String,
-    #[prost(bytes = "vec", tag = "2")]
-    pub data: Vec<u8>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub struct MsgInstantiateContract2 {
-    #[prost(string, tag = "1")]
-    pub sender: String,
-    #[prost(string, tag = "2")]
-    pub admin: String,
-    #[prost(uint64, tag = "3")]
-    pub code_id: u64,
-    #[prost(string, tag = "4")]
-    pub label: String,
-    #[prost(bytes = "vec", tag = "5")]
-    pub msg: Vec<u8>,
-    #[prost(message, repeated, tag = "6")]
-    pub funds: Vec<Coin>,
-    #[prost(bytes = "vec", tag = "7")]
-    pub salt: Vec<u8>,
-    #[prost(bool, tag = "8")]
-    pub fix_msg: bool,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub struct MsgExecuteContract {
-    #[prost(string, tag = "1")]
-    pub sender: String,
-    #[prost(string, tag = "2")]
-    pub contract: String,
-    #[prost(bytes = "vec", tag = "3")]
-    pub msg: Vec<u8>,
-    #[prost(message, repeated, tag = "5")]
-    pub funds: Vec<Coin>,
-}
-
-/// Answer of the messages whose only result is the contract's data: execute, migrate and sudo.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct ContractDataResponse {
-    #[prost(bytes = "vec", tag = "1")]
-    pub data: Vec<u8>,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct MsgMigrateContract {
-    #[prost(string, tag = "1")]
-    pub sender: String,
-    #[prost(string, tag = "2")]
-    pub contract: String,
-    #[prost(uint64, tag = "3")]
-    pub code_id: u64,
-    #[prost(bytes = "vec", tag = "4")]
-    pub msg: Vec<u8>,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct MsgUpdateAdmin {
-    #[prost(string, tag = "1")]
-    pub sender: String,
-    #[prost(string, tag = "2")]
-    pub new_admin: String,
-    #[prost(string, tag = "3")]
-    pub contract: String,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct MsgClearAdmin {
-    #[prost(string, tag = "1")]
-    pub sender: String,
-    #[prost(string, tag = "3")]
-    pub contract: String,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
 pub struct MsgUpdateInstantiateConfig {
     #[prost(string, tag = "1")]
     pub sender: String,
@@ -229,31 +125,11 @@ pub struct MsgUpdateInstantiateConfig {
 }
 
 #[derive(Clone, PartialEq, Eq, Message)]
-pub struct MsgUpdateContractLabel {
-    #[prost(string, tag = "1")]
-    pub sender: String,
-    #[prost(string, tag = "2")]
-    pub new_label: String,
-    #[prost(string, tag = "3")]
-    pub contract: String,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
 pub struct MsgUpdateParams {
     #[prost(string, tag = "1")]
     pub authority: String,
     #[prost(message, required, tag = "2")]
     pub params: Params,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct MsgSudoContract {
-    #[prost(string, tag = "1")]
-    pub authority: String,
-    #[prost(string, tag = "2")]
-    pub contract: String,
-    #[prost(bytes = "vec", tag = "3")]
-    pub msg: Vec<u8>,
 }
 
 /// Body of both pinning messages, `MsgPinCodes` and `MsgUnpinCodes`.
@@ -312,14 +188,4 @@ pub struct MsgStoreAndMigrateContract {
     pub contract: String,
     #[prost(bytes = "vec", tag = "5")]
     pub msg: Vec<u8>,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct MsgStoreAndMigrateContractResponse {
-    #[prost(uint64, tag = "1")]
-    pub code_id: u64,
-    #[prost(bytes = "vec", tag = "2")]
-    pub checksum: Vec<u8>,
-    #[prost(bytes = "vec", tag = "3")]
-    pub data: Vec<u8>,
 }

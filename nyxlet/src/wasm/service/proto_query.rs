@@ -3,16 +3,16 @@
 #![allow(missing_docs, reason = "field and message names are the protocol's own; the module says where they come from")]
 
 use cosmos_sdk_proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
+// Queries with the same fields share a type: by code and by creator, raw and smart, `Code` and `CodeInfo`.
+pub use cosmos_sdk_proto::cosmwasm::wasm::v1::{
+    QueryAllContractStateResponse, QueryBuildAddressRequest, QueryBuildAddressResponse, QueryCodeRequest,
+    QueryCodesRequest, QueryContractInfoRequest, QueryContractsByCodeRequest,
+    QueryContractsByCodeResponse as QueryContractsResponse, QueryPinnedCodesRequest,
+    QuerySmartContractStateResponse as QueryContractStateResponse,
+};
 use prost::Message;
 
-use super::proto::{AccessConfig, ContractCodeHistoryEntry, ContractInfo, Model, Params};
-
-/// Requests whose only field is an address (`ContractInfo`).
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct QueryContractInfoRequest {
-    #[prost(string, tag = "1")]
-    pub address: String,
-}
+use super::proto::{AccessConfig, ContractCodeHistoryEntry, ContractInfo, Params};
 
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct QueryContractInfoResponse {
@@ -39,31 +39,6 @@ pub struct QueryContractHistoryResponse {
     pub pagination: Option<PageResponse>,
 }
 
-#[derive(Clone, PartialEq, Message)]
-pub struct QueryContractsByCodeRequest {
-    #[prost(uint64, tag = "1")]
-    pub code_id: u64,
-    #[prost(message, optional, tag = "2")]
-    pub pagination: Option<PageRequest>,
-}
-
-/// Answer with addresses: `ContractsByCode` and `ContractsByCreator`.
-#[derive(Clone, PartialEq, Message)]
-pub struct QueryContractsResponse {
-    #[prost(string, repeated, tag = "1")]
-    pub contracts: Vec<String>,
-    #[prost(message, optional, tag = "2")]
-    pub pagination: Option<PageResponse>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub struct QueryAllContractStateResponse {
-    #[prost(message, repeated, tag = "1")]
-    pub models: Vec<Model>,
-    #[prost(message, optional, tag = "2")]
-    pub pagination: Option<PageResponse>,
-}
-
 /// Request of `RawContractState` and `SmartContractState`.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct QueryContractStateRequest {
@@ -71,20 +46,6 @@ pub struct QueryContractStateRequest {
     pub address: String,
     #[prost(bytes = "vec", tag = "2")]
     pub query_data: Vec<u8>,
-}
-
-/// Answer of `RawContractState` and `SmartContractState`.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct QueryContractStateResponse {
-    #[prost(bytes = "vec", tag = "1")]
-    pub data: Vec<u8>,
-}
-
-/// Request of `Code` and `CodeInfo`.
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct QueryCodeRequest {
-    #[prost(uint64, tag = "1")]
-    pub code_id: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Message)]
@@ -120,23 +81,11 @@ pub struct QueryCodeResponse {
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub struct QueryCodesRequest {
-    #[prost(message, optional, tag = "1")]
-    pub pagination: Option<PageRequest>,
-}
-
-#[derive(Clone, PartialEq, Message)]
 pub struct QueryCodesResponse {
     #[prost(message, repeated, tag = "1")]
     pub code_infos: Vec<CodeInfoResponse>,
     #[prost(message, optional, tag = "2")]
     pub pagination: Option<PageResponse>,
-}
-
-#[derive(Clone, PartialEq, Message)]
-pub struct QueryPinnedCodesRequest {
-    #[prost(message, optional, tag = "2")]
-    pub pagination: Option<PageRequest>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -157,22 +106,4 @@ pub struct QueryParamsResponse {
 pub struct QueryWasmLimitsConfigResponse {
     #[prost(string, tag = "1")]
     pub config: String,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct QueryBuildAddressRequest {
-    #[prost(string, tag = "1")]
-    pub code_hash: String,
-    #[prost(string, tag = "2")]
-    pub creator_address: String,
-    #[prost(string, tag = "3")]
-    pub salt: String,
-    #[prost(bytes = "vec", tag = "4")]
-    pub init_args: Vec<u8>,
-}
-
-#[derive(Clone, PartialEq, Eq, Message)]
-pub struct QueryBuildAddressResponse {
-    #[prost(string, tag = "1")]
-    pub address: String,
 }
