@@ -88,14 +88,7 @@ pub(crate) fn connect_each(config: &Config, network: &Network) -> Vec<QueryClien
 
 /// What this signer knows of the chain, in the name of its account if it has one. With a second node, an answer counts only
 /// if both give it: deposits, keys, ceremonies and proposals alike.
-///
-/// # Errors
-/// [`ClientError`] if no node is named anywhere, an address is none, or the mnemonic cannot be used.
-pub fn ledger(config: &Config, network: &Network, metrics: &Metrics) -> Result<Arc<dyn Ledger>, ClientError> {
-    ledger_at(connect(config, network)?, &Watcher::default(), config, network, metrics)
-}
-
-/// The same for a running service, with the watcher that wakes its tasks.
+/// The watcher wakes the service's tasks.
 pub(crate) fn watched_ledger(
     config: &Config,
     network: &Network,
@@ -107,16 +100,6 @@ pub(crate) fn watched_ledger(
         interval = interval.min(config.rewarding.debug.epoch_polling_rate);
     }
     let watcher = Watcher::of(&queries, interval);
-    Ok((ledger_at(queries, &watcher, config, network, metrics)?, watcher))
-}
-
-fn ledger_at(
-    queries: QueryClient,
-    watcher: &Watcher,
-    config: &Config,
-    network: &Network,
-    metrics: &Metrics,
-) -> Result<Arc<dyn Ledger>, ClientError> {
     if !config.base.chain_time {
         queries.refuse_reverts();
     }
@@ -131,12 +114,13 @@ fn ledger_at(
     if let Some(light) = light_client(config, network) {
         first = Arc::new(Proven::new(first, queries, light, network)?);
     }
-    let Some(second) = connect_second(config, network)? else { return Ok(first) };
+    let Some(second) = connect_second(config, network)? else { return Ok((first, watcher)) };
     let disagreements = metrics.node_disagreements.clone();
-    Ok(Arc::new(Confirmed::new(first, Arc::new(watcher.attach(second)), move |about| {
+    let confirmed: Arc<dyn Ledger> = Arc::new(Confirmed::new(first, Arc::new(watcher.attach(second)), move |about| {
         disagreements.inc();
         tracing::error!(about, "the two RPC nodes disagree: one of them is faulty or dishonest");
-    })))
+    }));
+    Ok((confirmed, watcher))
 }
 
 /// The network's trust anchor, unless the signer has a node of its own.

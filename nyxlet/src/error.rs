@@ -240,9 +240,7 @@ impl ExecError {
             ExecError::Sdk(error) => error,
             ExecError::Gas(GasError::OutOfGas { descriptor }) => Root::OutOfGas
                 .wrap(format!("out of gas in location: {descriptor}; gasWanted: {gas_wanted}, gasUsed: {gas_used}")),
-            ExecError::Gas(GasError::Overflow { descriptor } | GasError::Negative { descriptor }) => {
-                panicked(format!("{{{descriptor}}}"))
-            }
+            ExecError::Gas(GasError::Overflow { descriptor }) => panicked(format!("{{{descriptor}}}")),
             ExecError::Panic(text) => panicked(text),
             ExecError::Store(error) => panicked(error.to_string()),
         }

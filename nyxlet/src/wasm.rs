@@ -21,7 +21,6 @@ mod load;
 pub mod service;
 pub mod vm;
 
-use std::path::Path;
 use std::sync::Arc;
 
 use cosmos_sdk_proto::Any;
@@ -48,14 +47,6 @@ pub struct Wasm {
 }
 
 impl Wasm {
-    /// The module with code and compiled modules in `folder`, which is created when it is missing.
-    ///
-    /// # Errors
-    /// The folder cannot be created or read.
-    pub fn open(folder: &Path) -> Result<Self, VmError> {
-        Engine::open(folder).map(Self::with_engine)
-    }
-
     /// The module with code and compiled modules in a temporary folder.
     ///
     /// # Errors

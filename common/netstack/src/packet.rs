@@ -174,15 +174,6 @@ impl<'p> Packet<'p> {
     }
 }
 
-/// Where a packet goes, whatever it carries.
-pub fn destination(bytes: &[u8]) -> Option<IpAddr> {
-    match bytes.first()? >> 4 {
-        4 => Some(Ipv4Packet::new_checked(bytes).ok()?.dst_addr().into()),
-        6 => Some(Ipv6Packet::new_checked(bytes).ok()?.dst_addr().into()),
-        _ => None,
-    }
-}
-
 /// The packet of a datagram; none for addresses of two versions, or more data than a packet can have.
 pub fn datagram(from: SocketAddr, to: SocketAddr, data: &[u8]) -> Option<Vec<u8>> {
     let mut packet = Vec::new();

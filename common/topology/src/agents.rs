@@ -67,18 +67,10 @@ impl Agents {
         }))
     }
 
-    /// Their addresses and keys. Nobody can make nodes call into their own private networks.
+    /// Their addresses, keys and identities. Nobody can make nodes call into their own private networks.
     ///
     /// # Errors
     /// The chain is out of reach, or its endpoints disagree.
-    pub async fn read(&self) -> Result<Vec<(SocketAddr, NoiseKey)>, TopologyError> {
-        Ok(self.read_all().await?.into_iter().map(|agent| (agent.address, agent.noise_key)).collect())
-    }
-
-    /// [`Self::read`], with their identities.
-    ///
-    /// # Errors
-    /// The same.
     pub async fn read_all(&self) -> Result<Vec<Agent>, TopologyError> {
         let listed = self
             .chain

@@ -93,14 +93,6 @@ pub enum Confirmation {
     TwoEndpoints,
 }
 
-impl Topology {
-    /// The node that takes packets there.
-    pub fn node_at(&self, address: SocketAddr) -> Option<&Node> {
-        let is_at = |known: SocketAddr| known.port() == address.port() && known.ip() == address.ip().to_canonical();
-        self.nodes.iter().find(|node| node.mix_addresses().any(is_at))
-    }
-}
-
 impl Node {
     /// Where it takes packets.
     pub fn mix_addresses(&self) -> impl Iterator<Item = SocketAddr> + use<'_> {

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use rand_core::{CryptoRng, RngCore};
 use zeroize::{Zeroize, ZeroizeOnDrop};
 
-use crate::{CurveError, Point, Scalar};
+use crate::{CurveError, Scalar};
 
 /// A polynomial with secret coefficients, lowest degree first.
 #[derive(Clone, Zeroize, ZeroizeOnDrop)]
@@ -73,21 +73,10 @@ pub fn lagrange_at_zero(indices: &[u64]) -> Result<Vec<Scalar>, CurveError> {
 /// # Errors
 /// As [`lagrange_at_zero`]; [`CurveError::Mismatch`] if the lists differ in length.
 pub fn interpolate_at_zero(indices: &[u64], values: &[Scalar]) -> Result<Scalar, CurveError> {
-    check_lengths(indices, values.len())?;
+    if indices.len() != values.len() {
+        return Err(CurveError::Mismatch { left: indices.len(), right: values.len() });
+    }
     Ok(lagrange_at_zero(indices)?.iter().zip(values).map(|(weight, value)| weight * value).sum())
-}
-
-/// As [`interpolate_at_zero`], for values in a group.
-///
-/// # Errors
-/// As [`interpolate_at_zero`].
-pub fn interpolate_points_at_zero<P: Point>(indices: &[u64], values: &[P::Affine]) -> Result<P, CurveError> {
-    check_lengths(indices, values.len())?;
-    Ok(P::msm(values, &lagrange_at_zero(indices)?))
-}
-
-fn check_lengths(indices: &[u64], values: usize) -> Result<(), CurveError> {
-    if indices.len() == values { Ok(()) } else { Err(CurveError::Mismatch { left: indices.len(), right: values }) }
 }
 
 fn check_indices(indices: &[u64]) -> Result<(), CurveError> {

@@ -42,7 +42,7 @@ pub use comb::Comb;
 pub use discrete_log::{DiscreteLogs, LogarithmGroup};
 pub use error::CurveError;
 pub use hash::{challenge, hash_parts_to_scalar, hash_to_g1, hash_to_g2, hash_to_scalar};
-pub use interpolation::{Polynomial, interpolate_at_zero, interpolate_points_at_zero, lagrange_at_zero};
+pub use interpolation::{Polynomial, interpolate_at_zero, lagrange_at_zero};
 pub use pairing::{G2Prepared, Gt, MillerLoop, multi_miller_loop, pairing, pairing_product, pairing_product_is_one};
 pub use point::{G1, G1Affine, G2, G2Affine, Point};
 pub use scalar::Scalar;

@@ -8,8 +8,8 @@ mod constant_time;
 
 use nym_curve::{
     CurveError, FixedBase, G1, G1Affine, G1Decoder, G2, G2Affine, G2Prepared, PairingBatch, Point, Polynomial, Scalar,
-    hash_parts_to_scalar, hash_to_g1, hash_to_g2, hash_to_scalar, interpolate_at_zero, interpolate_points_at_zero,
-    lagrange_at_zero, pairing, pairing_product_is_one, random_weights,
+    hash_parts_to_scalar, hash_to_g1, hash_to_g2, hash_to_scalar, interpolate_at_zero, lagrange_at_zero, pairing,
+    pairing_product_is_one, random_weights,
 };
 use proptest::prelude::*;
 use rand_chacha::ChaCha20Rng;
@@ -323,9 +323,6 @@ proptest! {
         let values: Vec<Scalar> = indices.iter().map(|index| polynomial.evaluate(&Scalar::from(*index))).collect();
         prop_assert_eq!(interpolate_at_zero(&indices, &values), Ok(secret));
         prop_assert_ne!(interpolate_at_zero(&indices[1..], &values[1..]), Ok(secret));
-        let points: Vec<G2> = values.iter().map(|value| G2::generator() * value).collect();
-        let interpolated = interpolate_points_at_zero::<G2>(&indices, &G2::batch_to_affine(&points));
-        prop_assert_eq!(interpolated, Ok(G2::generator() * secret));
     }
 
     #[test]

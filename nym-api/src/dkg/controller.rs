@@ -138,11 +138,6 @@ impl Controller {
         facts.deadline.into_iter().chain(facts.retry.as_ref().map(|retry| retry.not_before)).min()
     }
 
-    /// The account.
-    pub fn account(&self) -> &str {
-        &self.account
-    }
-
     /// Reads the facts and does the most urgent step.
     ///
     /// # Errors

@@ -110,13 +110,6 @@ pub struct Dealings {
     pub announced: BTreeMap<u32, BTreeMap<u16, bool>>,
 }
 
-impl Dealings {
-    /// Whether this dealing is there with all its chunks.
-    pub fn is_complete(&self, dealing: u32) -> bool {
-        self.announced.get(&dealing).is_some_and(|chunks| chunks.values().all(|there| *there))
-    }
-}
-
 /// A published key share.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Share {

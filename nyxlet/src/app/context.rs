@@ -38,8 +38,6 @@ pub struct BlockInfo {
     pub proposer: Vec<u8>,
 }
 
-impl BlockInfo {}
-
 /// The contracts that a transaction has called so far: a second call of one is charged as a cached one. Clones are the
 /// same set.
 #[derive(Debug, Clone, Default)]
@@ -49,11 +47,6 @@ impl TxContracts {
     /// Adds a checksum; whether it was new.
     pub fn insert(&self, checksum: &[u8]) -> bool {
         self.0.lock().insert(checksum.to_vec())
-    }
-
-    /// Whether the checksum was added before.
-    pub fn contains(&self, checksum: &[u8]) -> bool {
-        self.0.lock().contains(checksum)
     }
 }
 
@@ -70,11 +63,6 @@ impl EventManager {
     /// Adds events in order.
     pub(crate) fn emit_all(&self, events: impl IntoIterator<Item = Event>) {
         self.0.lock().extend(events);
-    }
-
-    /// The events so far.
-    pub fn events(&self) -> Vec<Event> {
-        self.0.lock().clone()
     }
 
     /// Takes the events out.

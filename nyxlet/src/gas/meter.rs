@@ -19,12 +19,6 @@ pub enum GasError {
         /// What was being paid for.
         descriptor: Cow<'static, str>,
     },
-    /// More gas was given back than had been consumed.
-    #[error("negative gas consumed in location: {descriptor}")]
-    Negative {
-        /// What was given back.
-        descriptor: Cow<'static, str>,
-    },
 }
 
 /// Counts gas against a limit. Clones are the same meter.
@@ -90,18 +84,6 @@ impl GasMeter {
         }
         Ok(())
     }
-
-    /// Gives back `amount`.
-    ///
-    /// # Errors
-    /// Less than `amount` had been consumed.
-    pub fn refund(&self, amount: u64, descriptor: impl Into<Cow<'static, str>>) -> Result<(), GasError> {
-        let Some(rest) = self.consumed().checked_sub(amount) else {
-            return Err(GasError::Negative { descriptor: descriptor.into() });
-        };
-        self.consumed.store(rest, Ordering::Relaxed);
-        Ok(())
-    }
 }
 
 #[cfg(test)]
@@ -121,11 +103,8 @@ mod tests {
     }
 
     #[test]
-    fn overflow_and_negative_refunds_are_errors() {
+    fn an_overflow_is_an_error() {
         let meter = GasMeter::infinite();
-        meter.consume(7, "a").unwrap();
-        meter.refund(7, "a").unwrap();
-        assert_eq!(meter.refund(1, "b").unwrap_err(), GasError::Negative { descriptor: "b".into() });
         meter.consume(u64::MAX, "c").unwrap();
         assert_eq!(meter.consume(1, "d").unwrap_err(), GasError::Overflow { descriptor: "d".into() });
         assert_eq!(meter.remaining(), u64::MAX);

@@ -28,12 +28,6 @@ impl fmt::Display for Coin {
     }
 }
 
-impl From<&Coin> for ProtoCoin {
-    fn from(coin: &Coin) -> Self {
-        ProtoCoin { denom: coin.denom.clone(), amount: coin.amount.to_string() }
-    }
-}
-
 /// The text of a list of coins: comma-separated, empty for none.
 pub fn text(coins: &[Coin]) -> String {
     join(coins.iter().map(ToString::to_string))

@@ -163,16 +163,6 @@ impl WriteBatch {
     pub fn changes(&self) -> &[(Table, Bytes, Option<Bytes>)] {
         &self.changes
     }
-
-    /// How many changes there are.
-    pub fn len(&self) -> usize {
-        self.changes.len()
-    }
-
-    /// Whether nothing changes.
-    pub fn is_empty(&self) -> bool {
-        self.changes.is_empty()
-    }
 }
 
 /// The state after one commit. Cheap to clone, usable from any thread.

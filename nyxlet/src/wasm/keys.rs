@@ -1,8 +1,5 @@
 //! Keys of the wasm store. Gas counts key bytes, so the layout is part of the price of every call.
 
-/// Length of a contract address in bytes.
-pub const CONTRACT_ADDRESS_LENGTH: usize = 32;
-
 /// Bytes of a transaction position inside an index key: height and gas position, both big endian.
 pub(crate) const POSITION_LENGTH: usize = 16;
 
