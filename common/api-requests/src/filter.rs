@@ -12,8 +12,7 @@ mod shard;
 
 pub use aggregate::{Aggregator, MAX_UNCONFIRMED};
 pub use bits::{BITS_PER_DAY, DayFilter};
-pub(crate) use follower::MergedAggregates;
-pub use follower::{FollowError, SpentTicketsFollower};
+pub use follower::{FollowError, MergedAggregates};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};

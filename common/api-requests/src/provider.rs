@@ -183,7 +183,7 @@ impl SpentTickets {
         // Each provider has an order of its own, which signers cannot compute and which lasts, so that downloads continue.
         let salted = Sha256::new().chain_update(b"nym signer order 1").chain_update(provider.identity.as_bytes());
         apis.sort_by_cached_key(|(signer, _)| salted.clone().chain_update(signer.as_bytes()).finalize());
-        self.0.refresh(&apis, today).await
+        self.0.refresh(&apis, today).await.map(drop)
     }
 
     /// Whether the first download is still under way. Every ticket is a suspect until it ends, so refresh again soon.

@@ -9,9 +9,7 @@ use axum::extract::{Path, Query};
 use axum::routing::get;
 use axum::{Json, Router};
 use ed25519_dalek::{SigningKey, VerifyingKey};
-use nym_api_requests::filter::{
-    ShardKind, ShardLog, SpentTicketsDay, SpentTicketsFollower, SpentTicketsStatus, VERSION,
-};
+use nym_api_requests::filter::{MergedAggregates, ShardKind, ShardLog, SpentTicketsDay, SpentTicketsStatus, VERSION};
 use nym_ecash::{EcashDay, SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 use serde::Deserialize;
@@ -140,7 +138,8 @@ async fn the_lists_of_a_restored_signer_are_read_anew() {
         }
     };
     let identity: [u8; 32] = bs58::decode(network.signer(1).identity()).into_vec().unwrap().try_into().unwrap();
-    let mut provider = SpentTicketsFollower::new(VerifyingKey::from_bytes(&identity).unwrap());
+    let identity = VerifyingKey::from_bytes(&identity).unwrap();
+    let mut provider = MergedAggregates::default();
 
     spend(&network, &[1, 2]).await;
     network.stop_signer(1).await;
@@ -153,7 +152,7 @@ async fn the_lists_of_a_restored_signer_are_read_anew() {
     for index in [1, 2] {
         aggregate(&network, index).await;
     }
-    provider.refresh(&network.api(1), today).await.unwrap();
+    provider.refresh(&[(identity, network.api(1))], today).await.unwrap();
     assert!(forgotten.iter().all(|serial| provider.is_suspect(serial)));
 
     network.stop_signer(1).await;
@@ -167,6 +166,6 @@ async fn the_lists_of_a_restored_signer_are_read_anew() {
     }
     let counted = network.api(2).spent_tickets().await.unwrap().days[0].aggregate_entries;
     assert_eq!(counted, 6, "what it reports now is counted, and what it had reported stays");
-    provider.refresh(&network.api(1), today).await.unwrap();
+    provider.refresh(&[(identity, network.api(1))], today).await.unwrap();
     assert!(forgotten.iter().chain(&later).all(|serial| provider.is_suspect(serial)));
 }

@@ -1,7 +1,7 @@
 //! Shards of spent tickets and what is aggregated of them.
 
 use ed25519_dalek::VerifyingKey;
-use nym_api_requests::filter::SpentTicketsFollower;
+use nym_api_requests::filter::MergedAggregates;
 use nym_ecash::{SecretKeyUser, TicketType};
 use rand::rngs::OsRng;
 
@@ -24,9 +24,10 @@ async fn a_ticket_is_suspect_once_t_signers_report_it() {
     let aggregator = network.signer(4);
     aggregator.spent_tickets().aggregate().await.unwrap();
     let identity: [u8; 32] = bs58::decode(aggregator.identity()).into_vec().unwrap().try_into().unwrap();
-    let mut provider = SpentTicketsFollower::new(VerifyingKey::from_bytes(&identity).unwrap());
-    provider.refresh(&network.api(4), today).await.unwrap();
-    let suspect = |provider: &SpentTicketsFollower, spent: &nym_ecash::CredentialSpendingData| {
+    let apis = [(VerifyingKey::from_bytes(&identity).unwrap(), network.api(4))];
+    let mut provider = MergedAggregates::default();
+    provider.refresh(&apis, today).await.unwrap();
+    let suspect = |provider: &MergedAggregates, spent: &nym_ecash::CredentialSpendingData| {
         provider.is_suspect(&spent.payment.serial_numbers()[0])
     };
     assert!(suspect(&provider, &everywhere));
@@ -35,13 +36,13 @@ async fn a_ticket_is_suspect_once_t_signers_report_it() {
 
     network.api(3).verify_ecash_ticket(&ticket(&somewhere)).await.unwrap().verified.unwrap();
     aggregator.spent_tickets().aggregate().await.unwrap();
-    assert_eq!(provider.refresh(&network.api(4), today).await.unwrap(), 1, "only what is new is fetched");
+    assert_eq!(provider.refresh(&apis, today).await.unwrap(), 1, "only what is new is fetched");
     assert!(suspect(&provider, &somewhere));
     // The last day on which the book could be spent, and the day after.
     let last = today.plus_days(6).unwrap();
-    provider.refresh(&network.api(4), last).await.unwrap();
+    provider.refresh(&apis, last).await.unwrap();
     assert!(suspect(&provider, &everywhere));
-    provider.refresh(&network.api(4), last.plus_days(1).unwrap()).await.unwrap();
+    provider.refresh(&apis, last.plus_days(1).unwrap()).await.unwrap();
     assert!(!suspect(&provider, &everywhere));
 }
 

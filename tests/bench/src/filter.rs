@@ -12,7 +12,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use ed25519_dalek::SigningKey;
 use nym_api_requests::NymApiClient;
-use nym_api_requests::filter::{ShardKind, ShardLog, SpentTicketsFollower, fingerprint, segment_headers};
+use nym_api_requests::filter::{MergedAggregates, ShardKind, ShardLog, fingerprint, segment_headers};
 use nym_ecash::{EcashDay, VALIDITY_DAYS};
 use nym_net::Route;
 use rand::rngs::StdRng;
@@ -58,9 +58,9 @@ async fn download(millions: u32, rows: &mut Vec<Row>) -> Result<(f64, f64)> {
     let nginx = Nginx::with_limits(include_str!("../../../deploy/nginx/nym-api.conf"), &upstream).await?;
 
     let (api, mut gateway, started) =
-        (NymApiClient::new(nginx.url.clone(), &Route::direct())?, SpentTicketsFollower::new(identity), Instant::now());
-    while !gateway.is_suspect(&[0; 48]) {
-        ensure!(gateway.refresh(&api, today).await? > 0, "the download makes no progress");
+        (NymApiClient::new(nginx.url.clone(), &Route::direct())?, MergedAggregates::default(), Instant::now());
+    while gateway.is_loading() || !gateway.is_suspect(&[0; 48]) {
+        ensure!(gateway.refresh(&[(identity, api.clone())], today).await? > 0, "the download makes no progress");
     }
     let (seconds, traffic) = (started.elapsed().as_secs_f64(), nginx.take_traffic().await?);
     ensure!(days.clone().all(|back| gateway.is_suspect(&[back; 48])), "a day's last ticket is missing");

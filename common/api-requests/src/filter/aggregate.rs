@@ -66,16 +66,6 @@ impl Aggregator {
         self.filter.insert(fingerprint);
         true
     }
-
-    /// What a threshold of signers reported.
-    pub fn filter(&self) -> &DayFilter {
-        &self.filter
-    }
-
-    /// Tickets that too few signers report so far.
-    pub fn unconfirmed(&self) -> usize {
-        self.unconfirmed.len()
-    }
 }
 
 #[cfg(test)]
@@ -110,7 +100,7 @@ mod tests {
                 }
                 let confirms = known.len() == threshold && before < threshold;
                 prop_assert_eq!(aggregator.report(signer, fingerprint), confirms);
-                prop_assert_eq!(aggregator.filter().contains(fingerprint), known.len() >= threshold);
+                prop_assert_eq!(aggregator.filter.contains(fingerprint), known.len() >= threshold);
             }
         }
     }
@@ -124,7 +114,7 @@ mod tests {
         }
         assert!(!aggregator.takes_from(0) && aggregator.takes_from(1));
         assert!(aggregator.report(1, 17) && aggregator.takes_from(0));
-        assert_eq!(aggregator.filter().entries(), 1);
-        assert_eq!(aggregator.unconfirmed(), MAX_UNCONFIRMED - 1);
+        assert!(aggregator.filter.contains(17) && !aggregator.filter.contains(18));
+        assert_eq!(aggregator.unconfirmed.len(), MAX_UNCONFIRMED - 1);
     }
 }

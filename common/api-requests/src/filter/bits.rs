@@ -21,7 +21,6 @@ pub struct DayFilter {
     words: Vec<u64>,
     /// For each block, the low 24 bits of the fingerprints beyond [`BLOOM_CAPACITY`], sorted. Allocated with the first of them.
     overflow: Vec<Vec<[u8; 3]>>,
-    entries: u64,
     /// Entries that were not in the filter yet.
     distinct: u64,
 }
@@ -29,12 +28,11 @@ pub struct DayFilter {
 impl DayFilter {
     /// An empty filter.
     pub fn new() -> Self {
-        Self { words: Vec::new(), overflow: Vec::new(), entries: 0, distinct: 0 }
+        Self { words: Vec::new(), overflow: Vec::new(), distinct: 0 }
     }
 
     /// Adds a fingerprint. True if the filter did not contain it before.
     pub fn insert(&mut self, fingerprint: u64) -> bool {
-        self.entries += 1;
         if self.contains(fingerprint) {
             return false;
         }
@@ -67,11 +65,6 @@ impl DayFilter {
                 .overflow
                 .get(block)
                 .is_some_and(|list| list.len() >= MAX_BLOCK_LIST || list.binary_search(&low_bits(fingerprint)).is_ok())
-    }
-
-    /// How often something was inserted.
-    pub fn entries(&self) -> u64 {
-        self.entries
     }
 }
 

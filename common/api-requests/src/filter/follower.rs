@@ -140,69 +140,35 @@ impl Source {
     }
 }
 
-/// Filters built from the aggregate of one nym-api. The API is trusted to aggregate, and for no verdict: who trusts none
-/// reads all signers' shards with [`super::Aggregator`] instead.
-#[derive(Debug)]
-pub struct SpentTicketsFollower {
-    source: Source,
-    filters: Mutex<Filters>,
-}
-
-impl SpentTicketsFollower {
-    /// Nothing read; `identity` is the API's ed25519 key as the chain has it.
-    pub fn new(identity: VerifyingKey) -> Self {
-        Self { source: Source::new(identity), filters: Mutex::default() }
-    }
-
-    /// The API's key.
-    pub fn identity(&self) -> VerifyingKey {
-        self.source.identity
-    }
-
-    /// Fetches what was appended to every day that still matters, and forgets the others. Returns the number of new
-    /// entries.
-    ///
-    /// # Errors
-    /// [`FollowError`].
-    pub async fn refresh(&mut self, api: &NymApiClient, today: EcashDay) -> Result<usize, FollowError> {
-        Ok(self.source.read(api, today, &self.filters).await?.0)
-    }
-
-    /// Whether a ticket may have been spent: ask the signers before serving it.
-    pub fn is_suspect(&self, serial: &[u8; 48]) -> bool {
-        self.filters.lock().contains(serial)
-    }
-
-    /// Entries known of all days.
-    pub fn entries(&self) -> u64 {
-        self.filters.lock().days.values().map(DayFilter::entries).sum()
-    }
-}
-
 /// Filters built from the aggregates of two APIs. A clone shares the filters.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct MergedAggregates {
+pub struct MergedAggregates {
     sources: Vec<Source>,
     filters: Arc<Mutex<Filters>>,
 }
 
 impl MergedAggregates {
-    /// Reads the first two of `apis` that answer. Fails only if none does.
-    pub(crate) async fn refresh(
+    /// Reads the first two of `apis` that answer. Returns the number of new entries.
+    ///
+    /// # Errors
+    /// The last failure, if none has answered.
+    pub async fn refresh(
         &mut self,
         apis: &[(VerifyingKey, NymApiClient)],
         today: EcashDay,
-    ) -> Result<(), FollowError> {
+    ) -> Result<usize, FollowError> {
         let known = |identity| self.sources.iter().find(|source| source.identity == identity).cloned();
         self.sources = apis.iter().map(|(key, _)| known(*key).unwrap_or_else(|| Source::new(*key))).collect();
         let (mut untried, filters) = (self.sources.iter_mut().zip(apis), &*self.filters);
         let (mut answered, mut is_complete, mut failure) = (0, true, None);
+        let mut entries = 0;
         while answered < AGGREGATES && untried.len() > 0 {
             let mut reads = Vec::new();
             for (source, (_, api)) in untried.by_ref().take(AGGREGATES - answered) {
                 reads.push(source.read(api, today, filters));
             }
             for result in join_all(reads).await {
+                entries += result.as_ref().map_or(0, |(news, _)| *news);
                 match result {
                     Ok((news, false)) if news < MIN_PROGRESS => {}
                     Ok((_, has_ended)) => (answered, is_complete) = (answered + 1, is_complete && has_ended),
@@ -216,14 +182,16 @@ impl MergedAggregates {
         if is_complete && answered > 0 {
             filters.lock().download = Download::Complete;
         }
-        Ok(())
+        Ok(entries)
     }
 
-    pub(crate) fn is_loading(&self) -> bool {
+    /// Whether the first download is still under way.
+    pub fn is_loading(&self) -> bool {
         self.filters.lock().download == Download::Loading
     }
 
-    pub(crate) fn is_suspect(&self, serial: &[u8; 48]) -> bool {
+    /// Whether a ticket may have been spent.
+    pub fn is_suspect(&self, serial: &[u8; 48]) -> bool {
         self.is_loading() || self.filters.lock().contains(serial)
     }
 }
