@@ -48,6 +48,7 @@ pub(crate) fn store(
 pub(crate) fn follower(chain: QueryClient, store: Store, settings: &HistorySettings, interval: Duration) -> Follower {
     let mut policy = GapPolicy::default();
     policy.fill_interval = interval.saturating_mul(FILL_INTERVALS);
+    policy.free_space = nym_server::free_space;
     Follower::new(chain, store, settings.start_height).with_policy(policy)
 }
 
@@ -86,7 +87,7 @@ pub(crate) async fn follow(
         gauges.last_difference.set(health.last_difference);
         if failures > 0 {
             shutdown.sleep(interval * failures.min(MAX_BACKOFF)).await;
-        } else if health.behind == 0 {
+        } else if health.behind == 0 && !health.is_filling {
             changes.wake_at_next_block();
             shutdown.wait(&mut changes, interval).await;
         }

@@ -44,6 +44,14 @@ pub enum HistoryError {
         /// With the node's text.
         cause: String,
     },
+    /// A fill could run into a full disk.
+    #[error("a fill needs {} MB of free space, and {} MB are free: make room", .needed.div_ceil(1_000_000), .free / 1_000_000)]
+    NoSpace {
+        /// In bytes.
+        needed: u64,
+        /// In bytes.
+        free: u64,
+    },
     /// The first backfill has not ended.
     #[error("the history is still being read from the chain, and has reached block {0}: try again later")]
     Backfilling(i64),

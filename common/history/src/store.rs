@@ -1,7 +1,7 @@
 //! The database (`docs/protocol/history.md` §3). The same statements run on SQLite and PostgreSQL.
 
+mod fill;
 mod lowest;
-mod rewind;
 mod rows;
 mod series;
 mod statement;
@@ -9,16 +9,16 @@ mod tickets;
 mod writer;
 mod yields;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub(crate) use fill::{Fill, Space};
 use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use nym_io::database::temporary_files_pragma;
 use sqlx::any::{AnyConnectOptions, AnyPoolOptions};
 use sqlx::{Any, AnyConnection, AnyPool, AssertSqlSafe, ConnectOptions as _, Executor as _, Row as _, Transaction};
 use url::Url;
-pub(crate) use writer::Writer;
 
 use crate::batch::{Batch, Progress};
 use crate::period::Range;
@@ -27,6 +27,12 @@ use crate::{Contracts, Coverage, Gap, HistoryError, Period, Replay, Result};
 
 /// The version of the tables.
 const FORMAT: i64 = 1;
+/// Each part with one of its tables. A release that does not know the later parts still works, so the format is the same.
+const SCHEMA: [(&str, &str); 3] = [
+    ("progress", include_str!("store/schema.sql")),
+    ("node_cost", include_str!("store/node_cost.sql")),
+    ("node_ticket", include_str!("store/node_ticket.sql")),
+];
 const MAX_READERS: u32 = 3;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Another program's lock on a table fails the transaction, which would otherwise wait without end.
@@ -43,6 +49,9 @@ pub struct Store {
     /// Its own connection, so that requests cannot hold it up.
     writer: AnyPool,
     is_postgres: bool,
+    file: PathBuf,
+    /// Of the names of the tables that it writes. Only a fill has one.
+    prefix: &'static str,
     contracts: Contracts,
 }
 
@@ -83,7 +92,7 @@ impl Store {
         };
         let readers = pool(MAX_READERS, "");
         let writer = pool(1, SQLITE_SETTINGS);
-        Ok(Self { readers, writer, is_postgres, contracts })
+        Ok(Self { readers, writer, is_postgres, file: file.to_owned(), prefix: "", contracts })
     }
 
     /// The replay as it was last committed. This creates the tables that are missing.
@@ -93,11 +102,10 @@ impl Store {
     pub fn load(&self) -> BoxFuture<'_, Result<Replay>> {
         Box::pin(async move {
             let mut db = self.begin(&self.writer).await?;
-            self.create_if_missing(&mut db, "progress", include_str!("store/schema.sql")).await?;
+            for (table, schema) in SCHEMA {
+                self.create_if_missing(&mut db, table, schema).await?;
+            }
             let (progress, commits) = self.progress(&mut db).await?;
-            // A release that does not know these tables still works with the database, so the format is the same.
-            self.create_if_missing(&mut db, "node_cost", include_str!("store/node_cost.sql")).await?;
-            self.create_if_missing(&mut db, "node_ticket", include_str!("store/node_ticket.sql")).await?;
             let replay = self.replay_at(&mut db, progress, commits).await?;
             db.commit().await?;
             Ok(replay)
@@ -118,14 +126,22 @@ impl Store {
         self.writer.close().await;
     }
 
+    /// `None` for PostgreSQL.
+    pub(crate) fn file(&self) -> Option<&Path> {
+        (!self.is_postgres).then_some(self.file.as_path())
+    }
+
     /// The replay that continues after the last rows of the tables.
     async fn replay_at(&self, db: &mut AnyConnection, progress: Progress, commits: i64) -> Result<Replay> {
-        let mut stakes = stakes_at(db, None, i64::MAX).await?;
-        let sums = "SELECT account, CAST(SUM(vesting) AS BIGINT) FROM account_day WHERE vesting <> 0 GROUP BY account";
-        let sums: Vec<(String, i64)> = sqlx::query_as(sums).fetch_all(&mut *db).await?;
+        let prefix = self.prefix;
+        let mut stakes = stakes_at(db, prefix, None, i64::MAX).await?;
+        let sums = format!(
+            "SELECT account, CAST(SUM(vesting) AS BIGINT) FROM {prefix}account_day WHERE vesting <> 0 GROUP BY account"
+        );
+        let sums: Vec<(String, i64)> = sqlx::query_as(AssertSqlSafe(sums)).fetch_all(&mut *db).await?;
         stakes.vesting.extend(sums.into_iter().map(|(owner, sum)| (owner, sum.into())));
-        let costs = "SELECT node_id, margin, cost FROM node_cost ORDER BY node_id, height";
-        let costs: Vec<(i64, String, String)> = sqlx::query_as(costs).fetch_all(&mut *db).await?;
+        let costs = format!("SELECT node_id, margin, cost FROM {prefix}node_cost ORDER BY node_id, height");
+        let costs: Vec<(i64, String, String)> = sqlx::query_as(AssertSqlSafe(costs)).fetch_all(&mut *db).await?;
         for (node, margin, cost) in costs {
             let costs =
                 Costs { margin: margin.parse().map_err(rows::damaged)?, cost: cost.parse().map_err(rows::damaged)? };
@@ -217,14 +233,14 @@ fn is_full(pool: &AnyPool) -> bool {
 }
 
 /// The positions of one account or of all at the end of a day, with their nodes.
-async fn stakes_at(db: &mut AnyConnection, account: Option<&str>, day: i64) -> Result<Stakes> {
+async fn stakes_at(db: &mut AnyConnection, prefix: &str, account: Option<&str>, day: i64) -> Result<Stakes> {
     let query = format!(
         "SELECT p.*, n.exact_pledged, n.exact_delegated, n.unit_reward, n.delegations
-         FROM (SELECT account, node_id, is_operator, is_vested, MAX(day) AS day FROM position_day
+         FROM (SELECT account, node_id, is_operator, is_vested, MAX(day) AS day FROM {prefix}position_day
                WHERE account {} $1 AND day <= $2 GROUP BY account, node_id, is_operator, is_vested) latest
-         CROSS JOIN position_day p
-         LEFT JOIN node_day n ON n.node_id = p.node_id
-             AND n.day = (SELECT MAX(day) FROM node_day WHERE node_id = p.node_id AND day <= $2)
+         CROSS JOIN {prefix}position_day p
+         LEFT JOIN {prefix}node_day n ON n.node_id = p.node_id
+             AND n.day = (SELECT MAX(day) FROM {prefix}node_day WHERE node_id = p.node_id AND day <= $2)
          WHERE (p.account, p.node_id, p.is_operator, p.is_vested, p.day)
              = (latest.account, latest.node_id, latest.is_operator, latest.is_vested, latest.day)
              AND (p.principal <> 0 OR p.queued <> 0)",

@@ -48,6 +48,10 @@ impl Node {
     fn follower(&self, store: &Store, attempts: u32, fill_interval: Duration) -> Follower {
         let mut policy = GapPolicy::default();
         (policy.attempts, policy.fill_interval) = (attempts, fill_interval);
+        self.follower_with(store, policy)
+    }
+
+    fn follower_with(&self, store: &Store, policy: GapPolicy) -> Follower {
         Follower::new(QueryClient::connect(Config::new(self.url.clone())).unwrap(), store.clone(), 0)
             .with_policy(policy)
     }
@@ -59,7 +63,7 @@ fn store(deployed: &Deployed, database: Option<&str>, file: &Path) -> Store {
 
 async fn catch_up(follower: &mut Follower) {
     follower.step().await.unwrap();
-    while follower.health().behind > 0 {
+    while follower.health().behind > 0 || follower.health().is_filling {
         follower.step().await.unwrap();
     }
 }
@@ -163,10 +167,26 @@ async fn a_gap_is_filled_when_its_blocks_appear() {
     node.lack(first_missing + 3..first_missing + 4);
     followers = stores.each_ref().map(|store| node.follower(store, 2, Duration::MAX));
     for _ in 0..2 {
-        assert!(join_all(followers.iter_mut().map(Follower::step)).await.iter().all(Result::is_err));
+        assert!(join_all(followers.iter_mut().map(Follower::step)).await.iter().all(Result::is_ok));
         assert_eq!(all_served().await, with_gaps);
     }
+
+    // New blocks do not wait for it. It is then dropped halfway, as by a crash.
+    followers = stores.each_ref().map(|store| node.follower(store, u32::MAX, Duration::MAX));
     join_all(followers.iter_mut().map(catch_up)).await;
+    work(1).await;
+    let latest = height().await;
+    join_all(followers.iter_mut().map(catch_up)).await;
+    let with_gaps = all_served().await;
+    assert!(with_gaps.iter().all(|served| served[0][1] == json!(latest) && served[0][2] != json!([])));
+    let begun: i64 = sqlx::query_scalar("SELECT height FROM fill_progress").fetch_one(&mut released).await.unwrap();
+    assert_eq!(begun.unsigned_abs(), first_missing + 2);
+
+    // Without space it does not begin.
+    node.lack(0..0);
+    let mut policy = GapPolicy::default();
+    policy.free_space = |_| Some(100_000);
+    catch_up(&mut node.follower_with(&stores[0], policy)).await;
     assert_eq!(all_served().await, with_gaps);
 
     // The gaps' own blocks are enough, unless the history has to begin again.

@@ -191,7 +191,7 @@ pub async fn backfill(deployed: &Deployed, rpc: &Url, file: &Path, start_height:
     let mut follower = Follower::new(chain, store.clone(), start_height).with_policy(policy);
     loop {
         follower.step().await.unwrap();
-        if follower.health().behind == 0 {
+        if follower.health().behind == 0 && !follower.health().is_filling {
             return store;
         }
     }

@@ -1,5 +1,6 @@
 //! When the follower gives blocks up, and when it goes back for them (`docs/protocol/history.md` §2).
 
+use std::path::Path;
 use std::time::Duration;
 
 use nym_io::backoff::doubled;
@@ -7,7 +8,7 @@ use nyxd_client::QueryClient;
 use tokio::time::Instant;
 
 use crate::batch::Progress;
-use crate::{Contracts, Result, Store, source};
+use crate::{Contracts, HistoryError, Result, Store, source};
 
 const MAX_FILL_INTERVAL: Duration = Duration::from_secs(86_400);
 
@@ -19,11 +20,13 @@ pub struct GapPolicy {
     pub attempts: u32,
     /// The pause between two looks for the blocks that the history lacks.
     pub fill_interval: Duration,
+    /// The free bytes on a folder's disk. A fill checks them if they are known.
+    pub free_space: fn(&Path) -> Option<u64>,
 }
 
 impl Default for GapPolicy {
     fn default() -> Self {
-        Self { attempts: 6, fill_interval: Duration::from_secs(600) }
+        Self { attempts: 6, fill_interval: Duration::from_secs(600), free_space: |_| None }
     }
 }
 
@@ -50,14 +53,23 @@ impl Misses {
 #[derive(Debug, Default)]
 pub(super) struct Schedule {
     last_look: Option<Instant>,
-    /// Fills that have begun since one was committed. Each doubles the pause, because the history stands still during it.
-    pub(super) unfinished: u32,
+    /// Fills that have failed since one has ended. Each doubles the pause, because it may read many blocks in vain.
+    failures: u32,
+    lacks_space: bool,
 }
 
 impl Schedule {
     pub(super) fn is_due(&self, policy: GapPolicy) -> bool {
-        let pause = doubled(policy.fill_interval, self.unfinished, MAX_FILL_INTERVAL);
+        let pause = doubled(policy.fill_interval, self.failures, MAX_FILL_INTERVAL);
         self.last_look.is_none_or(|at| at.elapsed() >= pause)
+    }
+
+    /// Returns whether the failure is news. A check of the space costs nothing, so repeating it does not lengthen the pause.
+    pub(super) fn note_failure(&mut self, error: &HistoryError) -> bool {
+        let lacks_space = matches!(error, HistoryError::NoSpace { .. });
+        let is_news = !(std::mem::replace(&mut self.lacks_space, lacks_space) && lacks_space);
+        self.failures = self.failures.saturating_add(is_news.into());
+        is_news
     }
 
     pub(super) fn restart(&mut self) {

@@ -195,7 +195,7 @@ async fn holdings(db: &mut AnyConnection, account: &str, day: i64) -> Result<Hol
                  FROM account_day WHERE account = $1 AND day <= $2";
     let (balance, vesting): (i64, i64) = sqlx::query_as(query).bind(account).bind(day).fetch_one(&mut *db).await?;
     let (stakes, unstaked) = (
-        stakes_at(db, Some(account), day).await?,
+        stakes_at(db, "", Some(account), day).await?,
         Holdings { balance: balance.into(), vesting: vesting.into(), ..Holdings::default() },
     );
     Ok(stakes.positions.keys().fold(unstaked, |sum, key| sum + stakes.value(key)))
@@ -208,7 +208,7 @@ async fn earnings(
     (first, last): (i64, i64),
     now: i64,
 ) -> Result<Vec<(Place, Movement)>> {
-    let (mut stakes, mut days) = (stakes_at(db, Some(account), first - DAY).await?, BTreeMap::<i64, Day>::new());
+    let (mut stakes, mut days) = (stakes_at(db, "", Some(account), first - DAY).await?, BTreeMap::<i64, Day>::new());
     let query = |text| sqlx::query(text).bind(account).bind(first).bind(last);
     for row in
         query("SELECT * FROM position_day WHERE account = $1 AND day BETWEEN $2 AND $3").fetch_all(&mut *db).await?

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
-use sqlx::{Any, AssertSqlSafe, Executor as _, Transaction};
+use sqlx::{Any, AnyConnection, AssertSqlSafe, Executor as _, Transaction};
 
 use super::{Store, rows};
 use crate::batch::{Batch, CostRow, Row};
@@ -19,6 +19,7 @@ const MAX_DIFFERENCES: usize = 20_000;
 pub(crate) struct Writer {
     pub(super) db: Transaction<'static, Any>,
     is_postgres: bool,
+    prefix: &'static str,
 }
 
 enum Cell {
@@ -55,29 +56,31 @@ impl Store {
 
     pub(crate) async fn writer(&self, replay: &mut Replay) -> Result<Writer> {
         let mut db = self.begin(&self.writer).await?;
-        let count = sqlx::query("UPDATE progress SET commits = commits + 1 WHERE commits = $1").bind(replay.commits);
-        if count.execute(&mut *db).await?.rows_affected() != 1 {
+        self.count_commit(&mut db, replay).await?;
+        Ok(Writer { db, is_postgres: self.is_postgres, prefix: self.prefix })
+    }
+
+    pub(super) async fn count_commit(&self, db: &mut AnyConnection, replay: &mut Replay) -> Result<()> {
+        let count = format!("UPDATE {}progress SET commits = commits + 1 WHERE commits = $1", self.prefix);
+        if sqlx::query(AssertSqlSafe(count)).bind(replay.commits).execute(db).await?.rows_affected() != 1 {
             return Err(HistoryError::Unusable("another nym-api writes to it too".into()));
         }
         replay.commits += 1;
-        Ok(Writer { db, is_postgres: self.is_postgres })
+        Ok(())
     }
 }
 
 impl Writer {
     pub(crate) async fn commit(mut self, replay: &mut Replay) -> Result<()> {
-        self.save(replay).await?;
-        Ok(self.db.commit().await?)
-    }
-
-    /// Writes what was replayed, and leaves the transaction open.
-    pub(crate) async fn save(&mut self, replay: &mut Replay) -> Result<()> {
         self.write(replay.take_batch()).await?;
         let (state, coverage) =
             (serde_json::to_string(&replay.progress).map_err(rows::damaged)?, &replay.progress.coverage);
-        let update = sqlx::query("UPDATE progress SET height = $1, time = $2, state = $3");
+        let update = sqlx::query(AssertSqlSafe(format!(
+            "UPDATE {}progress SET height = $1, time = $2, state = $3",
+            self.prefix
+        )));
         update.bind(coverage.height).bind(coverage.time).bind(state).execute(&mut *self.db).await?;
-        Ok(())
+        Ok(self.db.commit().await?)
     }
 
     /// They go through a table, because anybody can create accounts.
@@ -88,9 +91,11 @@ impl Writer {
 
     /// Writes a row for each account whose rows do not add up to the chain's balance.
     pub(crate) async fn adopt_chain_balances(&mut self, replay: &mut Replay, kind: MovementKind) -> Result<()> {
+        let prefix = self.prefix;
         let query = format!(
             "SELECT account, CAST(SUM(balance) AS BIGINT) FROM (
-                 SELECT account, balance FROM chain_balance UNION ALL SELECT account, -SUM(balance) FROM account_day GROUP BY account
+                 SELECT account, balance FROM {prefix}chain_balance
+                 UNION ALL SELECT account, -SUM(balance) FROM {prefix}account_day GROUP BY account
              ) parts GROUP BY account HAVING SUM(balance) <> 0 ORDER BY account LIMIT {MAX_DIFFERENCES}"
         );
         loop {
@@ -99,7 +104,11 @@ impl Writer {
                 sqlx::query_as(AssertSqlSafe(query.as_str())).fetch_all(&mut *self.db).await?;
             differences.iter().for_each(|(account, balance)| replay.adjust_balance(account, (*balance).into(), kind));
             if differences.len() < MAX_DIFFERENCES {
-                return Ok(self.db.execute("DELETE FROM chain_balance").await.map(drop)?);
+                return Ok(self
+                    .db
+                    .execute(AssertSqlSafe(format!("DELETE FROM {prefix}chain_balance")))
+                    .await
+                    .map(drop)?);
             }
         }
     }
@@ -132,6 +141,7 @@ impl Writer {
     }
 
     fn statement(&self, table: &str, conflict: Conflict, width: usize, count: usize) -> String {
+        let table = format!("{}{table}", self.prefix);
         // SQLite takes quadratic time to look up numbered parameters.
         let parameter = |number: usize| if self.is_postgres { format!("${number}") } else { "?".to_owned() };
         let row = |row: usize| (1..=width).map(|column| parameter(row * width + column)).collect::<Vec<_>>().join(",");

@@ -1,0 +1,120 @@
+//! Reading again the blocks from a gap on, in turns with the new ones (`docs/protocol/history.md` §2).
+
+use super::Follower;
+use super::gaps::{self, Misses};
+use crate::store::{Fill, Space};
+use crate::{HistoryError, Replay, Result};
+
+/// New blocks wait for no more than so many earlier ones.
+const BLOCKS_PER_STEP: i64 = 250;
+
+/// A fill that is under way.
+#[derive(Debug)]
+pub(super) struct Filling {
+    fill: Fill,
+    first_block: i64,
+    /// The bytes that the history used at the beginning.
+    size: u64,
+    misses: Misses,
+}
+
+impl Follower {
+    /// Begins or continues a fill, and returns whether it can go on at once. If it fails, the history stays as it is.
+    pub(super) async fn fill(&mut self, current: &mut Replay, latest: i64) -> Result<bool> {
+        let commits = current.commits;
+        let error = match self.step_of_fill(current, latest).await {
+            Ok(goes_on) => return Ok(goes_on),
+            Err(error) => error,
+        };
+        self.schedule.restart();
+        if self.schedule.note_failure(&error) {
+            tracing::warn!(%error, "the history keeps its gap for now");
+        }
+        if let Err(error) = self.store.discard_fill().await {
+            tracing::debug!(%error, "cannot remove the rows of a fill");
+        }
+        // A transaction that has failed may or may not have been committed.
+        if current.commits != commits {
+            *current = self.store.load().await?;
+        }
+        Ok(false)
+    }
+
+    async fn step_of_fill(&mut self, current: &mut Replay, latest: i64) -> Result<bool> {
+        let filling = match self.filling.take() {
+            None if self.schedule.is_due(self.policy) => self.begin_fill(current).await?,
+            filling => filling,
+        };
+        let Some(mut filling) = filling else { return Ok(false) };
+        self.check_space(filling.size).await?;
+        let Fill { store, replay, .. } = &mut filling.fill;
+        let next = filling.first_block.max(replay.height() + 1);
+        let differences = replay.progress.coverage.differences;
+        if let Some(failure) = self.read_blocks(store, replay, next..=latest.min(next + BLOCKS_PER_STEP - 1)).await? {
+            filling.misses = filling.misses.and(next.max(replay.height() + 1), i64::MAX);
+            if filling.misses.count >= self.policy.attempts {
+                return Err(failure);
+            }
+            self.filling = Some(filling);
+            return Ok(false);
+        }
+        self.compare_if_due(store, replay, differences, latest).await?;
+        if replay.height() < current.height() || replay.progress.coverage.checked_height.is_none() {
+            let goes_on = replay.height() < latest;
+            self.filling = Some(filling);
+            return Ok(goes_on);
+        }
+        self.store.adopt(current, filling.fill).await?;
+        tracing::info!(
+            from = filling.first_block,
+            to = current.height(),
+            "the history has read the blocks that it lacked"
+        );
+        self.schedule = gaps::Schedule::default();
+        self.schedule.restart();
+        Ok(false)
+    }
+
+    /// Goes back to before the blocks that the history lacks, if a node has them now.
+    async fn begin_fill(&mut self, current: &mut Replay) -> Result<Option<Filling>> {
+        self.schedule.restart();
+        // A process that was killed may have left one.
+        self.store.discard_fill().await?;
+        let found = gaps::find_restart(&self.chain, &self.store, &current.contracts, self.start_height).await?;
+        let Some(restart) = found else { return Ok(None) };
+        let size = self.store.space().await?.map_or(0, |space| space.used);
+        self.check_space(size).await?;
+        let first_block = restart.next_block;
+        tracing::info!(height = first_block, "an RPC node has blocks that the history lacks: reading again from there");
+        let fill = self.store.begin_fill(current, restart.from_height, restart.progress).await?;
+        Ok(Some(Filling { fill, first_block, size, misses: Misses::default() }))
+    }
+
+    /// Other files share the disk, so a fill gives up before it is full. PostgreSQL does not tell its space.
+    async fn check_space(&self, size: u64) -> Result<()> {
+        let Some(free) = self.store.file().map(nym_files::folder_of).and_then(self.policy.free_space) else {
+            return Ok(());
+        };
+        let needed = self.store.space().await?.map_or(0, |space| needed_space(size, space));
+        if free < needed { Err(HistoryError::NoSpace { needed, free }) } else { Ok(()) }
+    }
+}
+
+/// The bytes that a fill may still take, if the history had `size` at its beginning. Its tables may grow as large as that, and
+/// the last transaction puts them into the log once more.
+fn needed_space(size: u64, now: Space) -> u64 {
+    let grown = now.used.saturating_sub(size);
+    size.saturating_sub(grown + now.reusable) + size.max(grown)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fill_needs_twice_the_size_less_what_it_has_taken_and_more_if_it_outgrows_the_history() {
+        for (used, reusable, needed) in [(100, 0, 200), (100, 30, 170), (160, 0, 140), (100, 500, 100), (400, 0, 300)] {
+            assert_eq!(needed_space(100, Space { used, reusable }), needed);
+        }
+    }
+}
