@@ -3,12 +3,14 @@
 use std::fmt;
 
 use bip39::{Language, Mnemonic};
-use cosmwasm_std::Coin;
+use cosmwasm_std::{Coin, Uint128};
 use futures::TryStreamExt;
-use nyxd_client::{AccountId, AccountKey, Payment, PublicKey, QueryClient, SigningClient, bank_send};
+use nyxd_client::{AccountId, AccountKey, Gas, Payment, PublicKey, QueryClient, SigningClient, bank_send};
 use serde::Serialize;
+use serde_json::json;
 use zeroize::Zeroizing;
 
+use crate::fleet::{Decision, Outcome};
 use crate::journal::{Finished, once};
 use crate::output::for_people;
 use crate::{CliError, Receipt, Session};
@@ -154,6 +156,39 @@ pub async fn send(
         transfers: vec![Transfer { recipient: recipient.to_string(), amount }],
         receipt: Receipt::from(&sent),
     })
+}
+
+/// Sends all that the account holds of a denom, less the fee.
+pub(crate) async fn send_all(
+    client: SigningClient,
+    recipient: AccountId,
+    denom: String,
+    memo: String,
+) -> Result<Decision, CliError> {
+    let sender = client.address().clone();
+    let held = client.queries().balance(&sender, &denom).await?;
+    let transfer = |amount: &Coin| vec![bank_send(&sender, &recipient, std::slice::from_ref(amount))];
+    let (mut amount, mut gas) = (held.clone(), Gas::Simulated);
+    if recipient == sender {
+        amount.amount = Uint128::zero();
+    } else if !held.amount.is_zero() && denom == client.queries().mix_denom() {
+        // A second dry run could ask for a little more gas than is left for the fee.
+        let estimate = client.estimate(transfer(&held), &memo).await?;
+        amount.amount = held.amount.saturating_sub(estimate.fee.amount);
+        gas = Gas::Limit(estimate.gas_limit);
+    }
+    if amount.amount.is_zero() {
+        let outcome = Outcome::already_so(format!("there is nothing to send: {sender} holds {}", for_people(&held)));
+        return Ok(Decision::AlreadySo(outcome.with(json!({"sender": sender.to_string(), "transfers": []}))));
+    }
+    let messages = transfer(&amount);
+    let what = format!("{} to {recipient}", for_people(&amount));
+    let transfers = [Transfer { recipient: recipient.to_string(), amount: amount.clone() }];
+    Ok(Decision::send(format!("send {what}"), Some(amount), async move {
+        let sent = client.submit(messages, &memo, gas).await?.included().await?;
+        Ok(Outcome::sent(format!("sent {what}"), &sent)
+            .with(json!({"sender": sender.to_string(), "transfers": transfers})))
+    }))
 }
 
 #[cfg(test)]

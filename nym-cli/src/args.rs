@@ -43,7 +43,7 @@ const AFTER_HELP: &str = "\
 Exit codes: 0 success, 1 other error, 2 invalid arguments, 3 network unknown or incomplete,
 4 bad mnemonic or key, 5 endpoint unreachable, 6 rejected (no fee paid),
 7 transaction failed (fee paid), 8 outcome unknown,
-9 invalid input, 10 not found, 11 verification found a difference.";
+9 invalid input, 10 not found, 11 verification found a difference, 12 node is leaving, 13 part of a set failed.";
 
 /// Manage accounts, nodes, delegations and contracts of a Nym network.
 #[derive(Debug, Parser)]
@@ -58,9 +58,7 @@ pub struct Cli {
 
 #[derive(Args)]
 struct Global {
-    /// Stored key to sign with; any address for --dry-run and --generate-only
-    ///
-    /// `status`, `account send … all`, and an operator's claim, settings and unbonding also take a set: a,b or 'owner-*'.
+    /// Stored key, or a set like 'owner-*'; any address for --dry-run and --generate-only
     #[arg(long = "from", global = true, value_name = "NAME")]
     from_key: Option<String>,
     /// File with the stored key's passphrase [default: $NYM_KEY_PASSPHRASE, or a prompt]
@@ -241,7 +239,10 @@ pub fn run() -> LocalBoxFuture<'static, ExitCode> {
     output::set_up(format);
     // Boxed: so it is compiled here, and not once more in the program.
     async move {
-        let Err(error) = execute(cli, format).await else { return ExitCode::SUCCESS };
+        let error = match execute(cli, format).await {
+            Ok(exit) => return exit,
+            Err(error) => error,
+        };
         if let (CliError::Difference { json, .. }, Format::Json) = (&error, format) {
             print(json);
         }
@@ -257,7 +258,7 @@ fn print(text: &str) {
     let _closed = writeln!(std::io::stdout().lock(), "{text}");
 }
 
-async fn execute(cli: Cli, format: Format) -> Result<(), CliError> {
+async fn execute(cli: Cli, format: Format) -> Result<ExitCode, CliError> {
     let mut session = cli.global.session()?;
     session.log_single_variables();
     if cli.command.is_a_stakers() {
@@ -288,10 +289,11 @@ async fn execute(cli: Cli, format: Format) -> Result<(), CliError> {
     };
     let output = crate::tx::offline::previewed(&session, session.consent.explain(output))?;
     session.unused.warn();
+    let exit = output.exit.map_or(ExitCode::SUCCESS, ExitCode::from);
     print(&output.print(format));
     // Payments count as unfinished until here, so a process that is killed while it prints does not make them again.
     session.reported();
-    Ok(())
+    Ok(exit)
 }
 
 fn fig_completions() -> Output {

@@ -156,6 +156,6 @@ impl<'a> Run<'a> {
 }
 
 /// "1 row", "2 rows".
-fn count(number: usize, noun: &str) -> String {
+pub(crate) fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }

@@ -121,6 +121,9 @@ pub enum CliError {
          with `nym-cli mixnet delegators undelegate`"
     )]
     Unbonded { node_id: u32, owner: String, height: u64 },
+    /// A node is unbonding.
+    #[error("{0}; nothing was sent")]
+    Leaving(String),
     /// The quorum has no proposal of this number.
     #[error("there is no proposal {0}: `nym-cli quorum proposals` shows the latest")]
     NoProposal(u64),
@@ -169,6 +172,7 @@ impl CliError {
             Self::NoMnemonic | Self::Mnemonic { .. } | Self::ClientSecret { .. } | Self::KeyFile { .. } => Exit::Secret,
             Self::Unfinished { .. } => Exit::Unknown,
             Self::Refused(_) => Exit::Refused,
+            Self::Leaving(_) => Exit::Leaving,
             Self::Mistake(_) => Exit::Input,
             Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => Exit::Input,
             Self::Usage(_) | Self::NotConfirmed => Exit::Usage,
@@ -195,8 +199,12 @@ impl CliError {
                 "transaction_hash": failure.hash.map(|hash| hash.to_string()),
             })
         });
-        let sentence = self.chain_failure().map_or_else(|| self.to_string(), refusal);
-        format.report(&sentence, self.exit_code(), chain)
+        format.report(&self.sentence(), self.exit_code(), chain)
+    }
+
+    /// The message, with a chain's refusal in short.
+    pub(crate) fn sentence(&self) -> String {
+        self.chain_failure().map_or_else(|| self.to_string(), refusal)
     }
 
     fn chain_failure(&self) -> Option<&ChainFailure> {

@@ -10,7 +10,7 @@ mod doubts;
 use std::sync::{Arc, Once};
 
 pub(crate) use code::doubt_code;
-pub(crate) use consent::{Allowed, Consent};
+pub(crate) use consent::{Allowed, Asking, Consent};
 use cosmwasm_std::Coin;
 pub(crate) use doubts::Doubt;
 use doubts::{Facts, Review, doubts, max_interval_reward};
@@ -64,7 +64,7 @@ impl Gate {
     }
 
     /// A client that signs what passes, and records it in the journal.
-    pub(crate) fn signing(self, queries: QueryClient, key: AccountKey) -> SigningClient {
+    pub(crate) fn signing(self, queries: QueryClient, key: impl Into<Arc<AccountKey>>) -> SigningClient {
         let journal = self.journal.clone();
         self.guard(SigningClient::new(queries, key).with_recorder(move |signed| journal.record(signed)))
     }

@@ -13,6 +13,7 @@ mod bulk;
 mod cosmwasm;
 mod ecash;
 mod error;
+mod fleet;
 mod gate;
 mod help;
 mod identity_key;

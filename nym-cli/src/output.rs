@@ -15,7 +15,7 @@ use nyxd_client::Transaction;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::{CliError, Format};
+use crate::{CliError, Exit, Format};
 
 /// How this process writes text. `Display` implementations need it, and cannot be given a session.
 static STYLE: OnceLock<Style> = OnceLock::new();
@@ -49,44 +49,51 @@ pub(crate) fn shows_progress() -> bool {
 pub(crate) struct Output {
     text: String,
     json: String,
+    /// The exit code after it is printed, if that is not 0.
+    pub(crate) exit: Option<Exit>,
 }
 
 impl Output {
     /// A typed result.
     pub(crate) fn of<T: Serialize + fmt::Display>(result: &T) -> Result<Self, CliError> {
-        Ok(Self { text: result.to_string(), json: to_json(result)?.to_string() })
+        Ok(Self { text: result.to_string(), json: to_json(result)?.to_string(), exit: None })
     }
 
     /// A result whose text is JSON as well, written over many lines.
     pub(crate) fn json<T: Serialize>(result: &T) -> Result<Self, CliError> {
         let json = to_json(result)?;
-        Ok(Self { text: escape_json(&format!("{json:#}")).into_owned(), json: json.to_string() })
+        Ok(Self { text: escape_json(&format!("{json:#}")).into_owned(), json: json.to_string(), exit: None })
     }
 
     /// JSON whose keys must keep their order, in both formats.
     pub(crate) fn verbatim(json: &str) -> Self {
-        Self { text: escape_json(json).into_owned(), json: json.to_owned() }
+        Self { text: escape_json(json).into_owned(), json: json.to_owned(), exit: None }
     }
 
     /// A single value: itself in text, `{"data": …}` in JSON.
     pub(crate) fn value(value: impl Serialize + fmt::Display) -> Self {
-        Self { text: value.to_string(), json: json!({"data": value}).to_string() }
+        Self { text: value.to_string(), json: json!({"data": value}).to_string(), exit: None }
     }
 
     /// A list with a text of its own.
     pub(crate) fn list<T: Serialize>(items: &[T], text: String) -> Result<Self, CliError> {
-        Ok(Self { text, json: to_json(&items)?.to_string() })
+        Ok(Self { text, json: to_json(&items)?.to_string(), exit: None })
     }
 
     /// A result with very many entries. Its keys are not sorted, which would take a kilobyte for each entry.
     pub(crate) fn large<T: Serialize>(result: &T, text: String) -> Result<Self, CliError> {
         let json = serde_json::to_string(result).map_err(|reason| CliError::value("the result", "", reason))?;
-        Ok(Self { text, json })
+        Ok(Self { text, json, exit: None })
     }
 
     /// The same with another text.
     pub(crate) fn with_text(self, text: String) -> Self {
         Self { text, ..self }
+    }
+
+    /// The same, after which the program exits with 1.
+    pub(crate) fn failing(self) -> Self {
+        Self { exit: Some(Exit::Other), ..self }
     }
 
     /// The result of a check: a failure with the same text, unless it holds.

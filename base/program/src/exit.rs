@@ -26,6 +26,10 @@ pub enum Exit {
     NotFound = 10,
     /// What was recomputed differs from what was said or paid.
     Difference = 11,
+    /// The Nym node is unbonding, and takes no more requests; nothing was sent.
+    Leaving = 12,
+    /// Some accounts of a set have failed. The result has each account's own code.
+    Partly = 13,
 }
 
 impl Exit {

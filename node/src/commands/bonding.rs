@@ -27,6 +27,10 @@ const NONCE_TIMEOUT: Duration = Duration::from_secs(5);
 const PLEDGE: u32 = 100;
 const OPERATING_COST: u32 = 40;
 
+/// The columns of a table for `nym-cli mixnet operators nymnode bond-multi`.
+const TABLE_HEADER: &str =
+    "owner,host,http-api-port,identity-key,amount,profit-margin-percent,interval-operating-cost,signature";
+
 /// What IPv6 alone means for a node.
 pub(super) const NEEDS_IPV4: &str =
     "most nodes cannot reach a node that has only IPv6, so it fails most tests and earns little or nothing";
@@ -137,6 +141,15 @@ pub(super) async fn instructions(
         network.as_options(|file| file.file_name().map(Into::into)),
     );
     json["bond_arguments"] = arguments.into();
+    json["bond_table"] = format!(
+        "{TABLE_HEADER}\n{owner},{host},{},{name},{}{denom},{},{}{denom},{signature}",
+        bonding.custom_http_port.map(|port| port.to_string()).unwrap_or_default(),
+        offer.pledge,
+        offer.profit_margin_percent,
+        offer.operating_cost,
+        denom = offer.denom,
+    )
+    .into();
     Ok((text, json))
 }
 

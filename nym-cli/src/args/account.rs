@@ -1,12 +1,13 @@
 use std::path::PathBuf;
+use std::str::FromStr;
 
 use clap::Subcommand;
-use nym_network::ChainDetails;
-use nyxd_client::ClientError;
+use nyxd_client::{AccountId, ClientError, PublicKey, SigningClient};
 
 use super::Ran;
 use crate::account::{self, BalanceDisplay, DEFAULT_MEMO};
-use crate::output::Output;
+use crate::fleet::{self, Confirmation};
+use crate::output::{Output, progress};
 use crate::{Amount, CliError, Session, bulk};
 
 #[derive(Debug, Subcommand)]
@@ -43,14 +44,16 @@ pub(super) enum Command {
     Send {
         /// Recipient address
         recipient: String,
-        /// Amount, for example 1.5nym
-        amount: Amount,
-        /// Denom of an amount given without a unit [default: unym]
+        /// Amount, for example 1.5nym, or `all` for the whole balance less the fee, also of a set of accounts
+        amount: Sum,
+        /// Denom of `all`, or of an amount given without a unit [default: unym]
         #[arg(long)]
         denom: Option<String>,
         /// Transaction memo, which everybody can read
         #[arg(long, default_value = DEFAULT_MEMO)]
         memo: String,
+        #[command(flatten)]
+        confirmation: Confirmation,
     },
     /// Send coins to the accounts in a CSV file. After an interruption, run it again to resume
     SendMultiple {
@@ -68,6 +71,20 @@ pub(super) enum Command {
     },
 }
 
+#[derive(Clone, Debug)]
+pub(super) enum Sum {
+    All,
+    Exactly(Amount),
+}
+
+impl FromStr for Sum {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if text.eq_ignore_ascii_case("all") { Ok(Self::All) } else { text.parse().map(Self::Exactly) }
+    }
+}
+
 impl Command {
     pub(super) async fn run(self, session: &mut Session) -> Ran {
         match self {
@@ -82,8 +99,8 @@ impl Command {
                 Output::of(&account::balance(&queries, &address, denom.as_deref(), display).await?)
             }
             Self::PubKey { from_mnemonic: true, .. } => {
-                let prefix = ChainDetails::nyx().bech32_account_prefix;
-                public_key(&session.secret.signer(&prefix)?.public_key())
+                let key = session.secret.signer(&session.prefix()?)?;
+                public_key(&key.public_key(), key.address())
             }
             Self::PubKey { address, .. } => {
                 let address = session.address_or_own(address.as_deref())?;
@@ -94,13 +111,21 @@ impl Command {
                             hint: "an account's first transaction publishes it; --from-mnemonic derives your own",
                         })
                     }
-                    found => public_key(&found?),
+                    found => public_key(&found?, &address),
                 }
             }
-            Self::Send { recipient, amount, denom, memo } => {
+            Self::Send { recipient, amount, denom, memo, confirmation } => {
                 session.relay_for_memo(&memo).await;
+                let chain = session.chain()?;
+                let recipient = nyxd_client::parse_address(recipient.trim(), &chain.bech32_account_prefix)?;
+                let Sum::Exactly(amount) = amount else {
+                    let denom = Amount::new("0", &denom.unwrap_or_default()).coin(&chain)?.denom;
+                    let decide = |client: SigningClient| {
+                        account::send_all(client, recipient.clone(), denom.clone(), memo.clone())
+                    };
+                    return fleet::run(session, None, confirmation, decide).await;
+                };
                 let client = session.signing()?;
-                let recipient = client.queries().address(recipient.trim())?;
                 let coin = session.coin_in(amount, denom)?;
                 Output::of(&account::send(session, &client, &recipient, coin, &memo).await?)
             }
@@ -112,8 +137,12 @@ impl Command {
     }
 }
 
-fn public_key(key: &nyxd_client::PublicKey) -> Ran {
-    let json: serde_json::Value =
+/// The text is the key alone, as `nyxd` and `signature verify` read it.
+fn public_key(key: &PublicKey, address: &AccountId) -> Ran {
+    let mut json: serde_json::Value =
         serde_json::from_str(&key.to_json()).map_err(|reason| CliError::value("the public key", "", reason))?;
-    Output::json(&json)
+    let text = format!("{json:#}");
+    progress(&format!("address: {address}"));
+    json["address"] = address.to_string().into();
+    Ok(Output::json(&json)?.with_text(text))
 }

@@ -1,13 +1,18 @@
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use nym_mixnet_contract::constants::DEFAULT_OPERATING_COST;
 use nym_mixnet_contract::types::NodeConfigUpdate;
-use nyxd_client::mixnet::Bonding;
+use nyxd_client::SigningClient;
+use nyxd_client::mixnet::{Bonding, Mixnet, check_host};
 
 use super::{Ran, changes, vested_nodes, vesting};
-use crate::mixnet::operators;
+use crate::fleet::{self, Confirmation, Decision};
+use crate::keys::address_or_key;
+use crate::mixnet::operators::{self, Bond, CostChange, Proof};
 use crate::output::Output;
+use crate::secrets::Account;
 use crate::{Amount, CliError, Session, identity_key};
 
 /// One display unit: less is taken for a mistake.
@@ -37,22 +42,9 @@ pub(super) enum Command {
 pub(super) enum NymNode {
     /// Bond a node, using its private key file or a signature made on the node
     #[command(after_help = BOND_EXAMPLES)]
-    Bond {
-        #[command(flatten)]
-        bonding: BondingArgs,
-        /// The node's private identity key file, to sign and bond in one step
-        #[arg(long, value_name = "PEM", conflicts_with = "signature")]
-        private_key: Option<PathBuf>,
-        /// The node's identity key; needed with --signature
-        #[arg(long, value_name = "BASE58")]
-        identity_key: Option<String>,
-        /// The node's signature over the bonding payload
-        #[arg(long, value_name = "BASE58", requires = "identity_key")]
-        signature: Option<String>,
-        /// Allow a pledge of less than 1 token, and other likely mistakes
-        #[arg(short = 'f', long)]
-        force: bool,
-    },
+    Bond(BondArgs),
+    /// Bond the nodes of a CSV file, each from its own account
+    BondMulti(Table),
     /// Bond a node with vesting tokens, using its private key file or a signature
     BondVesting {
         #[command(flatten)]
@@ -66,7 +58,7 @@ pub(super) enum NymNode {
     #[command(flatten)]
     Changes(changes::Operating),
     /// Unbond the node at the end of the epoch
-    Unbond,
+    Unbond(Confirmation),
     /// Print the payload that the node must sign to be bonded with these arguments
     CreateNodeBondingSignPayload {
         #[command(flatten)]
@@ -93,6 +85,46 @@ pub(super) enum NymNode {
 }
 
 #[derive(Debug, Args)]
+pub(super) struct BondArgs {
+    #[command(flatten)]
+    bonding: BondingArgs,
+    /// The node's private identity key file, to sign and bond in one step
+    #[arg(long, value_name = "PEM", conflicts_with = "signature")]
+    private_key: Option<PathBuf>,
+    /// The node's identity key; needed with --signature
+    #[arg(long, value_name = "BASE58")]
+    identity_key: Option<String>,
+    /// The node's signature over the bonding payload
+    #[arg(long, value_name = "BASE58", requires = "identity_key")]
+    signature: Option<String>,
+    /// Allow a pledge of less than 1 token, and other likely mistakes
+    #[arg(short = 'f', long)]
+    force: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct ConfigArgs {
+    /// Host name or IP address, without scheme or port
+    #[arg(long)]
+    host: Option<String>,
+    /// Port of the node's HTTP API
+    #[arg(long, visible_alias = "http-api-port", value_name = "PORT", conflicts_with = "restore_default_http_port")]
+    custom_http_port: Option<u16>,
+    /// Reset the HTTP port to 8080
+    #[arg(long)]
+    restore_default_http_port: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Table {
+    /// CSV file with a header: `owner` (a key's name or an address), and options of the command for one node, like `host`
+    #[arg(long, value_name = "CSV")]
+    input: PathBuf,
+    #[command(flatten)]
+    confirmation: Confirmation,
+}
+
+#[derive(Debug, Args)]
 pub(super) struct BondingArgs {
     /// Host name or IP address, without scheme or port
     #[arg(long)]
@@ -115,21 +147,13 @@ pub(super) struct BondingArgs {
 pub(super) enum Settings {
     /// Change the node's host or HTTP port; takes effect immediately
     UpdateConfig {
-        /// Host name or IP address, without scheme or port
-        #[arg(long)]
-        host: Option<String>,
-        /// Port of the node's HTTP API
-        #[arg(
-            long,
-            visible_alias = "http-api-port",
-            value_name = "PORT",
-            conflicts_with = "restore_default_http_port"
-        )]
-        custom_http_port: Option<u16>,
-        /// Reset the HTTP port to 8080
-        #[arg(long)]
-        restore_default_http_port: bool,
+        #[command(flatten)]
+        config: ConfigArgs,
+        #[command(flatten)]
+        confirmation: Confirmation,
     },
+    /// Change the hosts or HTTP ports of the nodes in a CSV file
+    UpdateConfigMulti(Table),
     /// Change the profit margin or operating cost at the end of the interval; omitted values are unchanged
     UpdateCostParameters {
         /// Percentage of the rewards that the operator keeps after the operating cost, 0 to 100
@@ -138,6 +162,8 @@ pub(super) enum Settings {
         /// Operating cost per interval, for example 40nym
         #[arg(long, value_name = "AMOUNT")]
         interval_operating_cost: Option<Amount>,
+        #[command(flatten)]
+        confirmation: Confirmation,
     },
 }
 
@@ -160,7 +186,13 @@ pub(super) enum Pledge {
 #[derive(Debug, Subcommand)]
 pub(super) enum Rewards {
     /// Claim the operator's rewards
-    Claim,
+    Claim {
+        /// Send them on to this address or stored key, in the same transaction
+        #[arg(long, value_name = "ADDRESS")]
+        to: Option<String>,
+        #[command(flatten)]
+        confirmation: Confirmation,
+    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -216,29 +248,50 @@ impl Command {
 impl NymNode {
     async fn run(self, session: &Session) -> Ran {
         match self {
-            Self::Bond { bonding, identity_key, private_key, signature, force } => {
-                bond(session, bonding, identity_key, private_key, signature, force).await
+            Self::Bond(_) if session.secret.is_set() => {
+                Err(CliError::Usage("a node has one owner: bond several nodes with bond-multi"))
+            }
+            Self::Bond(arguments) => {
+                let bond = arguments.read(session)?;
+                for_owners(session, None, Confirmation::default(), |mixnet| operators::bond(mixnet, bond.clone())).await
+            }
+            Self::BondMulti(table) => {
+                let mut identities: BTreeSet<String> = BTreeSet::new();
+                let check = |arguments: BondArgs| {
+                    let bond = arguments.read(session)?;
+                    if !identities.insert(bond.identity.clone()) {
+                        return Err(CliError::value("the identity key", bond.identity, "an earlier row has it"));
+                    }
+                    Ok(bond)
+                };
+                table.run(session, check, operators::bond).await
             }
             Self::BondVesting { bonding, identity_key, signed } => {
                 vesting::bond(session, &bonding.read(session)?, identity_key, &signed).await
             }
             Self::Changes(command) => command.run(session).await,
-            Self::Unbond => Output::of(&operators::unbond(&session.mixnet_transactions()?).await?),
+            Self::Unbond(confirmation) => for_owners(session, None, confirmation, operators::unbond).await,
             Self::CreateNodeBondingSignPayload { bonding, identity_key, owner } => {
                 let owner = session.address_or_own(owner.as_deref())?;
                 let unsigned =
                     session.mixnet()?.prepare_bonding(&owner, &bonding.read(session)?, &identity_key).await?;
                 Ok(Output::value(unsigned.to_base58()?))
             }
-            Self::Settings(Settings::UpdateConfig { host, custom_http_port, restore_default_http_port }) => {
-                let update = NodeConfigUpdate { host, custom_http_port, restore_default_http_port };
-                Output::of(&operators::update_config(&session.mixnet_transactions()?, update).await?)
+            Self::Settings(Settings::UpdateConfig { config, confirmation }) => {
+                let update = config.read()?;
+                for_owners(session, None, confirmation, |mixnet| operators::update_config(mixnet, update.clone())).await
             }
-            Self::Settings(Settings::UpdateCostParameters { profit_margin_percent, interval_operating_cost }) => {
-                let transactions = session.mixnet_transactions()?;
-                let cost = session.optional_stake(interval_operating_cost.as_ref())?;
-                let sent = operators::update_cost_params(&transactions, profit_margin_percent, cost).await?;
-                Output::of(&sent)
+            Self::Settings(Settings::UpdateConfigMulti(table)) => {
+                table.run(session, ConfigArgs::read, operators::update_config).await
+            }
+            Self::Settings(Settings::UpdateCostParameters {
+                profit_margin_percent,
+                interval_operating_cost,
+                confirmation,
+            }) => {
+                let interval_operating_cost = session.optional_stake(interval_operating_cost.as_ref())?;
+                let change = CostChange { profit_margin_percent, interval_operating_cost };
+                for_owners(session, None, confirmation, |mixnet| operators::update_costs(mixnet, change, None)).await
             }
             Self::Pledge(Pledge::Increase { amount }) => {
                 Output::of(&operators::increase_pledge(session, &amount).await?)
@@ -246,42 +299,85 @@ impl NymNode {
             Self::Pledge(Pledge::Decrease { decrease_by }) => {
                 Output::of(&operators::decrease_pledge(session, &decrease_by).await?)
             }
-            Self::Rewards(Rewards::Claim) => {
-                Output::of(&operators::claim_rewards(&session.mixnet_transactions()?).await?)
+            Self::Rewards(Rewards::Claim { to, confirmation }) => {
+                let prefix = session.prefix()?;
+                let treasury = to.map(|to| address_or_key(&to, &prefix)).transpose()?;
+                // Some node of a set has always earned little, and that is no mistake of its operator.
+                let leaves_small = session.secret.is_set() && !session.consent.is_forced();
+                let decide =
+                    |mixnet: Mixnet<SigningClient>| operators::claim_rewards(mixnet, treasury.clone(), leaves_small);
+                for_owners(session, None, confirmation, decide).await
             }
             Self::Keys(Keys::DecodeNodeKey { key }) => Ok(Output::value(identity_key::decode_node_key(&key)?)),
         }
     }
 }
 
-async fn bond(
+/// Runs a command for the owners of a table, or else for the accounts of the options.
+async fn for_owners<F: Future<Output = Result<Decision, CliError>>>(
     session: &Session,
-    bonding: BondingArgs,
-    identity: Option<String>,
-    private_key: Option<PathBuf>,
-    signature: Option<String>,
-    force: bool,
+    table: Option<Vec<Account>>,
+    confirmation: Confirmation,
+    decide: impl Fn(Mixnet<SigningClient>) -> F,
 ) -> Ran {
-    let bonding = bonding.read(session)?;
-    if bonding.pledge < SMALLEST_USUAL_PLEDGE && !force {
-        let reason = "it is less than 1 token: write for instance 500nym, or pass --force if this is intended";
-        return Err(CliError::value("the pledge", bonding.pledge, reason));
+    let contract = session.mixnet()?.address().clone();
+    fleet::run(session, table, confirmation, |client| decide(Mixnet::new(client, contract.clone()))).await
+}
+
+impl Table {
+    async fn run<Options: Args, Wanted: Clone, F: Future<Output = Result<Decision, CliError>>>(
+        self,
+        session: &Session,
+        check: impl FnMut(Options) -> Result<Wanted, CliError>,
+        decide: impl Fn(Mixnet<SigningClient>, Wanted) -> F,
+    ) -> Ran {
+        self.confirmation.begin(session);
+        let rows = fleet::rows::read(session, &self.input, check)?;
+        let owners: Vec<Account> = rows.iter().map(|(owner, _)| owner.clone()).collect();
+        let decide_row = |mixnet: Mixnet<SigningClient>| {
+            let row = rows.iter().find(|(owner, _)| owner.address == *mixnet.ledger().address());
+            decide(mixnet, row.expect("the accounts are those of the rows").1.clone())
+        };
+        for_owners(session, Some(owners), self.confirmation, decide_row).await
     }
-    match (private_key, signature, identity) {
-        (Some(path), _, identity) => {
-            let own = identity_key::public_text(&identity_key::read_private_key(&path)?);
-            if let Some(other) = identity.filter(|identity| *identity != own) {
-                let reason = format!("the key in {} has identity {own}", path.display());
-                return Err(CliError::value("the identity key", other, reason));
+}
+
+impl BondArgs {
+    fn read(self, session: &Session) -> Result<Bond, CliError> {
+        let bonding = self.bonding.read(session)?;
+        if bonding.pledge < SMALLEST_USUAL_PLEDGE && !self.force && !session.consent.is_forced() {
+            let reason = "it is less than 1 token: write for instance 500nym, or pass --force if this is intended";
+            return Err(CliError::value("the pledge", bonding.pledge, reason));
+        }
+        match (self.private_key, self.signature, self.identity_key) {
+            (Some(path), _, identity) => {
+                let own = identity_key::public_text(&identity_key::read_private_key(&path)?);
+                if let Some(other) = identity.filter(|identity| *identity != own) {
+                    let reason = format!("the key in {} has identity {own}", path.display());
+                    return Err(CliError::value("the identity key", other, reason));
+                }
+                Ok(Bond { bonding, identity: own, proof: Proof::KeyFile(path) })
             }
-            Output::of(&operators::bond(&session.mixnet_transactions()?, &bonding, &path).await?)
+            (None, Some(signature), Some(identity)) => {
+                // It may be the whole line that `nym-node sign` prints.
+                let signature = signature.rsplit('"').nth(1).unwrap_or(signature.as_str());
+                Ok(Bond { bonding, identity, proof: Proof::Signature(signature.to_owned()) })
+            }
+            _ => Err(CliError::Usage("give the node's key file with --private-key, or --identity-key and --signature")),
         }
-        (None, Some(signature), Some(identity)) => {
-            // It may be the whole line that `nym-node sign` prints.
-            let signature = signature.rsplit('"').nth(1).unwrap_or(signature.as_str());
-            Output::of(&operators::bond_signed(&session.mixnet_transactions()?, &bonding, &identity, signature).await?)
+    }
+}
+
+impl ConfigArgs {
+    fn read(self) -> Result<NodeConfigUpdate, CliError> {
+        let Self { host, custom_http_port, restore_default_http_port } = self;
+        if host.is_none() && custom_http_port.is_none() && !restore_default_http_port {
+            return Err(CliError::Usage(
+                "nothing would change: give --host, --custom-http-port or --restore-default-http-port",
+            ));
         }
-        _ => Err(CliError::Usage("give the node's key file with --private-key, or --identity-key and --signature")),
+        host.as_deref().map(check_host).transpose()?;
+        Ok(NodeConfigUpdate { host, custom_http_port, restore_default_http_port })
     }
 }
 

@@ -12,11 +12,12 @@ use nym_mixnet_contract::signing::{GatewayBondingData, MixNodeBondingData, Signi
 use nym_mixnet_contract::types::{self, MixNode, NodeCostParams, Nonce};
 use nym_vesting_contract::msg::ExecuteMsg;
 use nyxd_client::mixnet::{Mixnet, check_host, cost_params};
-use nyxd_client::{AccountId, Ledger};
+use nyxd_client::{AccountId, Ledger, SigningClient};
 use serde::Serialize;
 
 use super::Ran;
 use super::vesting::{Queued, queued};
+use crate::fleet::{self, Confirmation};
 use crate::journal::once;
 use crate::mixnet::moments::send;
 use crate::mixnet::operators;
@@ -301,11 +302,12 @@ impl Gateway {
 
 impl Settings {
     async fn run(self, session: &Session) -> Ran {
-        let vesting = session.vesting_transactions()?;
-        // With the same client: the mnemonic is asked for once.
-        let mixnet = Mixnet::new(vesting.ledger().clone(), session.mixnet()?.address().clone());
+        let contract = session.mixnet()?.address().clone();
         match self {
             Self::VestingUpdateConfig { host, http_api_port } => {
+                let vesting = session.vesting_transactions()?;
+                // With the same client: the mnemonic is asked for once.
+                let mixnet = Mixnet::new(vesting.ledger().clone(), contract);
                 if let Some(host) = &host {
                     check_host(host)?;
                 }
@@ -321,9 +323,13 @@ impl Settings {
                 Output::of(&Receipt::from(&vesting.execute(&message, vec![], "updating node config").await?))
             }
             Self::VestingUpdateCostParameters { profit_margin_percent, interval_operating_cost } => {
-                let cost = session.optional_stake(interval_operating_cost.as_ref())?;
-                let update = |costs| vesting.update_cost_params(costs);
-                Output::of(&operators::update_cost_params_by(&mixnet, profit_margin_percent, cost, update).await?)
+                let interval_operating_cost = session.optional_stake(interval_operating_cost.as_ref())?;
+                let change = operators::CostChange { profit_margin_percent, interval_operating_cost };
+                let vesting = session.vesting()?.address().clone();
+                let decide = |client: SigningClient| {
+                    operators::update_costs(Mixnet::new(client, contract.clone()), change, Some(vesting.clone()))
+                };
+                fleet::run(session, None, Confirmation::default(), decide).await
             }
         }
     }

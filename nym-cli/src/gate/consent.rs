@@ -21,10 +21,20 @@ pub(crate) struct Allowed {
     allow_high_fee: bool,
 }
 
+/// When a person who has typed the command is asked about a doubt.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Asking {
+    AtOnce,
+    /// It is shown above a plan, whose confirmation accepts it.
+    WithPlan,
+    Never,
+}
+
 /// What the user has agreed to in this run.
 pub(crate) struct Consent {
     mode: Mode,
     allowed: Allowed,
+    asking: Mutex<Asking>,
     accepted: Mutex<Vec<Doubt>>,
     /// Why the gate has stopped a client, whose own errors cannot carry that.
     refusal: Mutex<Option<CliError>>,
@@ -32,11 +42,26 @@ pub(crate) struct Consent {
 
 impl Consent {
     pub(crate) fn new(mode: Mode, allowed: Allowed) -> Self {
-        Self { mode, allowed, accepted: Mutex::default(), refusal: Mutex::default() }
+        Self {
+            mode,
+            allowed,
+            asking: Mutex::new(Asking::AtOnce),
+            accepted: Mutex::default(),
+            refusal: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn ask(&self, asking: Asking) {
+        *self.asking.lock() = asking;
+    }
+
+    pub(crate) fn is_forced(&self) -> bool {
+        self.allowed.force
     }
 
     /// Fails at the first doubt that the user does not accept. No doubt is raised twice.
     pub(crate) fn settle(&self, doubts: impl IntoIterator<Item = Doubt>) -> Result<(), CliError> {
+        let asking = *self.asking.lock();
         for doubt in doubts {
             let (option, is_given) = match doubt {
                 Doubt::Mnemonic => return Err(CliError::Mistake(doubt.to_string())),
@@ -49,9 +74,11 @@ impl Consent {
             }
             if self.mode == Mode::DryRun {
                 say(&format!("warning: {doubt}; a real run needs {option}"));
-            } else if is_typed() {
+            } else if is_typed() && asking != Asking::Never {
                 say(&format!("warning: {doubt}"));
-                confirm("Continue?").map_err(|_| CliError::Usage("not confirmed: nothing was sent"))?;
+                if asking == Asking::AtOnce {
+                    confirm("Continue?").map_err(|_| CliError::Usage("not confirmed: nothing was sent"))?;
+                }
             } else {
                 let reason = format!("{doubt}; pass {option} if you mean it");
                 return Err(if doubt.is_repeat() { CliError::Refused(reason) } else { CliError::Mistake(reason) });

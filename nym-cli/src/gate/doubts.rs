@@ -139,9 +139,11 @@ impl Review {
         Self { messages, memo: unsigned.memo.clone(), signing: unsigned.signing.clone() }
     }
 
-    /// Whether it does nothing but claim rewards.
+    /// Whether it does nothing but claim rewards, and perhaps pass them on.
     pub(super) fn is_claim(&self) -> bool {
-        self.messages.iter().all(|message| CLAIMS.contains(&call(message)))
+        let is_claim = |message: &Value| CLAIMS.contains(&call(message));
+        self.messages.iter().any(is_claim)
+            && self.messages.iter().all(|message| is_claim(message) || message.get("to_address").is_some())
     }
 
     /// The operating cost that it sets, if that is above the default, which nobody has mistyped.

@@ -18,7 +18,8 @@ use super::costs::{self, warn_of_rises};
 use super::moments::{OVERDUE_EXITS, epoch_end, exit_time, is_in_transition, send};
 use super::moves;
 use super::names::NodeNames;
-use super::operators::{Claimed, in_display_units, nothing_to_claim};
+use super::operators::{claimed, in_display_units, nothing_to_claim};
+use crate::fleet::Outcome;
 use crate::journal::once;
 use crate::output::{for_people, progress, say, table};
 use crate::{CliError, Done, Receipt, Session};
@@ -68,26 +69,26 @@ pub async fn undelegate(transactions: &Mixnet<SigningClient>, node_id: NodeId) -
 /// Pays out the rewards of a delegation.
 ///
 /// # Errors
-/// [`CliError::Refused`] when there are none, and what the contract refuses.
-pub(crate) async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId) -> Result<Claimed, CliError> {
+/// What the contract refuses.
+pub(crate) async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id: NodeId) -> Result<Outcome, CliError> {
     ensure_executed(transactions, node_id, VESTING_CLAIM).await?;
     let delegator = transactions.ledger().address();
     let earned = transactions.pending_delegator_reward(delegator, node_id).await?;
     if !earned.node_still_fully_bonded {
-        return Err(CliError::Refused(format!(
+        return Err(CliError::Leaving(format!(
             "node {node_id} has left or is leaving: `nym-cli mixnet delegators undelegate --mix-id {node_id}` pays back stake and \
              rewards"
         )));
     }
     if earned.amount_earned.is_some_and(|earned| earned.amount.is_zero()) {
-        return Err(nothing_to_claim(transactions).await);
+        return Ok(nothing_to_claim(transactions).await);
     }
     let sent = send(|| transactions.withdraw_delegator_reward(node_id)).await?;
-    Ok(Claimed::of(transactions, &sent, events::WITHDRAW_DELEGATOR_REWARD))
+    Ok(claimed(&sent, events::WITHDRAW_DELEGATOR_REWARD))
 }
 
 /// Pays out the rewards of the account's own delegations in one transaction, the largest first.
-pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claimed, CliError> {
+pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> Result<Outcome, CliError> {
     let standing = with_rewards(transactions, transactions.ledger().address()).await?;
     if standing.is_empty() {
         let what = format!("a delegation of {}", transactions.ledger().address());
@@ -107,7 +108,7 @@ pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> R
         }
     }
     if claims.is_empty() {
-        return Err(nothing_to_claim(transactions).await);
+        return Ok(nothing_to_claim(transactions).await);
     }
     claims.sort_unstable();
     let claim = |&(_, node_id): &(Reverse<Uint128>, NodeId)| {
@@ -119,7 +120,7 @@ pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> R
     if claims.len() > MAX_CLAIMS {
         say(&format!("{} smaller rewards remain: run this again for them", claims.len() - MAX_CLAIMS));
     }
-    Ok(Claimed::of(transactions, &sent, events::WITHDRAW_DELEGATOR_REWARD))
+    Ok(claimed(&sent, events::WITHDRAW_DELEGATOR_REWARD))
 }
 
 /// How far the account's own delegation to a node has come.

@@ -9,6 +9,7 @@ use nyxd_client::{ClientError, Ledger};
 use tokio::time::{Instant, sleep};
 
 use super::moves;
+use crate::fleet::is_new;
 use crate::output::{progress, say};
 
 /// How long the turn of an epoch may take; most take seconds.
@@ -71,15 +72,15 @@ pub(crate) async fn send<T, F>(transaction: impl Fn() -> F) -> Result<T, ClientE
 where
     F: Future<Output = Result<T, ClientError>>,
 {
-    let (begun, mut is_said) = (Instant::now(), false);
+    const WAITING: &str = "the next epoch is being prepared: waiting until it has begun";
+    let begun = Instant::now();
     loop {
         let sent = transaction().await;
         if !sent.as_ref().is_err_and(is_turning) || begun.elapsed() > PATIENCE {
             return sent;
         }
-        if !is_said {
-            say("the next epoch is being prepared: waiting until it has begun");
-            is_said = true;
+        if is_new(WAITING) {
+            say(WAITING);
         }
         sleep(Duration::from_millis(500)).await;
     }

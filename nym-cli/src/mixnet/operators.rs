@@ -1,121 +1,140 @@
 //! What operators do with their nodes.
 
-use std::fmt;
-use std::path::Path;
+use std::path::PathBuf;
 
 use cosmwasm_std::{Coin, coin};
 use ed25519_dalek::{Signature, Signer, VerifyingKey};
 use nym_contracts_common::{MessageSignature, Percent, decode_identity_key};
 use nym_mixnet_contract::events;
-use nym_mixnet_contract::types::{NodeConfigUpdate, NodeCostParams, NodeId, NymNode, NymNodeDetails};
-use nyxd_client::mixnet::{Bonding, Mixnet, UnsignedBonding, check_host};
-use nyxd_client::{AccountId, ClientError, Ledger, SigningClient, Transaction};
-use serde::Serialize;
+use nym_mixnet_contract::msg::ExecuteMsg;
+use nym_mixnet_contract::types::{NodeConfigUpdate, NodeCostParams, NymNode, NymNodeBond, NymNodeDetails};
+use nyxd_client::mixnet::{Bonding, Mixnet, cost_params};
+use nyxd_client::vesting::Vesting;
+use nyxd_client::{AccountId, ClientError, Ledger, SigningClient, Transaction, bank_send, execute_contract};
+use serde_json::json;
 
 use super::NodeName;
 use super::moments::{epoch_end, exit_time, interval_end, send};
 use super::overview::{describe_costs, queued_costs};
 use super::report::unbonded;
+use crate::fleet::{Decision, Outcome, is_new};
 use crate::journal::once;
-use crate::output::{for_people, once_sent, say};
-use crate::{Amount, CliError, Done, Receipt, Session, identity_key};
+use crate::output::{for_people, once_sent, progress, say};
+use crate::{Amount, CliError, Done, Session, identity_key};
 
-/// A node that was bonded.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Bonded {
-    /// The number that the contract gave it.
-    pub node_id: NodeId,
-    /// Its identity.
-    pub identity_key: String,
-    /// Who owns it.
-    pub owner: String,
-    /// What was put in.
-    pub pledge: Coin,
-    /// The same for people.
-    #[serde(skip)]
-    pub shown: String,
-    /// What comes of it, in words.
-    #[serde(skip)]
-    pub next: String,
-    /// The transaction.
-    #[serde(flatten)]
-    pub receipt: Receipt,
+const KEEP_RUNNING: &str =
+    "note: keep a gateway running until its bond has ended and `nym-node earnings` shows no waiting tickets";
+
+/// A node to be bonded.
+#[derive(Clone)]
+pub(crate) struct Bond {
+    pub(crate) bonding: Bonding,
+    pub(crate) identity: String,
+    pub(crate) proof: Proof,
 }
 
-impl fmt::Display for Bonded {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "node {} is bonded: identity {}, pledge {}", self.node_id, self.identity_key, self.shown)?;
-        writeln!(f, "{}", self.next)?;
-        self.receipt.fmt(f)
-    }
+/// How a node agrees to its bond.
+#[derive(Clone)]
+pub(crate) enum Proof {
+    KeyFile(PathBuf),
+    /// Made elsewhere, over the payload of [`Mixnet::prepare_bonding`].
+    Signature(String),
 }
 
-/// Bonds a node whose key is at hand.
-///
-/// # Errors
-/// [`CliError::KeyFile`] for a key that cannot be read, and what the contract refuses.
-pub async fn bond(mixnet: &Mixnet<SigningClient>, bonding: &Bonding, key_file: &Path) -> Result<Bonded, CliError> {
-    let key = identity_key::read_private_key(key_file)?;
-    let identity = identity_key::public_text(&key);
-    let unsigned = mixnet.prepare_bonding(mixnet.ledger().address(), bonding, &identity).await?;
-    let signature = MessageSignature::from(key.sign(&unsigned.to_bytes()?).to_vec());
-    bond_with(mixnet, unsigned, &identity, signature).await
+/// New costs. What is not given stays, also what is queued already.
+#[derive(Clone, Copy)]
+pub(crate) struct CostChange {
+    pub(crate) profit_margin_percent: Option<u64>,
+    pub(crate) interval_operating_cost: Option<u128>,
 }
 
-/// Bonds a node with a signature that was made elsewhere over the payload of [`Mixnet::prepare_bonding`]. It is checked
-/// before anything is sent, so that no fee is lost over a changed argument.
-///
-/// # Errors
-/// [`CliError::OtherParametersSigned`] when it belongs to other parameters or another nonce, and what the contract
-/// refuses.
-pub(crate) async fn bond_signed(
-    mixnet: &Mixnet<SigningClient>,
-    bonding: &Bonding,
-    identity: &str,
-    signature: &str,
-) -> Result<Bonded, CliError> {
-    let unsigned = mixnet.prepare_bonding(mixnet.ledger().address(), bonding, identity).await?;
-    let signature: MessageSignature =
-        signature.trim().parse().map_err(|reason| CliError::value("the signature", signature, reason))?;
-    if !is_signed(&unsigned.to_bytes()?, identity, &signature)? {
-        return Err(CliError::OtherParametersSigned { identity: identity.into(), nonce: unsigned.nonce });
-    }
-    bond_with(mixnet, unsigned, identity, signature).await
-}
-
-async fn bond_with(
-    mixnet: &Mixnet<SigningClient>,
-    bonding: UnsignedBonding,
-    identity: &str,
-    signature: MessageSignature,
-) -> Result<Bonded, CliError> {
-    let (owner, pledge) = (mixnet.ledger().address().to_string(), bonding.pledge().clone());
-    // The chain moves the pledge before it asks the contract, and would speak of the balance.
-    if let Some(own) = mixnet.owned_node(mixnet.ledger().address()).await? {
+/// Bonds a node. A signature is checked before anything is sent, so that no fee is lost over a changed argument.
+pub(crate) async fn bond(mixnet: Mixnet<SigningClient>, wanted: Bond) -> Result<Decision, CliError> {
+    let Bond { bonding, identity, proof } = wanted;
+    let owner = mixnet.ledger().address().clone();
+    let (unsigned, own) =
+        tokio::try_join!(mixnet.prepare_bonding(&owner, &bonding, &identity), mixnet.owned_node(&owner))?;
+    let pledge = unsigned.pledge().clone();
+    let terms = format!("identity {identity}, pledge {}", for_people(&pledge));
+    let mut details = json!({"identity_key": identity, "owner": owner.to_string(), "pledge": pledge});
+    if let Some(own) = own {
+        ensure_bonded_so(&own, &bonding, &identity)?;
         let node_id = own.bond_information.node_id;
+        details["node_id"] = node_id.into();
+        let outcome = Outcome::already_so(format!("node {node_id} is bonded already: {terms}"));
+        return Ok(Decision::AlreadySo(outcome.with(details)));
+    }
+    let document = unsigned.to_bytes()?;
+    let signature: MessageSignature = match proof {
+        Proof::KeyFile(path) => identity_key::read_private_key(&path)?.sign(&document).to_vec().into(),
+        Proof::Signature(text) => {
+            text.trim().parse().map_err(|reason| CliError::value("the signature", &text, reason))?
+        }
+    };
+    if !is_signed(&document, &identity, &signature)? {
+        return Err(CliError::OtherParametersSigned { identity, nonce: unsigned.nonce });
+    }
+    let costs = cost_params(bonding.profit_margin_percent, bonding.interval_operating_cost, &pledge.denom)?;
+    let description = format!("bond {}: {terms}; the operator keeps {}", bonding.host, describe_costs(&costs));
+    Ok(Decision::send(description, Some(pledge), async move {
+        let (node_id, sent) = send(|| mixnet.bond(unsigned.clone(), signature.clone())).await?;
+        details["node_id"] = node_id.into();
+        let next = format!("signers list it within a minute, and it may get a role {}", epoch_end(&mixnet).await);
+        Ok(Outcome::sent(format!("node {node_id} is bonded: {terms}\n{next}"), &sent).with(details))
+    }))
+}
+
+/// Fails unless the account's node is the one of these arguments, and stays.
+fn ensure_bonded_so(own: &NymNodeDetails, wanted: &Bonding, identity: &str) -> Result<(), CliError> {
+    let NymNodeBond { node_id, owner, node, original_pledge, .. } = &own.bond_information;
+    if node.identity_key != identity {
         return Err(CliError::Refused(format!("{owner} owns node {node_id} already: bond from another account")));
     }
-    let (node_id, sent) = mixnet.bond(bonding, signature).await?;
-    let shown = in_display_units(mixnet, pledge.amount.u128());
-    let next = format!("signers list it within a minute, and it may get a role {}", epoch_end(mixnet).await);
-    Ok(Bonded { node_id, identity_key: identity.to_owned(), owner, pledge, shown, next, receipt: Receipt::from(&sent) })
+    ensure_staying(own)?;
+    let costs = &own.rewarding_details.cost_params;
+    let change = CostChange {
+        profit_margin_percent: Some(wanted.profit_margin_percent),
+        interval_operating_cost: Some(wanted.interval_operating_cost),
+    };
+    let (what, command) = if original_pledge.amount.u128() != wanted.pledge {
+        (format!("a pledge of {}", for_people(original_pledge)), "pledge")
+    } else if node.host != wanted.host || node.custom_http_port != wanted.custom_http_port {
+        (format!("the address {}", address(node)), "settings update-config")
+    } else if change.applied_to(costs)? != *costs {
+        (format!("costs of {}", describe_costs(costs)), "settings update-cost-parameters")
+    } else {
+        return Ok(());
+    };
+    Err(CliError::Refused(format!(
+        "node {node_id} is bonded already, but with {what}: change that with `nymnode {command}`"
+    )))
 }
 
 /// Leaves at the end of the epoch.
-///
-/// # Errors
-/// What the contract refuses.
-pub async fn unbond(transactions: &Mixnet<SigningClient>) -> Result<Done, CliError> {
-    let own = owned(transactions).await?;
-    warn_of_delegations(transactions, transactions.ledger().address()).await;
-    let sent = send(|| transactions.unbond_node()).await?;
-    crate::output::progress(
-        "note: keep a gateway running until its bond has ended and `nym-node earnings` shows no waiting tickets",
-    );
+pub(crate) async fn unbond(mixnet: Mixnet<SigningClient>) -> Result<Decision, CliError> {
+    let own = match owned(&mixnet).await {
+        Err(CliError::Unbonded { node_id, height, .. }) => {
+            return Ok(Decision::AlreadySo(Outcome::already_so(format!("node {node_id} unbonded in block {height}"))));
+        }
+        own => own?,
+    };
     let node_id = own.bond_information.node_id;
-    let operator = own.rewarding_details.operator.to_uint_floor().u128();
-    let (operator, when) = (in_display_units(transactions, operator), exit_time(transactions).await);
-    Ok(Done::new(format!("node {node_id} unbonds {when}; {operator} of pledge and rewards are returned then"), &sent))
+    let returned =
+        Coin::new(own.rewarding_details.operator.to_uint_floor(), own.bond_information.original_pledge.denom);
+    let shown = for_people(&returned);
+    let outcome =
+        move |when: String| format!("node {node_id} unbonds {when}; {shown} of pledge and rewards are returned then");
+    if own.bond_information.is_unbonding {
+        return Ok(Decision::AlreadySo(Outcome::already_so(outcome(exit_time(&mixnet).await))));
+    }
+    warn_of_delegations(&mixnet, mixnet.ledger().address()).await;
+    Ok(Decision::send(format!("unbond node {node_id}, for {}", for_people(&returned)), Some(returned), async move {
+        let sent = send(|| mixnet.unbond_node()).await?;
+        if is_new(KEEP_RUNNING) {
+            progress(KEEP_RUNNING);
+        }
+        Ok(Outcome::sent(outcome(exit_time(&mixnet).await), &sent))
+    }))
 }
 
 /// Says what becomes of the delegations to the owner's node. A failed query does not stop the command.
@@ -132,71 +151,85 @@ pub(crate) async fn warn_of_delegations(mixnet: &Mixnet<impl Ledger>, owner: &Ac
         Ok(false) => "the rewarders return them to their owners",
         _ => "tell your delegators to undelegate",
     };
-    say(&format!("note: the node loses {amount} in {count}: after the unbonding, {end}"));
+    let note = format!("note: node {} loses {amount} in {count}: after the unbonding, {end}", bond.node_id);
+    if is_new(&note) {
+        say(&note);
+    }
 }
 
 /// Changes how the node is reached, at once.
-///
-/// # Errors
-/// [`CliError::Usage`] when nothing would change, and what the contract refuses.
 pub(crate) async fn update_config(
-    transactions: &Mixnet<SigningClient>,
+    mixnet: Mixnet<SigningClient>,
     update: NodeConfigUpdate,
-) -> Result<Done, CliError> {
-    if update.host.is_none() && update.custom_http_port.is_none() && !update.restore_default_http_port {
-        return Err(CliError::Usage(
-            "nothing would change: give --host, --custom-http-port or --restore-default-http-port",
-        ));
-    }
-    if let Some(host) = &update.host {
-        check_host(host)?;
-    }
-    let sent = send(|| transactions.update_node_config(update.clone())).await?;
-    let Some(changed) = once_sent("it cannot be read back", owned(transactions).await) else {
-        return Ok(Done::new("the node's address is changed".to_owned(), &sent));
+) -> Result<Decision, CliError> {
+    let own = owned(&mixnet).await?;
+    ensure_staying(&own)?;
+    let NymNodeBond { node_id, node, .. } = own.bond_information;
+    let wanted = NymNode {
+        host: update.host.clone().unwrap_or_else(|| node.host.clone()),
+        custom_http_port: update
+            .custom_http_port
+            .or(node.custom_http_port)
+            .filter(|_| !update.restore_default_http_port),
+        identity_key: node.identity_key.clone(),
     };
-    let NymNode { host, custom_http_port, .. } = changed.bond_information.node;
-    let port = custom_http_port.map_or_else(|| "the default port".to_owned(), |port| format!("port {port}"));
-    Ok(Done::new(format!("the network looks for the node at {host}, {port}, from now on"), &sent))
+    let outcome = format!("the network looks for node {node_id} at {}", address(&wanted));
+    if wanted == node {
+        return Ok(Decision::AlreadySo(Outcome::already_so(outcome)));
+    }
+    let description = format!("move node {node_id} from {}, to {}", address(&node), address(&wanted));
+    Ok(Decision::send(description, None, async move {
+        let sent = send(|| mixnet.update_node_config(update.clone())).await?;
+        Ok(Outcome::sent(format!("{outcome}, from now on"), &sent))
+    }))
 }
 
-/// Changes what the operator keeps, at the end of the interval. What is not given stays, also what waits already.
-///
-/// # Errors
-/// [`CliError::NotFound`] when the account owns no node, and what the contract refuses.
-pub async fn update_cost_params(
-    transactions: &Mixnet<SigningClient>,
-    profit_margin_percent: Option<u64>,
-    interval_operating_cost: Option<u128>,
-) -> Result<Done, CliError> {
-    let update = |costs| transactions.update_cost_params(costs);
-    update_cost_params_by(transactions, profit_margin_percent, interval_operating_cost, update).await
+fn address(node: &NymNode) -> String {
+    let port = node.custom_http_port.map_or_else(|| "the default port".to_owned(), |port| format!("port {port}"));
+    format!("{}, {port}", node.host)
 }
 
-/// The same through whichever contract has bonded the node.
-pub(crate) async fn update_cost_params_by<F: Future<Output = Result<Transaction, ClientError>>>(
-    transactions: &Mixnet<SigningClient>,
-    profit_margin_percent: Option<u64>,
-    interval_operating_cost: Option<u128>,
-    update: impl Fn(NodeCostParams) -> F,
-) -> Result<Done, CliError> {
-    if profit_margin_percent.is_none() && interval_operating_cost.is_none() {
+/// Changes what the operator keeps, at the end of the interval. `vesting` is the contract that has bonded the node, if one has.
+pub(crate) async fn update_costs(
+    mixnet: Mixnet<SigningClient>,
+    change: CostChange,
+    vesting: Option<AccountId>,
+) -> Result<Decision, CliError> {
+    if change.profit_margin_percent.is_none() && change.interval_operating_cost.is_none() {
         return Err(CliError::Usage("nothing would change: give --profit-margin-percent or --interval-operating-cost"));
     }
-    let owned = owned(transactions).await?;
+    let own = owned(&mixnet).await?;
+    ensure_staying(&own)?;
     // Only the last request counts, so it has to hold what earlier ones have changed.
-    let queued = queued_costs(transactions, &owned).await?;
-    let mut costs = queued.unwrap_or(owned.rewarding_details.cost_params);
-    if let Some(percent) = profit_margin_percent {
-        costs.profit_margin_percent = Percent::from_percentage_value(percent)
-            .map_err(|reason| CliError::value("the profit margin", percent, reason))?;
+    let queued = queued_costs(&mixnet, &own).await?;
+    let next = queued.as_ref().unwrap_or(&own.rewarding_details.cost_params);
+    let costs = change.applied_to(next)?;
+    let kept = format!("node {}: the operator keeps {}", own.bond_information.node_id, describe_costs(&costs));
+    if costs == *next {
+        let when = if queued.is_some() { interval_end(&mixnet).await } else { "as now".to_owned() };
+        return Ok(Decision::AlreadySo(Outcome::already_so(format!("{kept}, {when}"))));
     }
-    if let Some(cost) = interval_operating_cost {
-        costs.interval_operating_cost.amount = cost.into();
+    Ok(Decision::send(format!("{kept}, instead of {}", describe_costs(next)), None, async move {
+        let sent = match vesting.map(|contract| Vesting::new(mixnet.ledger().clone(), contract)) {
+            Some(vesting) => send(|| vesting.update_cost_params(costs.clone())).await?,
+            None => send(|| mixnet.update_cost_params(costs.clone())).await?,
+        };
+        Ok(Outcome::sent(format!("{kept}, {}", interval_end(&mixnet).await), &sent))
+    }))
+}
+
+impl CostChange {
+    fn applied_to(self, costs: &NodeCostParams) -> Result<NodeCostParams, CliError> {
+        let mut costs = costs.clone();
+        if let Some(percent) = self.profit_margin_percent {
+            costs.profit_margin_percent = Percent::from_percentage_value(percent)
+                .map_err(|reason| CliError::value("the profit margin", percent, reason))?;
+        }
+        if let Some(cost) = self.interval_operating_cost {
+            costs.interval_operating_cost.amount = cost.into();
+        }
+        Ok(costs)
     }
-    let sent = send(|| update(costs.clone())).await?;
-    let (kept, when) = (describe_costs(&costs), interval_end(transactions).await);
-    Ok(Done::new(format!("the operator keeps {kept}, {when}"), &sent))
 }
 
 /// Adds to the pledge at the end of the epoch.
@@ -237,27 +270,58 @@ pub(crate) async fn owned(transactions: &Mixnet<SigningClient>) -> Result<NymNod
     Err(unbonded(transactions, &NodeName::Owner(owner.clone())).await.unwrap_or_else(missing))
 }
 
-/// Rewards that were paid out.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Claimed {
-    /// What was paid, in base units, if the node has said it.
-    pub amount: Option<Coin>,
-    /// The same for people.
-    #[serde(skip)]
-    pub shown: String,
-    /// The transaction.
-    #[serde(flatten)]
-    pub receipt: Receipt,
+fn ensure_staying(own: &NymNodeDetails) -> Result<(), CliError> {
+    if !own.bond_information.is_unbonding {
+        return Ok(());
+    }
+    Err(CliError::Leaving(format!(
+        "node {} is leaving: its pledge and rewards are returned when it has, unless you run `nymnode cancel unbond`",
+        own.bond_information.node_id
+    )))
 }
 
-impl Claimed {
-    /// Reads what a transaction has paid from its events of this kind.
-    pub(super) fn of(mixnet: &Mixnet<SigningClient>, sent: &Transaction, event: &str) -> Self {
-        let amount = once_sent("the amount is not known", paid_by(sent, event));
-        let shown =
-            amount.as_ref().map_or_else(|| "the rewards".into(), |paid| in_display_units(mixnet, paid.amount.u128()));
-        Self { amount, shown, receipt: Receipt::from(sent) }
+/// Pays out the operator's rewards, and passes them on to `treasury` in the same transaction. With `leaves_small`, rewards below
+/// the fee count as none.
+pub(crate) async fn claim_rewards(
+    mixnet: Mixnet<SigningClient>,
+    treasury: Option<AccountId>,
+    leaves_small: bool,
+) -> Result<Decision, CliError> {
+    const MEMO: &str = "withdrawing operator reward";
+    let client = mixnet.ledger().clone();
+    let owner = client.address();
+    let pending = mixnet.pending_operator_reward(owner).await?;
+    if !pending.node_still_fully_bonded {
+        ensure_staying(&owned(&mixnet).await?)?;
     }
+    let Some(earned) = pending.amount_earned.filter(|earned| !earned.amount.is_zero()) else {
+        return Ok(Decision::AlreadySo(nothing_to_claim(&mixnet).await));
+    };
+    let shown = for_people(&earned);
+    let treasury = treasury.filter(|treasury| treasury != owner);
+    let mut messages = vec![execute_contract(owner, mixnet.address(), &ExecuteMsg::WithdrawOperatorReward {}, &[])?];
+    messages.extend(treasury.iter().map(|treasury| bank_send(owner, treasury, std::slice::from_ref(&earned))));
+    if leaves_small && earned.amount < send(|| client.estimate(messages.clone(), MEMO)).await?.fee.amount {
+        let outcome = Outcome::already_so(format!("the rewards of {shown} are less than the fee, and keep earning"));
+        return Ok(Decision::AlreadySo(outcome.with(json!({"amount": coin(0, earned.denom)}))));
+    }
+    let destination = treasury.as_ref().map(|treasury| format!(" into {treasury}")).unwrap_or_default();
+    Ok(Decision::send(format!("claim {shown}{destination}"), Some(earned.clone()), async move {
+        let sent = send(|| client.execute_messages(messages.clone(), MEMO)).await?;
+        // What an epoch has added in the meantime stays with the owner.
+        Ok(match treasury {
+            Some(treasury) => Outcome::sent(format!("claimed {shown}{destination}"), &sent)
+                .with(json!({"amount": earned, "recipient": treasury.to_string()})),
+            None => claimed(&sent, events::WITHDRAW_OPERATOR_REWARD),
+        })
+    }))
+}
+
+/// What a transaction has paid, by its events of this kind.
+pub(super) fn claimed(sent: &Transaction, event: &str) -> Outcome {
+    let amount = once_sent("the amount is not known", paid_by(sent, event));
+    let shown = amount.as_ref().map_or_else(|| "the rewards".into(), for_people);
+    Outcome::sent(format!("claimed {shown}"), sent).with(json!({"amount": amount}))
 }
 
 fn paid_by(sent: &Transaction, event: &str) -> Result<Coin, ClientError> {
@@ -267,29 +331,10 @@ fn paid_by(sent: &Transaction, event: &str) -> Result<Coin, ClientError> {
     Ok(Coin { amount: amounts.map(|paid| paid.amount).sum(), ..first })
 }
 
-impl fmt::Display for Claimed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "claimed {}\n{}", self.shown, self.receipt)
-    }
-}
-
-/// Pays out the operator's rewards.
-///
-/// # Errors
-/// [`CliError::Refused`] when there are none, and what the contract refuses.
-pub(crate) async fn claim_rewards(transactions: &Mixnet<SigningClient>) -> Result<Claimed, CliError> {
-    let earned = transactions.pending_operator_reward(transactions.ledger().address()).await?.amount_earned;
-    if earned.is_some_and(|earned| earned.amount.is_zero()) {
-        return Err(nothing_to_claim(transactions).await);
-    }
-    let sent = send(|| transactions.withdraw_operator_reward()).await?;
-    Ok(Claimed::of(transactions, &sent, events::WITHDRAW_OPERATOR_REWARD))
-}
-
-/// Says it before a fee is paid for nothing.
-pub(super) async fn nothing_to_claim(mixnet: &Mixnet<SigningClient>) -> CliError {
+pub(super) async fn nothing_to_claim(mixnet: &Mixnet<SigningClient>) -> Outcome {
     let when = epoch_end(mixnet).await;
-    CliError::Refused(format!("there is nothing to claim: nodes that have a role and a score above 0 earn {when}"))
+    Outcome::already_so(format!("there is nothing to claim: nodes that have a role and a score above 0 earn {when}"))
+        .with(json!({"amount": coin(0, mixnet.ledger().queries().mix_denom())}))
 }
 
 /// An amount of the mix denom for people.

@@ -21,6 +21,7 @@ use crate::commands::arguments::Arguments;
 use crate::commands::bonding::{Offer, Terms, bonding_json, instructions};
 use crate::commands::endpoints::Endpoints;
 use crate::commands::exits::{choose_device, has_device, limit_sockets, ping_obstacle};
+use crate::commands::identity::identity;
 use crate::commands::naming::Naming;
 use crate::commands::network::{NetworkArguments, directory_contract};
 use crate::commands::payment::{Accounts, signer_without_tickets, ticket_network, tickets};
@@ -205,6 +206,8 @@ impl Start {
                 text = format!("{text}\n{bonding_text}");
                 json = bonding_json;
             }
+            // Unlike `bonding-information`, which wallets read, as every command takes it.
+            json["identity_key"] = bs58::encode(identity(&settings.files)?.verifying_key()).into_string().into();
             output.print(format!("{text}{}", opened.accounts.advice()), &opened.accounts.added_to(json));
         }
         if !settings.host.accepted_operator_terms_and_conditions {
