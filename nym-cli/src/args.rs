@@ -40,10 +40,9 @@ use crate::unused::{GlobalOption, Unused};
 use crate::{CliError, Format, Mode, SecretSource, Session};
 
 const AFTER_HELP: &str = "\
-Exit codes: 0 success, 1 other error, 2 invalid arguments, 3 network unknown or incomplete,
-4 bad mnemonic or key, 5 endpoint unreachable, 6 rejected (no fee paid),
-7 transaction failed (fee paid), 8 outcome unknown,
-9 invalid input, 10 not found, 11 verification found a difference, 12 node is leaving, 13 part of a set failed.";
+Exit codes: 0 success, 1 other error, 2 invalid arguments, 3 network unknown or incomplete, 4 bad mnemonic or key,
+5 endpoint unreachable, 6 rejected (no fee paid), 7 transaction failed (fee paid), 8 outcome unknown, 9 invalid input,
+10 not found, 11 verification found a difference, 12 node is leaving, 13 part of a set failed, 14 nothing to claim.";
 
 /// Manage accounts, nodes, delegations and contracts of a Nym network.
 #[derive(Debug, Parser)]

@@ -124,6 +124,9 @@ pub enum CliError {
     /// A node is unbonding.
     #[error("{0}; nothing was sent")]
     Leaving(String),
+    /// With the time of the next rewards.
+    #[error("there is nothing to claim: nodes that have a role and a score above 0 earn {0}; nothing was sent")]
+    NothingToClaim(String),
     /// The quorum has no proposal of this number.
     #[error("there is no proposal {0}: `nym-cli quorum proposals` shows the latest")]
     NoProposal(u64),
@@ -173,6 +176,7 @@ impl CliError {
             Self::Unfinished { .. } => Exit::Unknown,
             Self::Refused(_) => Exit::Refused,
             Self::Leaving(_) => Exit::Leaving,
+            Self::NothingToClaim(_) => Exit::NothingToClaim,
             Self::Mistake(_) => Exit::Input,
             Self::File(_) | Self::Row { .. } | Self::Value { .. } | Self::OtherParametersSigned { .. } => Exit::Input,
             Self::Usage(_) | Self::NotConfirmed => Exit::Usage,

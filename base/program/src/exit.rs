@@ -30,6 +30,8 @@ pub enum Exit {
     Leaving = 12,
     /// Some accounts of a set have failed. The result has each account's own code.
     Partly = 13,
+    /// There are no rewards to claim yet; nothing was sent.
+    NothingToClaim = 14,
 }
 
 impl Exit {

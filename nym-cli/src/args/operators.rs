@@ -302,10 +302,8 @@ impl NymNode {
             Self::Rewards(Rewards::Claim { to, confirmation }) => {
                 let prefix = session.prefix()?;
                 let treasury = to.map(|to| address_or_key(&to, &prefix)).transpose()?;
-                // Some node of a set has always earned little, and that is no mistake of its operator.
-                let leaves_small = session.secret.is_set() && !session.consent.is_forced();
                 let decide =
-                    |mixnet: Mixnet<SigningClient>| operators::claim_rewards(mixnet, treasury.clone(), leaves_small);
+                    |mixnet: Mixnet<SigningClient>| operators::claim_rewards(session, mixnet, treasury.clone());
                 for_owners(session, None, confirmation, decide).await
             }
             Self::Keys(Keys::DecodeNodeKey { key }) => Ok(Output::value(identity_key::decode_node_key(&key)?)),

@@ -81,7 +81,7 @@ pub(crate) async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id:
         )));
     }
     if earned.amount_earned.is_some_and(|earned| earned.amount.is_zero()) {
-        return Ok(nothing_to_claim(transactions).await);
+        return Err(nothing_to_claim(transactions).await);
     }
     let sent = send(|| transactions.withdraw_delegator_reward(node_id)).await?;
     Ok(claimed(&sent, events::WITHDRAW_DELEGATOR_REWARD))
@@ -108,7 +108,7 @@ pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> R
         }
     }
     if claims.is_empty() {
-        return Ok(nothing_to_claim(transactions).await);
+        return Err(nothing_to_claim(transactions).await);
     }
     claims.sort_unstable();
     let claim = |&(_, node_id): &(Reverse<Uint128>, NodeId)| {

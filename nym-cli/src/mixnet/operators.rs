@@ -280,30 +280,35 @@ fn ensure_staying(own: &NymNodeDetails) -> Result<(), CliError> {
     )))
 }
 
-/// Pays out the operator's rewards, and passes them on to `treasury` in the same transaction. With `leaves_small`, rewards below
-/// the fee count as none.
+/// Pays out the operator's rewards, and passes them on to `treasury` in the same transaction. Some node of a set has always earned
+/// nothing, or less than the fee, so there that is no failure.
 pub(crate) async fn claim_rewards(
+    session: &Session,
     mixnet: Mixnet<SigningClient>,
     treasury: Option<AccountId>,
-    leaves_small: bool,
 ) -> Result<Decision, CliError> {
     const MEMO: &str = "withdrawing operator reward";
     let client = mixnet.ledger().clone();
     let owner = client.address();
+    let is_set = session.secret.is_set();
+    let nothing = coin(0, client.queries().mix_denom());
+    let left = |reason: String| Ok(Decision::AlreadySo(Outcome::already_so(reason).with(json!({"amount": nothing}))));
     let pending = mixnet.pending_operator_reward(owner).await?;
     if !pending.node_still_fully_bonded {
         ensure_staying(&owned(&mixnet).await?)?;
     }
     let Some(earned) = pending.amount_earned.filter(|earned| !earned.amount.is_zero()) else {
-        return Ok(Decision::AlreadySo(nothing_to_claim(&mixnet).await));
+        return if is_set { left("there is nothing to claim".into()) } else { Err(nothing_to_claim(&mixnet).await) };
     };
     let shown = for_people(&earned);
     let treasury = treasury.filter(|treasury| treasury != owner);
     let mut messages = vec![execute_contract(owner, mixnet.address(), &ExecuteMsg::WithdrawOperatorReward {}, &[])?];
     messages.extend(treasury.iter().map(|treasury| bank_send(owner, treasury, std::slice::from_ref(&earned))));
-    if leaves_small && earned.amount < send(|| client.estimate(messages.clone(), MEMO)).await?.fee.amount {
-        let outcome = Outcome::already_so(format!("the rewards of {shown} are less than the fee, and keep earning"));
-        return Ok(Decision::AlreadySo(outcome.with(json!({"amount": coin(0, earned.denom)}))));
+    if is_set
+        && !session.consent.is_forced()
+        && earned.amount < send(|| client.estimate(messages.clone(), MEMO)).await?.fee.amount
+    {
+        return left(format!("the rewards of {shown} are less than the fee, and keep earning"));
     }
     let destination = treasury.as_ref().map(|treasury| format!(" into {treasury}")).unwrap_or_default();
     Ok(Decision::send(format!("claim {shown}{destination}"), Some(earned.clone()), async move {
@@ -331,10 +336,9 @@ fn paid_by(sent: &Transaction, event: &str) -> Result<Coin, ClientError> {
     Ok(Coin { amount: amounts.map(|paid| paid.amount).sum(), ..first })
 }
 
-pub(super) async fn nothing_to_claim(mixnet: &Mixnet<SigningClient>) -> Outcome {
-    let when = epoch_end(mixnet).await;
-    Outcome::already_so(format!("there is nothing to claim: nodes that have a role and a score above 0 earn {when}"))
-        .with(json!({"amount": coin(0, mixnet.ledger().queries().mix_denom())}))
+/// Says it before a fee is paid for nothing.
+pub(super) async fn nothing_to_claim(mixnet: &Mixnet<SigningClient>) -> CliError {
+    CliError::NothingToClaim(epoch_end(mixnet).await)
 }
 
 /// An amount of the mix denom for people.

@@ -20,7 +20,7 @@ async fn a_delegator_is_told_what_happens_and_when() {
     let bond = "bond --host node.example.org --amount 150nym";
     node(bond, 2, "--private-key, or --identity-key and --signature");
     node(&format!("{bond} --private-key node.pem"), 0, "node 1 is bonded");
-    node(&format!("{bond} --private-key node.pem"), 6, "owns node 1 already");
+    node(&format!("{bond} --private-key node.pem"), 0, "node 1 is bonded already");
     waits("no requests are pending");
 
     // A dry run warns of what a real run refuses.
@@ -68,7 +68,7 @@ async fn a_delegator_is_told_what_happens_and_when() {
 
     world.turn_epoch(&contract, &[], &[]).await;
     stake("list", 0, "node left: undelegate");
-    stake("rewards claim --mix-id 1", 6, "`nym-cli mixnet delegators undelegate --mix-id 1` pays back");
+    stake("rewards claim --mix-id 1", 12, "`nym-cli mixnet delegators undelegate --mix-id 1` pays back");
     stake("undelegate --mix-id 1", 0, "is returned at the end of the epoch, in ");
     let before = world.balance(2);
     stake("undelegate --mix-id 1", 6, "is already undelegating");
@@ -98,7 +98,7 @@ async fn stakers_claim_at_once_and_leave_a_network_whose_rewarder_has_stopped() 
     stake("delegate --mix-id 2 --amount 400000nym", 0, "are delegated");
     let roles: &[(&str, &[u32])] = &[("xg", &[1]), ("eg", &[2])];
     world.turn_epoch(&contract, &[], roles).await;
-    stake("rewards claim --all", 6, "there is nothing to claim");
+    stake("rewards claim --all", 14, "there is nothing to claim");
     stake("rewards claim --all --mix-id 1", 2, "cannot be used with");
     world.turn_epoch(&contract, &[1, 2], roles).await;
     let units = |coin: &serde_json::Value| coin["amount"].as_str().unwrap().parse::<u128>().unwrap();

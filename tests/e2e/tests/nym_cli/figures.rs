@@ -139,7 +139,7 @@ async fn small_losses_are_named_and_a_node_that_has_left_is_unbonded() {
     node(1, "rewards claim --force", 0, "claimed");
     world.types(4, "mixnet delegators rewards claim --all --force", 0, "claimed");
 
-    assert!(!node(2, "unbond", 0, "unbonds").contains("the node loses"));
+    assert!(!node(2, "unbond", 0, "unbonds").contains(" loses "));
     node(1, "unbond --dry-run", 0, " nym in 1 delegation: after the unbonding");
     node(1, "unbond", 0, "the rewarders return them");
     let identity = world.asks("mixnet query node 1")["bond_information"]["node"]["identity_key"].clone();
@@ -149,6 +149,7 @@ async fn small_losses_are_named_and_a_node_that_has_left_is_unbonded() {
         assert!(!world.types(1, &format!("mixnet query {line}"), 10, &unbonded).contains("not found"));
     }
     world.types(1, "mixnet query estimated-reward 1", 0, &unbonded);
-    node(1, "unbond", 10, &unbonded);
+    node(1, "unbond", 0, "node 1 unbonded in block ");
+    node(1, "rewards claim", 10, &unbonded);
     world.types(1, "mixnet query node 3", 10, "bonded node 3 was not found");
 }

@@ -7,6 +7,7 @@ mod bulk;
 mod documented;
 mod examples;
 mod figures;
+mod fleet;
 mod founding;
 mod gate;
 mod interrupted;
@@ -417,7 +418,7 @@ async fn what_people_type_is_understood_or_refused_with_advice() {
         says(3, 6, "your delegation to node 1 begins at the end of the epoch, in ", &command);
         says(2, 10, "a delegation of ", &command);
     }
-    says(1, 6, "there is nothing to claim", &[&node[..], &["rewards", "claim"]].concat());
+    says(1, 14, "there is nothing to claim", &[&node[..], &["rewards", "claim"]].concat());
 
     // The second change keeps the first.
     let costs = |argument: &'static str, value: &'static str| {
