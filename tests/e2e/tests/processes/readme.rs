@@ -14,7 +14,7 @@ use serde_json::Value;
 
 const MARK: &str = "<!-- tested: scripts/test runs the commands of this section -->";
 /// The pages of `docs` with a [`MARK`]. The last one moves the chain's clock.
-const PAGES: [&str; 9] = [
+const PAGES: [&str; 10] = [
     "scores.md",
     "history.md",
     "chain.md",
@@ -23,6 +23,7 @@ const PAGES: [&str; 9] = [
     "staking.md",
     "node.md",
     "nym-api.md",
+    "fleet.md",
     "localnet.md",
 ];
 /// How every page starts its localnet.
