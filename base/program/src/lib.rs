@@ -35,6 +35,7 @@ mod log;
 mod man;
 #[cfg(unix)]
 mod ready;
+mod repeats;
 mod stop;
 
 pub use arguments::{Common, GLOBAL_OPTIONS, command, parse, parse_from};

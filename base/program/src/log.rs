@@ -15,6 +15,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
 
 use crate::format::LONGEST_MESSAGE;
+use crate::repeats::Repeats;
 use crate::{Common, journal};
 
 /// Entries of a [`KeptLog`].
@@ -36,7 +37,7 @@ impl Common {
         }
         let log =
             tracing_subscriber::fmt().with_env_filter(self.filter_or(default)).with_writer(EscapedJson(Level::INFO));
-        let _has_one = log.json().try_init();
+        let _has_one = log.json().finish().with(Repeats::default()).try_init();
         first_line();
     }
 
