@@ -96,14 +96,15 @@ async fn pragma(pool: &Pool, question: &'static str) -> Result<i64> {
     Ok(sqlx::query_scalar(question).fetch_one(pool).await?)
 }
 
-/// Gives a new file, or one of an earlier release, small pages and the ability to shrink. That rewrites it once, which needs
-/// twice its size in free space. A file that is not rewritten works too, but grows and writes more.
+/// Gives a new file, or one of an earlier release, small pages and the ability to shrink. That rewrites it once, if the disk
+/// has room. A file that is not rewritten works too, but grows and writes more.
 pub(super) async fn set_layout(database: &Path) -> sqlx::Result<()> {
-    let mut connection = server_options(database).connect().await?;
+    let mut connection = server_options(database).disable_statement_logging().connect().await?;
     let question = format!(
         "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size, pragma_auto_vacuum
          WHERE page_size <> {PAGE_SIZE} OR auto_vacuum = 0"
     );
+    let free = nym_server::free_space(nym_files::folder_of(database));
     match sqlx::query_scalar::<_, i64>(AssertSqlSafe(question)).fetch_optional(&mut connection).await? {
         None => {}
         Some(bytes) if bytes > REWRITTEN => tracing::info!(
@@ -111,17 +112,38 @@ pub(super) async fn set_layout(database: &Path) -> sqlx::Result<()> {
             "the database is too large to be rewritten in place: stop the signer, back it up and restore it, so that it \
              writes less"
         ),
-        Some(_) => {
+        Some(bytes) if let Some(free) = free.filter(|free| *free < space_for_rewrite(bytes)) => tracing::warn!(
+            "the database is not rewritten, so it writes more than it needs to: that takes {} MB of free space, and {} MB \
+             are free; make room, and restart",
+            space_for_rewrite(bytes).div_ceil(1_000_000),
+            free / 1_000_000
+        ),
+        Some(bytes) => {
+            if bytes > 0 {
+                tracing::info!(
+                    bytes,
+                    "rewriting the database with smaller pages: no port is open until that has ended"
+                );
+            }
             // The size of pages cannot change while there is a write-ahead log.
             let rewrite = format!(
                 "PRAGMA journal_mode = DELETE; PRAGMA page_size = {PAGE_SIZE}; PRAGMA auto_vacuum = INCREMENTAL; VACUUM"
             );
-            if let Err(error) = sqlx::query(AssertSqlSafe(rewrite)).execute(&mut connection).await {
-                tracing::warn!(%error, "the database was not rewritten, so it writes more than it needs to");
+            match sqlx::query(AssertSqlSafe(rewrite)).execute(&mut connection).await {
+                Ok(_) if bytes == 0 => {}
+                Ok(_) => tracing::info!("the database is rewritten"),
+                Err(error) => {
+                    tracing::warn!(%error, "the database was not rewritten, so it writes more than it needs to")
+                }
             }
         }
     }
     connection.close().await
+}
+
+/// A copy and a journal, which together were measured at up to 2.3 times the file.
+fn space_for_rewrite(bytes: i64) -> u64 {
+    bytes.unsigned_abs() * 5 / 2
 }
 
 /// Writes a copy of a database that others may be using, as it is at one moment.
