@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nym_exits::Policy;
+use nym_io::disk::blocking;
 use nym_topology::{ChainSource, Ports, TopologyError, VotedPorts};
 use nyxd_client::Changes;
 use serde::{Deserialize, Serialize};
@@ -108,9 +109,9 @@ impl PolicyFollower {
             self.known = Some(Known { contract: self.reader.contract().to_string(), ports, since });
             self.apply();
             self.is_stored =
-                self.store().inspect_err(|error| tracing::warn!(%error, "cannot save the exit policy")).is_ok();
+                self.store().await.inspect_err(|error| tracing::warn!(%error, "cannot save the exit policy")).is_ok();
         } else if !self.is_stored {
-            self.is_stored = self.store().is_ok();
+            self.is_stored = self.store().await.is_ok();
         }
         Ok(())
     }
@@ -121,9 +122,10 @@ impl PolicyFollower {
         tracing::info!("the exits follow the chain's list, less the ports that you reject: {ports}");
     }
 
-    fn store(&self) -> Result<(), nym_files::FileError> {
+    async fn store(&mut self) -> Result<(), nym_files::FileError> {
         let text = serde_json::to_vec(&self.known).expect("texts and a number are JSON");
-        self.file.as_ref().map_or(Ok(()), |file| nym_files::write_private(file, &text))
+        let Some(file) = self.file.clone() else { return Ok(()) };
+        blocking(move || nym_files::write_private(&file, &text)).await
     }
 }
 

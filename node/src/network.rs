@@ -9,6 +9,7 @@ use futures::future::{BoxFuture, join_all};
 use nym_api_requests::NymApiClient;
 use nym_api_requests::directory::KeyRotationInfo;
 use nym_io::clock;
+use nym_io::disk::blocking;
 use nym_io::supervisor::idle;
 use nym_net::Route;
 use nym_topology::{Agents, Cache, ChainSource, Follower, Settings, Sources, Topology};
@@ -93,7 +94,7 @@ impl NetworkListener {
         let (mut schedule, mut rotation) = (KeySchedule::new(LOOKS_BEFORE_ERASING * look), None);
         let mut are_stored = true;
         match follower.rotation().await {
-            Ok(first) => _ = self.keep_keys(&mut schedule, rotation.insert(first), &mut are_stored),
+            Ok(first) => _ = self.keep_keys(&mut schedule, rotation.insert(first), &mut are_stored).await,
             Err(error) if self.packet_keys.all().is_empty() => return Err(error.into()),
             Err(error) => tracing::warn!(%error, "continuing with the stored Sphinx keys"),
         }
@@ -118,7 +119,10 @@ impl NetworkListener {
                 };
                 let news: Option<Arc<Topology>> = has_news.then(|| latest.borrow_and_update().clone()).flatten();
                 rotation = news.as_ref().map(|network| network.rotation).or(rotation);
-                let is_new = rotation.is_some_and(|rotation| this.keep_keys(&mut schedule, &rotation, &mut are_stored));
+                let is_new = match &rotation {
+                    Some(rotation) => this.keep_keys(&mut schedule, rotation, &mut are_stored).await,
+                    None => false,
+                };
                 news.into_iter().for_each(|network| this.apply(network));
                 if is_new {
                     this.announce(&apis).await;
@@ -155,14 +159,15 @@ impl NetworkListener {
     }
 
     /// Returns whether it has a key to announce that it did not announce before. Changes of `are_stored` are logged.
-    fn keep_keys(&self, schedule: &mut KeySchedule, rotation: &KeyRotationInfo, are_stored: &mut bool) -> bool {
+    async fn keep_keys(&self, schedule: &mut KeySchedule, rotation: &KeyRotationInfo, are_stored: &mut bool) -> bool {
         let held: Vec<u32> = self.packet_keys.all().iter().map(|key| key.rotation).collect();
         let (current, kept) =
             (rotation.progress.current_key_rotation_id, schedule.keep(rotation, &held, machine_time(), clock::now()));
         let announced = |first: u32, key: u32| key == first || Some(key) == first.checked_add(1);
         let was_announced = |key: u32| held.contains(&key) && announced(held[0], key);
         let is_new = kept.iter().any(|key| announced(current, *key) && !was_announced(*key));
-        let stored = self.packet_keys.keep_only(current, &mut kept.into_iter(), &mut OsRng);
+        let keys = self.packet_keys.clone();
+        let stored = blocking(move || keys.keep_only(current, &mut kept.into_iter(), &mut OsRng)).await;
         match (&stored, std::mem::replace(are_stored, stored.is_ok())) {
             (Err(error), true) => tracing::error!(
                 %error,

@@ -14,6 +14,7 @@ use std::time::Duration;
 use std::{fmt, fs, io};
 
 use nym_files::{FileError, create_private, failed, wipe};
+use nym_io::disk::blocking;
 use nym_io::supervisor::idle;
 use nym_packets::{KeyRotation, SecretKey};
 use parking_lot::{Mutex, RwLock};
@@ -163,7 +164,7 @@ pub(crate) async fn write_down(keys: Arc<PacketKeys>) {
             tokio::time::sleep(PAUSE).await;
             let (all, syncs) = (keys.all(), pause == PAUSES_UNTIL_SYNC);
             let writing = move || all.iter().try_for_each(|key| key.write_down(syncs));
-            if let Ok(Err(error)) = nym_io::runtime::spawn_blocking(writing).await {
+            if let Err(error) = blocking(writing).await {
                 tracing::warn!(%error, "cannot write the replay journal: recent packets could be replayed after a restart");
                 tokio::time::sleep(REST).await;
                 keys.has_packets.notify_one();

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use nym_io::disk::blocking;
 use nym_io::supervisor;
 use nym_topology::{ChainSource, version_history};
 use semver::Version;
@@ -54,7 +55,8 @@ impl AnnouncedRelease {
 
     /// Never returns. While the chain cannot be read, the last release stays; `file` keeps it across a restart.
     pub(crate) async fn follow(self, chain: ChainSource, file: Option<PathBuf>, is_unlimited: bool) {
-        let stored = file.as_ref().and_then(|file| std::fs::read_to_string(file).ok());
+        let path = file.clone();
+        let stored = blocking(move || std::fs::read_to_string(path?).ok()).await;
         self.0.send_replace(stored.map(|stored| release_to_announce([stored.trim()], is_unlimited)));
         loop {
             let last = self.0.borrow().clone().unwrap_or_else(|| COMPATIBLE_RELEASE.to_owned());
@@ -65,8 +67,9 @@ impl AnnouncedRelease {
                     (last.clone(), RETRY_INTERVAL)
                 }
             };
-            if let Some(file) = file.as_ref().filter(|_| release != last)
-                && let Err(error) = nym_files::write_public(file, release.as_bytes())
+            let text = release.clone();
+            if let Some(file) = file.clone().filter(|_| release != last)
+                && let Err(error) = blocking(move || nym_files::write_public(&file, text.as_bytes())).await
             {
                 tracing::warn!(%error, "cannot store the announced version");
             }

@@ -20,6 +20,7 @@ use nym_epochs::scores::{
     ReportEntry, ReportHash, Scores, WINDOW,
 };
 use nym_files::FileError;
+use nym_io::disk::blocking;
 use nyxd_client::machine_time;
 use parking_lot::Mutex;
 use sha2::{Digest as _, Sha256};
@@ -121,10 +122,13 @@ impl Scoreboard {
     ) -> Result<Scores, MissingReport> {
         let mut reports = Vec::new();
         for hash in hashes {
-            let report = match self.archive.report(*hash).filter(|report| monitors.check(report).is_ok()) {
-                Some(report) => report,
-                None => self.fetch(*hash, epoch, monitors).await.ok_or(MissingReport(*hash))?,
-            };
+            let archive = self.archive.clone();
+            let wanted = *hash;
+            let report =
+                match blocking(move || archive.report(wanted)).await.filter(|report| monitors.check(report).is_ok()) {
+                    Some(report) => report,
+                    None => self.fetch(*hash, epoch, monitors).await.ok_or(MissingReport(*hash))?,
+                };
             report.join(&mut reports).map_err(|_| MissingReport(*hash))?;
             tokio::task::yield_now().await;
         }
@@ -167,7 +171,8 @@ impl Scoreboard {
 
     /// The file of a report.
     pub(crate) async fn file(&self, hash: ReportHash) -> Option<Vec<u8>> {
-        tokio::fs::read(self.archive.file(hash)?).await.ok()
+        let file = self.archive.file(hash)?;
+        blocking(move || std::fs::read(file).ok()).await
     }
 
     /// A monitor's last report.
@@ -181,7 +186,7 @@ impl Scoreboard {
     /// Of the disk.
     pub(crate) async fn keep(&self, report: Arc<Report>) -> Result<(), FileError> {
         let archive = self.archive.clone();
-        kept::blocking(move || archive.insert(report)).await
+        blocking(move || archive.insert(report)).await
     }
 
     /// The signers in service, by the identities that they have now: whoever changes its identity gets no second vote.
@@ -268,7 +273,7 @@ impl Scoreboard {
             self.directory.set_scores(scores);
             self.witnessed.lock().retain(|_, (_, seen)| epoch.saturating_sub(*seen) < WINDOW);
             let archive = self.archive.clone();
-            kept::blocking(move || archive.prune(epoch)).await;
+            blocking(move || archive.prune(epoch)).await;
         }
         let (scores, findings) = (self.directory.scores(), self.findings());
         let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);

@@ -13,6 +13,7 @@ use std::sync::Arc;
 pub use journal::{Journal, Payment, PaymentState};
 use nym_files::FileError;
 use nym_io::clock::SECONDS_PER_DAY as DAY;
+use nym_io::disk::blocking;
 use nym_io::supervisor;
 use nym_network::Network;
 use nym_program::{Check, Verdict};
@@ -113,12 +114,12 @@ impl ValidatorRewarder {
     }
 
     /// Changes the journal on disk and here, or nowhere.
-    fn record(&mut self, change: impl FnOnce(&mut Journal)) -> Result<(), RewarderError> {
+    async fn record(&mut self, change: impl FnOnce(&mut Journal)) -> Result<(), RewarderError> {
         let mut changed = self.journal.clone();
         change(&mut changed);
         if changed != self.journal {
-            changed.write(&self.file)?;
-            self.journal = changed;
+            let file = self.file.clone();
+            self.journal = blocking(move || changed.write(&file).map(|()| changed)).await?;
         }
         Ok(())
     }

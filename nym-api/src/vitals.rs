@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use nym_io::database::within;
+use nym_io::disk::blocking;
 use nym_server::health::{Cause, Fact};
 use nyxd_client::{Changes, MAX_CLOCK_SKEW};
 use tokio::time::Instant;
@@ -17,6 +19,8 @@ use crate::storage::Storage;
 
 /// The longest pause while the signer cannot work: buyers stay away until it says that it can.
 const IMPAIRED_PAUSE: Duration = Duration::from_secs(2);
+/// A write that takes longer is reported at once, long before the database's own deadline.
+const HANGING: Duration = Duration::from_secs(12);
 
 /// What is looked at.
 pub(crate) struct Vitals {
@@ -65,13 +69,19 @@ impl Vitals {
     }
 
     async fn look_at_files(&self) {
-        let takes_writes = if self.context.is_enabled { Some(self.storage.takes_writes().await) } else { None };
-        let disk = health::disk(&self.database, takes_writes);
+        let mut looking = Box::pin(self.look_at_disk());
+        let (disk, size) = match within(HANGING, &mut looking).await {
+            Ok(seen) => seen,
+            Err(_) => {
+                self.context.health.observe(&Fact::DiskHangs { seconds: HANGING.as_secs() });
+                looking.await
+            }
+        };
         self.context.health.observe(&disk);
         let generations = self.context.generations.clone();
-        let is_backed_up = crate::tasks::blocking(move || generations.update_backup()).await;
-        self.metrics.share_backed_up.set(is_backed_up.unwrap_or(false).into());
-        self.gauges().database.set(gauge(health::database_size(&self.database)));
+        let is_backed_up = blocking(move || generations.update_backup()).await;
+        self.metrics.share_backed_up.set(is_backed_up.into());
+        self.gauges().database.set(gauge(size));
         if let Fact::Disk { free: Some(free), .. } = disk {
             self.gauges().free_disk.set(gauge(free));
         }
@@ -84,13 +94,24 @@ impl Vitals {
         }
     }
 
+    /// With the size of the database.
+    async fn look_at_disk(&self) -> (Fact, u64) {
+        let takes_writes = if self.context.is_enabled { Some(self.storage.takes_writes().await) } else { None };
+        let database = self.database.clone();
+        blocking(move || (health::disk(&database, takes_writes), health::database_size(&database))).await
+    }
+
     async fn look_at_chain(&self, seen: &mut Seen, changes: &mut Changes) {
         let ledger = self.chain.ledger();
         let latest = ledger.latest_block().await.ok().map(|block| block.time.cast_signed());
+        let files = nym_server::open_files::observe(health::OPEN_FILES);
+        self.context.health.observe(&files);
         if self.context.is_enabled {
             let limit = self.context.now().await.saturating_add_unsigned(MAX_CLOCK_SKEW);
             let is_ahead = |time: i64| !self.chain_time && time > limit;
-            self.context.health.set(Cause::NodeSilent, latest.is_none());
+            if latest.is_some() || !matches!(files, Fact::NoFileLeft) {
+                self.context.health.set(Cause::NodeSilent, latest.is_none());
+            }
             self.context.health.observe(&Fact::Cause(Cause::ClockBehind, latest.map(is_ahead)));
         }
         let time = latest.unwrap_or(seen.block_time);

@@ -12,6 +12,7 @@ use std::time::Duration;
 use futures::future::select_ok;
 use nym_api_requests::client::http_client;
 use nym_files::{read, write_private};
+use nym_io::disk::blocking;
 use nym_net::fronting::{self, Policy};
 use nym_net::{RelayOptions, Route};
 use nym_netstack::dns::{Family, Question};
@@ -165,11 +166,12 @@ pub(crate) async fn by_https(server: &Url, name: &str) -> io::Result<Vec<IpAddr>
 
 impl Resolver {
     async fn look_up(self, name: &str) -> io::Result<Vec<IpAddr>> {
-        let remembered = self.remembered().remove(name);
+        let resolver = self.clone();
+        let remembered = blocking(move || resolver.remembered()).await.remove(name);
         let has_fallback = remembered.is_some() || !self.encrypted.is_empty();
         let mut found = match has_fallback {
             _ if IS_CONFINED.load(Relaxed) => {
-                in_hosts(&std::fs::read_to_string("/etc/hosts").unwrap_or_default(), name)
+                in_hosts(&blocking(|| std::fs::read_to_string("/etc/hosts")).await.unwrap_or_default(), name)
             }
             true => timeout(PATIENCE, by_system(name)).await.unwrap_or_else(|late| Err(late.into())),
             false => by_system(name).await,
@@ -185,7 +187,10 @@ impl Resolver {
         match found {
             Ok(addresses) => {
                 if remembered.is_none_or(|known| !known.iter().all(|address| addresses.contains(address))) {
-                    self.remember(name, &addresses);
+                    let resolver = self.clone();
+                    let name = name.to_owned();
+                    let addresses = addresses.clone();
+                    blocking(move || resolver.remember(&name, &addresses)).await;
                 }
                 Ok(addresses)
             }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use nym_files::settings::{self, SettingsError};
 use nym_files::{FileLock, FolderFormat, failed, write_private};
+use nym_io::disk::blocking;
 use nym_network::NymNetworkDetails;
 use nym_topology::Entries;
 use serde::de::DeserializeOwned;
@@ -166,6 +167,12 @@ impl Home {
             tracing::warn!("{}: {key}", file.display());
         }
         Ok(Some(loaded.values))
+    }
+
+    /// Uses the folder from async code.
+    pub(crate) async fn with<T: Send + 'static>(&self, work: impl FnOnce(&Self) -> T + Send + 'static) -> T {
+        let home = self.clone();
+        blocking(move || work(&home)).await
     }
 
     /// Nobody else pays gateways from this folder until the result is dropped.

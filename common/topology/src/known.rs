@@ -128,14 +128,14 @@ impl Stored {
 
     /// Replaces the file, on a thread that may wait for the disk.
     pub(crate) async fn store(self, file: PathBuf) {
-        let write = move || -> Result<(), FileError> {
+        let written = nym_io::disk::blocking(move || -> Result<(), FileError> {
             if read(&file).ok().flatten().is_some_and(|text| is_newer(&text)) {
                 return Ok(());
             }
             let text = serde_json::to_vec(&self).expect("it is a plain structure");
             write_private(&file, &text)
-        };
-        if let Err(error) = nym_io::disk::blocking(write).await {
+        });
+        if let Err(error) = written.await {
             tracing::warn!(%error, "cannot save the topology cache");
         }
     }

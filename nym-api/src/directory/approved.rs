@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use nym_api_requests::NymApiClient;
 use nym_files::{FileError, failed, write_private};
+use nym_io::disk::blocking;
 use nym_io::supervisor;
 use nym_net::Route;
 use nym_topology::{DescriptionList, Review, packet_key};
@@ -35,10 +36,12 @@ impl Directory {
 
     /// A list from memory, disk or a peer.
     pub(crate) async fn find_list(&self, hash: &Hash) -> Option<DescriptionList> {
-        let stored = || {
-            DescriptionList::from_bytes(&std::fs::read(self.list_file(hash)).ok()?).filter(|list| list.hash() == *hash)
-        };
-        match self.held_list(hash).or_else(stored) {
+        if let Some(list) = self.held_list(hash) {
+            return Some(list);
+        }
+        let file = self.list_file(hash);
+        let stored = blocking(move || DescriptionList::from_bytes(&std::fs::read(file).ok()?)).await;
+        match stored.filter(|list| list.hash() == *hash) {
             None => DescriptionList::fetch(&self.peers(), hash, &Route::direct()).await,
             found => found,
         }
@@ -49,14 +52,14 @@ impl Directory {
         let _writer = self.lists.writer.lock().await;
         let (needed, file, list) = (self.hold_list(epoch, list), self.list_file(&list.hash()), list.clone());
         let folder = self.list_folder();
-        let writing = tokio::task::spawn_blocking(move || {
+        blocking(move || {
             let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
             for file in files.filter(|file| needed.as_ref().is_some_and(|needed| !needed.contains(file))) {
                 std::fs::remove_file(&file).map_err(failed("remove", &file))?;
             }
             write_private(&file, &list.to_bytes())
-        });
-        writing.await.map_err(std::io::Error::other).map_err(failed("write", &self.list_folder()))?
+        })
+        .await
     }
 
     /// Returns the files that are still needed. Soon after a restart that is unknown.

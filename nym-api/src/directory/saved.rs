@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use nym_io::disk::blocking;
 use nyxd_client::machine_time;
 use nyxd_client::mixnet::contract::types::NodeId;
 use serde::{Deserialize, Serialize};
@@ -11,7 +12,6 @@ use super::Snapshot;
 use super::asking::Description;
 use super::records::{KEPT, Records};
 use super::registry::Registry;
-use crate::tasks;
 
 /// What a snapshot was made of. It can be deleted at any time.
 #[derive(Serialize, Deserialize)]
@@ -43,9 +43,10 @@ impl Saved {
 
     /// Replaces the file. A failure costs nothing but time at the next start.
     pub(super) async fn write(self, file: PathBuf) {
-        let write =
-            move || nym_files::write_public(&file, &serde_json::to_vec(&self).expect("it is a plain structure"));
-        if let Ok(Err(error)) = tasks::blocking(write).await {
+        let written = blocking(move || {
+            nym_files::write_public(&file, &serde_json::to_vec(&self).expect("it is a plain structure"))
+        });
+        if let Err(error) = written.await {
             tracing::warn!(%error, "cannot save the node directory: after a restart it is unavailable until all nodes have been queried");
         }
     }

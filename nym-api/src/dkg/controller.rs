@@ -153,8 +153,12 @@ impl Controller {
             // What was refused because a phase was over says nothing about the next.
             self.batches = Batches::new();
         }
-        let mut record = self.memory.record.take().map_or_else(|| self.store.record(facts.epoch), Ok)?;
-        let plan = self.plan(&facts, &record, now)?;
+        let epoch = facts.epoch;
+        let mut record = match self.memory.record.take() {
+            Some(record) => record,
+            None => self.store.with(move |store| store.record(epoch)).await?,
+        };
+        let plan = self.plan(&facts, &record, now).await?;
         let Some(step) = plan.steps.into_iter().find(|step| !self.memory.is_resting(step.kind(), now)) else {
             self.memory.record = Some(record);
             return Ok(Pass::Idle(plan.turn_in.into_iter().chain(self.memory.rests(now)).min()));
@@ -180,25 +184,29 @@ impl Controller {
         }
     }
 
-    fn plan(&mut self, facts: &Facts, record: &Record, now: Duration) -> Result<Plan, CeremonyError> {
+    async fn plan(&mut self, facts: &Facts, record: &Record, now: Duration) -> Result<Plan, CeremonyError> {
         let epoch = facts.epoch;
         let encryption_key = match facts.phase {
             // One that was proven in the other format is of no use: another is made.
             Phase::Registration if facts.dealer(&self.account).is_none() => {
                 let binding = facts.session.key_of(&self.account);
-                self.store.encryption_key(epoch)?.filter(|key| key.verify(&binding).is_ok()).map(|key| key.to_base58())
+                let key = self.store.with(move |store| store.encryption_key(epoch)).await?;
+                key.filter(|key| key.verify(&binding).is_ok()).map(|key| key.to_base58())
             }
             _ => None,
         };
         if facts.phase == Phase::DealingExchange && self.memory.dealing_lengths.is_none() {
-            let dealings = self.store.dealings(epoch)?;
+            let dealings = self.store.with(move |store| store.dealings(epoch)).await?;
             self.memory.dealing_lengths = dealings.map(|dealings| dealings.iter().map(Vec::len).collect());
         }
         let judging = (Phase::DealingExchange..Phase::InProgress).contains(&facts.phase);
         if judging && record.outcome.is_none() && !self.memory.verdicts_loaded {
-            self.memory.verdicts = self.store.verdicts(epoch)?;
+            self.memory.verdicts = self.store.with(move |store| store.verdicts(epoch)).await?;
             self.memory.verdicts_loaded = true;
         }
+        let ended = facts.last_ended_epoch();
+        let leftovers =
+            facts.phase == Phase::InProgress && self.store.with(move |store| store.has_leftovers_up_to(ended)).await?;
         let judged: BTreeSet<u64> = self.memory.verdicts.keys().copied().collect();
         let holdings = Holdings {
             record,
@@ -207,7 +215,7 @@ impl Controller {
             signing_key: self.keys.secret(epoch).is_some(),
             base_key: facts.in_service.as_ref().is_some_and(|base| self.keys.secret(base.epoch).is_some()),
             judged: &judged,
-            leftovers: facts.phase == Phase::InProgress && self.store.has_leftovers_up_to(facts.last_ended_epoch())?,
+            leftovers,
         };
         let signer = Planner {
             address: &self.account,
@@ -241,7 +249,9 @@ impl Controller {
                 let binding = facts.session.key_of(&self.account);
                 let keys = compute(move || KeyPair::generate(&binding, &mut OsRng)).await?;
                 self.memory.decryption_key = None;
-                self.store.save_encryption_keys(facts.epoch, &keys)?;
+                let epoch = facts.epoch;
+                let keys =
+                    self.store.with(move |store| store.save_encryption_keys(epoch, &keys).map(|()| keys)).await?;
                 self.memory.decryption_key = Some(keys.decryption);
                 Ok(())
             }
@@ -276,12 +286,16 @@ impl Controller {
                 let new_address = self.settings.announce_address.clone();
                 self.send_dkg(&ExecuteMsg::UpdateAnnounceAddress { new_address }, "updating announce address").await
             }
-            Step::TidyUp => self.store.conclude_up_to(facts.last_ended_epoch()),
+            Step::TidyUp => {
+                let ended = facts.last_ended_epoch();
+                self.store.with(move |store| store.conclude_up_to(ended)).await
+            }
         }
     }
 
     async fn register(&mut self, facts: &Facts, kept_address: Option<String>) -> Result<(), CeremonyError> {
-        let Some(key) = self.store.encryption_key(facts.epoch)? else { return Ok(()) };
+        let epoch = facts.epoch;
+        let Some(key) = self.store.with(move |store| store.encryption_key(epoch)).await? else { return Ok(()) };
         let message = ExecuteMsg::RegisterDealer {
             bte_key_with_proof: key.to_base58(),
             identity_key: self.settings.identity_key.clone(),

@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 
 use nym_dkg::{DecryptionKey, KeyPair, PublicKeyWithProof};
 use nym_files::{failed, read, wipe, write_private};
+use nym_io::disk::blocking;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -71,6 +72,12 @@ impl Store {
     /// Opens the folder to look at it.
     pub fn at(folder: &Path) -> Self {
         Self { folder: folder.to_owned() }
+    }
+
+    /// Uses the folder from async code.
+    pub(super) async fn with<T: Send + 'static>(&self, work: impl FnOnce(&Self) -> T + Send + 'static) -> T {
+        let store = self.clone();
+        blocking(move || work(&store)).await
     }
 
     /// Makes the records those of another account, which has taken this signer's place. Where there are none, there is

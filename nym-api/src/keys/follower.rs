@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::TryStreamExt as _;
 use nym_api_requests::KeyGenerationError;
+use nym_io::disk::blocking;
 use nym_server::health::{Cause, Fact};
 use nyxd_client::{ClientError, TimeBounds};
 use tokio::sync::Mutex;
@@ -42,14 +43,14 @@ pub struct KeyFollower {
     storage: Storage,
     metrics: Metrics,
     /// Held while the chain is asked which generations serve.
-    turn: Mutex<()>,
+    turn: Arc<Mutex<()>>,
     /// When it was last asked because somebody unknown spoke.
     learned: Mutex<Option<Instant>>,
 }
 
 impl KeyFollower {
     pub(crate) fn new(context: Arc<Context>, chain: QuorumChain, storage: Storage, metrics: Metrics) -> Self {
-        Self { context, chain, storage, metrics, turn: Mutex::default(), learned: Mutex::default() }
+        Self { context, chain, storage, metrics, turn: Arc::default(), learned: Mutex::default() }
     }
 
     /// Follows until the end; the driver of key generations wakes it as well.
@@ -57,11 +58,14 @@ impl KeyFollower {
         let generations = &self.context.generations;
         let mut own_changes = generations.changes();
         let mut changes = self.chain.watcher.changes([self.chain.contracts.dkg.address()]);
+        let mut last_failure = None;
         loop {
             self.chain.expire_addresses();
             let refreshed = self.refresh().await;
             let in_service = generations.in_service();
             let epoch_id = in_service.as_ref().map(|generation| generation.epoch_id());
+            let failure = refreshed.as_ref().err().map(std::mem::discriminant);
+            let is_news = std::mem::replace(&mut last_failure, failure) != failure && self.context.is_enabled;
             match refreshed {
                 Ok(true) => tracing::info!(
                     epoch_id,
@@ -69,9 +73,12 @@ impl KeyFollower {
                     signs = in_service.as_ref().is_some_and(|generation| generation.own.is_some()),
                     "keys in service"
                 ),
+                Ok(false) if is_news => tracing::info!("the keys in service are known again"),
                 Ok(false) => {}
                 Err(error) => {
-                    tracing::warn!(%error, "cannot tell which keys are in service");
+                    if is_news {
+                        tracing::warn!(%error, "cannot tell which keys are in service; retrying");
+                    }
                     changes.retry();
                 }
             }
@@ -109,18 +116,20 @@ impl KeyFollower {
     /// [`FollowError`]; what was in service stays, and outgoing keys end when their time is over.
     pub async fn refresh(&self) -> Result<bool, FollowError> {
         // One after another: an answer that comes late must not bring earlier keys back.
-        let _turn = self.turn.lock().await;
+        let turn = self.turn.clone().lock_owned().await;
+        let generations = self.context.generations.clone();
         let (quorum, now) = (self.chain.quorum().await, self.context.now().await);
         let quorum = match quorum {
             Ok(quorum) => quorum,
             Err(error) => {
-                self.context.generations.end_outdated(now)?;
+                blocking(move || (generations.end_outdated(now), turn)).await.0?;
                 return Err(error.into());
             }
         };
         let Some(in_service) = quorum.in_service else { return Ok(false) };
         self.note_ended(&quorum.listed, in_service.epoch_id, now).await?;
-        Ok(self.context.generations.follow(in_service, quorum.outgoing, now)?)
+        let outgoing = quorum.outgoing;
+        Ok(blocking(move || (generations.follow(in_service, outgoing, now), turn)).await.0?)
     }
 
     /// Notes which keys the quorum has ended before their time, as it does when they have leaked: nobody is paid for their

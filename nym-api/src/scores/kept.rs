@@ -4,11 +4,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use nym_files::write_public;
+use nym_io::disk::blocking;
 use parking_lot::RwLock;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-
-use crate::tasks;
 
 /// The value and its file. Losing the file is no reason to stop: failures are logged.
 #[derive(Debug)]
@@ -43,15 +42,5 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> Kept<T> {
             }
         }
         result
-    }
-}
-
-/// Waits for the disk on another thread.
-pub(super) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    match tasks::blocking(work).await.map_err(tokio::task::JoinError::try_into_panic) {
-        Ok(done) => done,
-        Err(Ok(panic)) => std::panic::resume_unwind(panic),
-        // The runtime ends, and the caller with it.
-        Err(Err(_)) => std::future::pending().await,
     }
 }

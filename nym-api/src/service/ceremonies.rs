@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use nym_io::disk::blocking;
 use nym_network::Network;
 use nyxd_client::{Changes, Ledger};
 
@@ -42,7 +43,7 @@ pub(super) fn task(
     }
     Ok(Box::pin(async move {
         let Some(chain_id) = first_answer(chain.as_ref(), rate, &shutdown).await else { return };
-        match begin(chain_id) {
+        match blocking(move || begin(chain_id)).await {
             Ok(controller) => driver::run(controller, changes, pace, shutdown).await,
             Err(error) => tracing::error!(%error, "this signer cannot take part in key generations"),
         }

@@ -67,7 +67,7 @@ impl Tasks {
         if let Some(listener) = metrics_port {
             ports.spawn("metrics port", idle(http::serve(listener, http::metrics_router(metrics.clone()), access)));
         }
-        // A write that hangs times out, and is reported as a fault of the disk.
+        // The vitals report a write that hangs.
         support.spawn("database writer", idle(parts.storage.clone().writer_ended()));
         support.spawn("chain watcher", parts.chain.watcher.clone().failed());
         Self { supervisor, shutdown: shutdown.clone(), ports, workers, support }

@@ -29,7 +29,7 @@ impl ValidatorRewarder {
     /// Counts the blocks since the last look, and owes what is due for the periods that they end.
     pub(super) async fn count_blocks(&mut self) -> Result<(), RewarderError> {
         if self.settings.block_signing_daily_budget == 0 {
-            return self.record(|journal| journal.blocks = None);
+            return self.record(|journal| journal.blocks = None).await;
         }
         let (chain, period) = (self.client.queries().clone(), self.settings.period.as_secs());
         let latest = chain.latest_block().await?;
@@ -46,7 +46,8 @@ impl ValidatorRewarder {
                 self.record(|journal| {
                     journal.owe(payment);
                     journal.blocks = Some(tally.clone());
-                })?;
+                })
+                .await?;
             }
             if block.validators_hash != set {
                 (set, powers) = (block.validators_hash, chain.voting_powers(height).await?);
@@ -57,7 +58,7 @@ impl ValidatorRewarder {
             }
             tally.count(time, &powers, &block.voters);
         }
-        self.record(|journal| journal.blocks = Some(tally))
+        self.record(|journal| journal.blocks = Some(tally)).await
     }
 
     async fn payment_for(&self, tally: &Tally) -> Result<Payment, RewarderError> {

@@ -56,11 +56,11 @@ impl ValidatorRewarder {
     pub(super) async fn check_issuance(&mut self) -> Result<(), RewarderError> {
         let budget = self.settings.ticketbook_issuance_daily_budget;
         if budget == 0 {
-            return self.record(|journal| journal.next_expiration = None);
+            return self.record(|journal| journal.next_expiration = None).await;
         }
         let now = self.client.queries().latest_block().await?.time;
         let day = self.journal.next_expiration.unwrap_or(now / DAY);
-        self.record(|journal| journal.next_expiration = Some(day))?;
+        self.record(|journal| journal.next_expiration = Some(day)).await?;
         let until = (day + 1) * DAY;
         let hours = now.saturating_sub(until) / HOUR;
         let date = i64::try_from(day * DAY).ok().and_then(|start| EcashDay::containing(start).ok());
@@ -90,6 +90,7 @@ impl ValidatorRewarder {
             journal.owe(payment);
             journal.next_expiration = Some(day + 1);
         })
+        .await
     }
 
     /// The deposits that a signer has committed to, if a sample of their ticketbooks verifies.

@@ -39,7 +39,7 @@ impl ValidatorRewarder {
             None if chain.height().await? <= *last_block => return Ok(()),
             None => chain.find_sent(&self.messages(from, &payment), &payment.memo, *first_block..=*last_block).await?,
         };
-        self.settle(index, paid)
+        self.settle(index, paid).await
     }
 
     async fn send(&mut self, index: usize, payment: &Payment) -> Result<(), RewarderError> {
@@ -51,7 +51,7 @@ impl ValidatorRewarder {
         }
         match self.paid_before(payment).await {
             Ok(None) => {}
-            Ok(paid) => return self.settle(index, paid),
+            Ok(paid) => return self.settle(index, paid).await,
             Err(error @ ClientError::Refused { .. }) => {
                 tracing::warn!(%error, "the node cannot search for earlier payments; relying on the journal");
             }
@@ -70,7 +70,7 @@ impl ValidatorRewarder {
         });
         let sent = client.execute_messages(self.messages(&from, payment), &payment.memo).await;
         self.journal = journal.lock().clone();
-        self.settle(index, Some(sent?.hash))
+        self.settle(index, Some(sent?.hash)).await
     }
 
     /// The transaction that has made this payment already, which a journal from an old disk image does not know.
@@ -92,12 +92,13 @@ impl ValidatorRewarder {
     }
 
     /// Writes down which transaction has paid, or that none ever will.
-    fn settle(&mut self, index: usize, transaction: Option<Hash>) -> Result<(), RewarderError> {
+    async fn settle(&mut self, index: usize, transaction: Option<Hash>) -> Result<(), RewarderError> {
         let state = transaction.map_or(PaymentState::Due, |hash| PaymentState::Paid { transaction: hash.to_string() });
         self.record(|journal| {
             journal.payments[index].state = state;
             journal.transactions.remove(&journal.payments[index].memo);
-        })?;
+        })
+        .await?;
         if let Some(transaction) = transaction {
             let payment = &self.journal.payments[index];
             self.metrics.paid.inc_by(u64::try_from(payment.total()).unwrap_or(u64::MAX));

@@ -71,7 +71,7 @@ impl SigningClient {
 
     /// A clone that calls `record` before each signed transaction leaves, and sends nothing if that fails. After a crash
     /// or an unknown outcome, pass the record to [`QueryClient::resolve`]. A second call during one send means that the
-    /// first transaction is dead.
+    /// first transaction is dead. `record` runs on another thread, so it may wait for the disk.
     #[must_use]
     pub fn with_recorder(&self, record: impl Fn(&SignedTransaction) -> io::Result<()> + Send + Sync + 'static) -> Self {
         Self { recorder: Some(Arc::new(record)), ..self.clone() }

@@ -44,7 +44,7 @@ impl SigningClient {
                 // A node takes an account's transactions only in order, so the next sender waits until it has this one.
                 let mut next_sequence = self.next_sequence.lock().await;
                 let signed = self.sign(&draft, &mut terms, *next_sequence).await?;
-                self.record(&signed)?;
+                self.record(&signed).await?;
                 let mut tracker = Tracker::new(self.queries().clone(), signed);
                 let mut end = tracker.follow(Until::Accepted).await;
                 if tracker.is_accepted() {
@@ -155,9 +155,10 @@ impl SigningClient {
         Ok(Fee::from_amount_and_gas(cosmrs::Coin { denom, amount }, gas))
     }
 
-    fn record(&self, signed: &SignedTransaction) -> Result<(), ClientError> {
-        if let Some(record) = &self.recorder {
-            record(signed).map_err(|error| {
+    async fn record(&self, signed: &SignedTransaction) -> Result<(), ClientError> {
+        if let Some(record) = self.recorder.clone() {
+            let signed = signed.clone();
+            nym_io::disk::blocking(move || record(&signed)).await.map_err(|error| {
                 ClientError::message("the transaction's record", format!("{error}; nothing was sent"))
             })?;
         }

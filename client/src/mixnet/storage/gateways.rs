@@ -12,6 +12,7 @@ use nym_client_core::gateways::{
     gateway_named,
 };
 use nym_files::{read, write_private};
+use nym_io::disk::blocking;
 use nym_packets::SessionKey;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -104,34 +105,41 @@ impl GatewaysDetailsStore for GatewaysDetails {
             let active = content.gateways.iter().find(|entry| Some(entry.gateway) == content.active);
             Ok(ActiveGateway { registration: active.map(Entry::registration) })
         })
+        .await
     }
 
     async fn set_active_gateway(&self, gateway_id: &str) -> Result<()> {
-        self.change(|content| {
-            content.active = Some(content.entry(gateway_named(gateway_id)?)?.gateway);
+        let gateway = gateway_named(gateway_id)?;
+        self.change(move |content| {
+            content.active = Some(content.entry(gateway)?.gateway);
             Ok(())
         })
+        .await
     }
 
     async fn all_gateways(&self) -> Result<Vec<GatewayRegistration>> {
-        self.look(|content| Ok(content.gateways.iter().map(Entry::registration).collect()))
+        self.look(|content| Ok(content.gateways.iter().map(Entry::registration).collect())).await
     }
 
     async fn has_gateway_details(&self, gateway_id: &str) -> Result<bool> {
-        Ok(self.identities()?.contains(&gateway_named(gateway_id)?))
+        let gateway = gateway_named(gateway_id)?;
+        self.look(move |content| Ok(content.entry(gateway).is_ok())).await
     }
 
     async fn load_gateway_details(&self, gateway_id: &str) -> Result<GatewayRegistration> {
-        self.look(|content| Ok(content.entry(gateway_named(gateway_id)?)?.registration()))
+        let gateway = gateway_named(gateway_id)?;
+        self.look(move |content| Ok(content.entry(gateway)?.registration())).await
     }
 
     async fn store_gateway_details(&self, details: &GatewayRegistration) -> Result<()> {
-        self.change(|Content { gateways, .. }| {
-            gateways.retain(|entry| entry.gateway != details.gateway_id());
-            gateways.insert(0, Entry::of(details));
+        let new = Entry::of(details);
+        self.change(move |Content { gateways, .. }| {
+            gateways.retain(|entry| entry.gateway != new.gateway);
+            gateways.insert(0, new);
             gateways.truncate(MOST_KEPT);
             Ok(())
         })
+        .await
     }
 
     async fn update_gateway_published_data(
@@ -139,16 +147,19 @@ impl GatewaysDetailsStore for GatewaysDetails {
         gateway_id: &NodeIdentity,
         published: &GatewayPublishedData,
     ) -> Result<()> {
-        self.change(|content| content.entry(*gateway_id).map(|entry| entry.listeners = Some(listeners(published))))
+        let gateway = *gateway_id;
+        let listeners = listeners(published);
+        self.change(move |content| content.entry(gateway).map(|entry| entry.listeners = Some(listeners))).await
     }
 
     async fn remove_gateway_details(&self, gateway_id: &str) -> Result<()> {
         let gateway = gateway_named(gateway_id)?;
-        self.change(|content| {
+        self.change(move |content| {
             content.gateways.retain(|entry| entry.gateway != gateway);
             content.active.take_if(|active| *active == gateway);
             Ok(())
         })
+        .await
     }
 }
 
@@ -170,20 +181,33 @@ impl GatewaysDetails {
         if !file.exists() && database.try_exists().map_err(|error| unusable(&database, &error))? {
             let (active, gateways) =
                 published::registrations(&database).await.map_err(|error| unusable(&database, &*error))?;
-            store.change(|content| {
-                *content = Content { active, gateways: gateways.iter().take(MOST_KEPT).map(Entry::of).collect() };
-                Ok(())
-            })?;
+            store
+                .change(move |content| {
+                    *content = Content { active, gateways: gateways.iter().take(MOST_KEPT).map(Entry::of).collect() };
+                    Ok(())
+                })
+                .await?;
         }
         format::record(&file);
         Ok(store)
     }
 
     pub(super) fn identities(&self) -> Result<Vec<NodeIdentity>> {
-        self.look(|content| Ok(content.gateways.iter().map(|entry| entry.gateway).collect()))
+        self.look_now(|content| Ok(content.gateways.iter().map(|entry| entry.gateway).collect()))
     }
 
-    fn look<T>(&self, look: impl FnOnce(&mut Content) -> Result<T>) -> Result<T> {
+    async fn look<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&mut Content) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        if self.file.is_none() {
+            return self.look_now(look);
+        }
+        let store = self.clone();
+        blocking(move || store.look_now(look)).await
+    }
+
+    fn look_now<T>(&self, look: impl FnOnce(&mut Content) -> Result<T>) -> Result<T> {
         let mut content = self.content.lock();
         if let Some(path) = &self.file {
             let stored = read(path)?.map(|json| Content::read(&json)).transpose();
@@ -192,8 +216,13 @@ impl GatewaysDetails {
         look(&mut content)
     }
 
-    fn change(&self, change: impl FnOnce(&mut Content) -> Result<()>) -> Result<()> {
-        self.look(|content| {
+    async fn change(&self, change: impl FnOnce(&mut Content) -> Result<()> + Send + 'static) -> Result<()> {
+        let store = self.clone();
+        blocking(move || store.change_now(change)).await
+    }
+
+    fn change_now(&self, change: impl FnOnce(&mut Content) -> Result<()>) -> Result<()> {
+        self.look_now(|content| {
             change(content)?;
             let Some(file) = &self.file else { return Ok(()) };
             Ok(write_private(file, &Zeroizing::new(serde_json::to_vec(content).expect("keys are JSON")))?)

@@ -6,6 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use nym_files::{failed, read, write_private};
+use nym_io::disk::blocking;
 use time::OffsetDateTime;
 
 use super::files::{Claim, in_its_folder};
@@ -119,12 +120,14 @@ impl ReplyStorageBackend for ReplyStorage {
     }
 
     async fn flush_surb_storage(&mut self, storage: &CombinedReplyStorage) -> Result<()> {
-        if !storage.is_empty() {
-            write_private(&self.0, &storage.to_bytes())?;
-        } else if self.0.exists() {
-            std::fs::remove_file(&self.0).map_err(failed("remove", &self.0))?;
-        }
-        Ok(())
+        let file = self.0.clone();
+        let bytes = (!storage.is_empty()).then(|| storage.to_bytes());
+        let flushed = blocking(move || match bytes {
+            Some(bytes) => write_private(&file, &bytes),
+            None if file.exists() => std::fs::remove_file(&file).map_err(failed("remove", &file)),
+            None => Ok(()),
+        });
+        Ok(flushed.await?)
     }
 }
 

@@ -7,6 +7,7 @@ use std::{fs, io};
 
 use nix::errno::Errno;
 use nym_files::{failed, wipe, write_private};
+use nym_io::disk::blocking;
 use nym_program::Exit;
 use rtnetlink::packet_route::AddressFamily;
 use rtnetlink::packet_route::route::{RouteMessage, RouteProtocol, RouteScope, RouteType};
@@ -40,7 +41,8 @@ impl Routes {
     /// Adds what is missing.
     pub(super) async fn add(&self, device: &Device, allows_lan: bool) -> Result<()> {
         if fs::read(VALID_MARK).is_ok_and(|value| value.starts_with(b"0")) {
-            write_private(&self.changed, b"")?;
+            let changed = self.changed.clone();
+            blocking(move || write_private(&changed, b"")).await?;
             // A container may have it read-only, and needs it only with a strict filter.
             if let Err(error) = fs::write(VALID_MARK, "1") {
                 tracing::debug!(%error, "cannot set src_valid_mark");
@@ -75,7 +77,8 @@ impl Routes {
             if fs::read(VALID_MARK).is_ok_and(|value| value.starts_with(b"1")) {
                 fs::write(VALID_MARK, "0").map_err(failed("write", VALID_MARK.as_ref()))?;
             }
-            wipe(&self.changed)?;
+            let changed = self.changed.clone();
+            blocking(move || wipe(&changed)).await?;
         }
         Ok(())
     }

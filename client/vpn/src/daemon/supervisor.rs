@@ -133,11 +133,11 @@ impl Supervisor {
 
     /// Goes on after a failure, and returns the first one.
     pub(super) async fn disconnect(&mut self) -> Result<()> {
-        let recorded = wipe(&self.home.path(WANTED)).map_err(Into::into);
+        let recorded = self.home.with(|home| wipe(&home.path(WANTED))).await.map_err(Into::into);
         (self.is_wanted, self.failure, self.dns_failure) = (false, None, None);
         self.stop_tunnel().await;
         let Some(routes) = &self.routes else { return recorded };
-        let (dns, routes) = (resolver::restore(&self.home), routes.remove().await);
+        let (dns, routes) = (self.home.with(resolver::restore).await, routes.remove().await);
         self.firewall.remove()?;
         self.openings = None;
         self.has_firewall.set(false);
@@ -150,10 +150,10 @@ impl Supervisor {
             Request::Status => {}
             Request::Disconnect => self.disconnect().await?,
             Request::Connect if !self.is_wanted => {
-                write_private(&self.home.path(WANTED), b"")?;
+                self.home.with(|home| write_private(&home.path(WANTED), b"")).await?;
                 if let Err(error) = self.close_firewall(true).await {
                     let _unusable = self.firewall.remove();
-                    wipe(&self.home.path(WANTED))?;
+                    self.home.with(|home| wipe(&home.path(WANTED))).await?;
                     return Err(error);
                 }
                 self.is_wanted = true;
@@ -164,7 +164,7 @@ impl Supervisor {
             Request::Reconnect => self.vpn.iter().for_each(|(vpn, _)| vpn.reconnect()),
             Request::Pardon => {
                 self.stop_tunnel().await;
-                let pardoned = Sessions::pardon(&self.home);
+                let pardoned = self.home.with(Sessions::pardon).await;
                 self.repair().await;
                 pardoned?;
             }
@@ -182,7 +182,7 @@ impl Supervisor {
                 context::network(&self.home, &settings)?;
                 vpn.reconfigure(settings).await?;
             }
-            None if self.is_wanted => self.home.store(&settings)?,
+            None if self.is_wanted => self.home.with(move |home| home.store(&settings)).await?,
             None => {}
         }
         self.repair().await;
@@ -249,7 +249,9 @@ impl Supervisor {
         }
         routes.add(device, openings.lan).await?;
         if !self.keeps_dns {
-            let set = resolver::set(&self.home, is_new || self.failure.is_some(), &openings.links.local_bridges);
+            let is_new = is_new || self.failure.is_some();
+            let bridges = openings.links.local_bridges.clone();
+            let set = self.home.with(move |home| resolver::set(home, is_new, &bridges)).await;
             let before = std::mem::replace(&mut self.dns_failure, set.err().map(|error| sentence(&error)));
             self.dns_failure.iter().filter(|_| before.is_none()).for_each(|failure| tracing::warn!("{failure}"));
         }

@@ -10,6 +10,7 @@ use futures::future::join_all;
 use nym_api_requests::NymApiClient;
 use nym_api_requests::client::http_client;
 use nym_files::{read, write_private};
+use nym_io::disk::blocking;
 use nym_node_requests::{Bridge, Declaration, GatewayFeatures};
 use nym_sdk::mixnet::Recipient;
 use nym_topology::{EntryGateway, HopKind, HopStake, Node, Pool, Ports, Service, Site, Stakes, TlsPort, Topology};
@@ -156,7 +157,8 @@ impl Directory {
         }
         let features = by_identity(lists.concat());
         let text = serde_json::to_vec(&Vec::from_iter(features.values())).expect("it is a plain structure");
-        if let Err(error) = write_private(&self.features, &text) {
+        let file = self.features.clone();
+        if let Err(error) = blocking(move || write_private(&file, &text)).await {
             tracing::warn!(%error, "cannot save the features of gateways");
         }
         features

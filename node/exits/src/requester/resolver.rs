@@ -67,7 +67,7 @@ impl SystemResolver {
         if let Some(given) = &self.name_servers {
             return given.clone();
         }
-        let text = tokio::fs::read("/etc/resolv.conf").await.unwrap_or_default();
+        let text = nym_io::disk::blocking(|| std::fs::read("/etc/resolv.conf")).await.unwrap_or_default();
         let (config, _) = resolv_conf::Config::parse_with_errors(&text);
         config.get_nameservers_or_local().into_iter().map(|server| SocketAddr::new(server.into(), 53)).collect()
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use nym_dkg::{Base, Ceremony, DecryptionKey, DkgError, NodeIndex, PublicKeys, PublishedKey};
 use nym_ecash::{SecretKeyAuth, VerificationKeyAuth};
+use nym_io::disk::blocking;
 use rand::rngs::OsRng;
 use rand::{CryptoRng, RngCore};
 use tokio::task::JoinSet;
@@ -33,13 +34,15 @@ impl Controller {
         })
         .await?
         .map_err(|source| CeremonyError::Dealings { epoch: facts.epoch, source })?;
-        self.store.save_dealings(facts.epoch, &dealings)?;
+        let epoch = facts.epoch;
+        let dealings = self.store.with(move |store| store.save_dealings(epoch, &dealings).map(|()| dealings)).await?;
         self.memory.dealing_lengths = Some(dealings.iter().map(Vec::len).collect());
         Ok(())
     }
 
     pub(super) async fn send_dealings(&mut self, facts: &Facts, pieces: &[Piece]) -> Result<(), CeremonyError> {
-        let Some(dealings) = self.store.dealings(facts.epoch)? else {
+        let epoch = facts.epoch;
+        let Some(dealings) = self.store.with(move |store| store.dealings(epoch)).await? else {
             self.memory.dealing_lengths = None;
             return Ok(());
         };
@@ -53,7 +56,7 @@ impl Controller {
     pub(super) async fn judge(&mut self, facts: &Facts, dealers: &[u64]) -> Result<(), CeremonyError> {
         let ceremony = self.ceremony(facts);
         if self.memory.receiver.is_none() {
-            self.memory.receiver = self.receiver(facts, ceremony.as_deref().ok())?.map(Arc::new);
+            self.memory.receiver = self.receiver(facts, ceremony.as_deref().ok()).await?.map(Arc::new);
         }
         let mut running = JoinSet::new();
         for node in dealers.iter().take(self.settings.threads.max(1)) {
@@ -62,7 +65,7 @@ impl Controller {
             let (dealer, ceremony) = match admitted {
                 Ok(admitted) => admitted,
                 Err(reason) => {
-                    self.keep_verdict(facts, node, Err(reason).into())?;
+                    self.keep_verdict(facts, node, Err(reason).into()).await?;
                     continue;
                 }
             };
@@ -75,17 +78,18 @@ impl Controller {
         }
         while let Some(judged) = running.join_next().await {
             let (node, verdict) = judged?;
-            self.keep_verdict(facts, node, verdict)?;
+            self.keep_verdict(facts, node, verdict).await?;
         }
         Ok(())
     }
 
-    fn keep_verdict(&mut self, facts: &Facts, node: u64, verdict: Verdict) -> Result<(), CeremonyError> {
+    async fn keep_verdict(&mut self, facts: &Facts, node: u64, verdict: Verdict) -> Result<(), CeremonyError> {
         if let Verdict::Rejected(reason) = &verdict {
             let dealer = facts.dealers.get(&node).map_or("", |dealer| dealer.address.as_str());
             tracing::warn!(epoch = facts.epoch, node, dealer, reason, "excluding a dealer");
         }
-        self.store.save_verdict(facts.epoch, node, &verdict)?;
+        let epoch = facts.epoch;
+        let verdict = self.store.with(move |store| store.save_verdict(epoch, node, &verdict).map(|()| verdict)).await?;
         self.memory.verdicts.insert(node, verdict);
         Ok(())
     }
@@ -114,7 +118,9 @@ impl Controller {
             Some(Ok(components)) => {
                 let key = signing_key(facts.epoch, &components)?;
                 self.confirm_own(facts, &outcome, &key.verification_key());
-                self.keys.store_secret(facts.epoch, &key)?;
+                let keys = self.keys.clone();
+                let epoch = facts.epoch;
+                blocking(move || keys.store_secret(epoch, &key)).await?;
             }
             Some(Err(error)) => {
                 tracing::error!(epoch = facts.epoch, %error, "cannot compute this signer's share: it gets no key from this key generation");
@@ -134,7 +140,8 @@ impl Controller {
             }
         }
         record.outcome = Some(outcome);
-        self.store.save_record(record)
+        let record = record.clone();
+        self.store.with(move |store| store.save_record(&record)).await
     }
 
     /// A derived key always agrees with the public keys; should it not, the others' votes will say so.
@@ -176,7 +183,8 @@ impl Controller {
             }
         }
         record.ballots.extend(ballots);
-        self.store.save_record(record)
+        let record = record.clone();
+        self.store.with(move |store| store.save_record(&record)).await
     }
 
     /// The ceremony of the epoch, made once registration is closed.
@@ -202,7 +210,7 @@ impl Controller {
     }
 
     /// This signer as a receiver of shares: it registered in this epoch, with the key that it holds.
-    fn receiver(
+    async fn receiver(
         &mut self,
         facts: &Facts,
         ceremony: Option<&Ceremony>,
@@ -210,7 +218,8 @@ impl Controller {
         let (Some((node, dealer)), Some(ceremony)) = (facts.dealer(&self.account), ceremony) else {
             return Ok(None);
         };
-        let own = self.store.encryption_key(facts.epoch)?.map(|key| key.to_base58());
+        let epoch = facts.epoch;
+        let own = self.store.with(move |store| store.encryption_key(epoch)).await?.map(|key| key.to_base58());
         if own.as_deref() != Some(dealer.encryption_key.as_str()) {
             tracing::error!(
                 epoch = facts.epoch,
@@ -221,7 +230,7 @@ impl Controller {
         }
         let admitted = ceremony.receivers().indices().iter().find(|index| index.get() == node).copied();
         let key = match self.memory.decryption_key.take() {
-            None => self.store.decryption_key(facts.epoch)?,
+            None => self.store.with(move |store| store.decryption_key(epoch)).await?,
             made => made,
         };
         Ok(admitted.zip(key))

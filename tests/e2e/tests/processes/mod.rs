@@ -12,6 +12,7 @@ mod ceremonies;
 mod damage;
 mod deposits;
 mod developers;
+mod disks;
 mod faults;
 mod flag_groups;
 mod hostile;
