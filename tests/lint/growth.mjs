@@ -1,7 +1,8 @@
-// Compares the direct uses of clocks and sockets with a committed list: `growth.mjs check`, or `growth.mjs record` to rewrite it.
+// Compares the direct uses of clocks, sockets and files with a committed list: `growth.mjs check`, or `growth.mjs record` to rewrite it.
 // It also refuses a client without a route in code that runs for a user. It reads the source text, and therefore misses what macros generate.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { SERVING, blockingFunctions } from "./files.mjs";
 
 /** `nym-io` itself, tests, and the browser's client, which has no sockets. */
 const IGNORED = /^(base\/io|tests|client\/typescript)\/|\/(tests|benches|examples|fuzz)\/|\/(tests|build)\.rs$/;
@@ -43,7 +44,12 @@ if (process.argv[1] === import.meta.filename) {
   const path = "tests/lint/direct-io.txt";
   const listed = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard", "*.rs"], { encoding: "utf8" });
   const files = listed.split("\n").filter((file) => existsSync(file) && !IGNORED.test(file)).sort();
-  const text = files.flatMap((file) => directUses(readFileSync(file, "utf8")).map(([kind, count]) => `${file} ${kind} ${count}\n`)).join("");
+  const lines = files.flatMap((file) => {
+    const source = readFileSync(file, "utf8");
+    const blocking = SERVING.test(file) ? blockingFunctions(withoutTests(source)) : [];
+    return [...directUses(source), ...blocking.map((name) => ["file-work-in", name])].map((use) => `${file} ${use.join(" ")}\n`);
+  });
+  const text = lines.join("");
   for (const file of files) {
     for (const name of unroutedClients(file, readFileSync(file, "utf8"))) {
       console.error(`error: ${file} calls ${name}, whose requests go direct: build the client from a Route`);
@@ -54,7 +60,7 @@ if (process.argv[1] === import.meta.filename) {
     writeFileSync(path, text);
   } else if (text !== readFileSync(path, "utf8")) {
     execFileSync("sh", ["-c", 'diff -U0 "$0" - >&2 || true', path], { input: text, stdio: ["pipe", "inherit", "inherit"] });
-    console.error(`error: the sources differ from ${path}: take clocks, sockets and HTTP from nym_io, or run scripts/lint --record`);
+    console.error(`error: the sources differ from ${path}: take clocks, sockets, HTTP and threads for file work from nym_io, or run scripts/lint --record`);
     process.exitCode = 1;
   }
 }

@@ -2,6 +2,7 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { select } from "./changed.mjs";
+import { blockingFunctions } from "./files.mjs";
 import { directUses, unroutedClients } from "./growth.mjs";
 
 const packages = [
@@ -32,6 +33,16 @@ test("only the system's clocks and sockets count, and not in tests", () => {
 test("our own wall clock is no direct use", () => {
   deepEqual(directUses("nym_io::clock::now_utc(); clock::now_utc(); now_utc();"), []);
   deepEqual(directUses("time::OffsetDateTime::now_utc(); UtcDateTime::now(); SystemTime::now();"), [["wall-clock", 3]]);
+});
+
+test("file work counts in async code, also behind a function, unless it is on another thread", () => {
+  const source = `
+    fn store(&self, key: [u8; 32]) { write_private(&self.file, b"{") }
+    fn keep(&self) { self.store(key) }
+    async fn direct() { let _ = '}'; fs::read(file); }
+    fn indirect(&self) -> BoxFuture<()> { Box::pin(async { self.keep() }) }
+    async fn moved(&self) { blocking(move || { self.keep(); wipe(&file) }).await; other.store(1); direct().await }`;
+  deepEqual(blockingFunctions(source), ["direct", "indirect"]);
 });
 
 test("only code that runs for a user must name a chain client's route", () => {
