@@ -54,21 +54,20 @@ impl<L: Ledger> Vesting<L> {
     /// The account of an owner with all amounts; `None` when nothing vests for it.
     pub async fn schedule(&self, owner: &AccountId) -> Result<Option<Schedule>, ClientError> {
         let Some(account) = self.account(owner).await? else { return Ok(None) };
-        let (address, vesting_account_address) = (owner.to_string(), owner.to_string());
-        Ok(Some(Schedule {
-            account,
-            period: self.ask(&QueryMsg::GetCurrentVestingPeriod { address }).await?,
-            vested: self.vested(owner, None).await?,
-            spendable: self.spendable(owner, None).await?,
-            locked: self.locked(owner, None).await?,
-            delegated: self
-                .ask(&QueryMsg::GetDelegatedCoins { vesting_account_address: vesting_account_address.clone() })
-                .await?,
-            pledged: self
-                .ask(&QueryMsg::GetPledgedCoins { vesting_account_address: vesting_account_address.clone() })
-                .await?,
-            withdrawn: self.ask(&QueryMsg::GetWithdrawnCoins { vesting_account_address }).await?,
-        }))
+        let period = QueryMsg::GetCurrentVestingPeriod { address: owner.to_string() };
+        let delegated = QueryMsg::GetDelegatedCoins { vesting_account_address: owner.to_string() };
+        let pledged = QueryMsg::GetPledgedCoins { vesting_account_address: owner.to_string() };
+        let withdrawn = QueryMsg::GetWithdrawnCoins { vesting_account_address: owner.to_string() };
+        let (period, vested, spendable, locked, delegated, pledged, withdrawn) = futures::try_join!(
+            self.ask(&period),
+            self.vested(owner, None),
+            self.spendable(owner, None),
+            self.locked(owner, None),
+            self.ask(&delegated),
+            self.ask(&pledged),
+            self.ask(&withdrawn),
+        )?;
+        Ok(Some(Schedule { account, period, vested, spendable, locked, delegated, pledged, withdrawn }))
     }
 
     /// What is vested at a time, or now, withdrawn or not.

@@ -2,7 +2,9 @@
 
 use nym_contract_scenarios::mixnet::{Mixnet, dec, usual_costs};
 use nym_contract_scenarios::{HOUR, MultiTest};
-use nym_mixnet_contract::msg::ExecuteMsg;
+use nym_mixnet_contract::msg::{
+    DelegatorRewardsResponse, ExecuteMsg, NodeWithQueuedCosts, PendingEpochEventsResponse, QueryMsg,
+};
 use nym_mixnet_contract::types::Role;
 use serde_json::json;
 
@@ -77,4 +79,44 @@ fn scarce_funds_are_divided_among_the_nodes_of_all_layers() {
     // Six nodes in five places get five sixths of the budget, and their saturation falls in the same ratio.
     let ratio = paid(0) / paid(1);
     assert!(ratio > dec("0.69") && ratio < dec("0.73"), "{ratio}");
+}
+
+#[test]
+fn an_accounts_requests_and_rewards_come_in_pages() {
+    let mut engine = MultiTest::default();
+    let mut mixnet = Mixnet::deploy(&mut engine);
+    for number in 1..=3 {
+        mixnet.bond(number, 1000 * PLEDGE, usual_costs());
+    }
+    let requests = [("alice", 1), ("bob", 1), ("bob", 2), ("bob", 3), ("alice", 3), ("alice", 2), ("carol", 1)];
+    let [alice, ..] = requests.map(|(name, node_id)| mixnet.delegate(name, node_id, 1000 * PLEDGE));
+    let mut searched = |start_after: Option<u32>, limit: Option<u32>| {
+        let query = QueryMsg::GetDelegatorPendingEvents { delegator: alice.to_string(), start_after, limit };
+        let page: PendingEpochEventsResponse = mixnet.ask(&query);
+        (Vec::from_iter(page.events.iter().map(|event| event.id)), page.start_next_after)
+    };
+    assert_eq!(searched(None, None), (vec![1, 5, 6], None));
+    assert_eq!(searched(None, Some(2)), (vec![1], Some(2)));
+    assert_eq!(searched(Some(2), Some(2)), (vec![], Some(4)));
+    assert_eq!(searched(Some(4), Some(2)), (vec![5, 6], Some(6)));
+    assert_eq!(searched(Some(6), Some(2)), (vec![], None));
+    assert_eq!(searched(Some(u32::MAX), None), (vec![], None));
+
+    mixnet.turn(&[1, 2, 3]);
+    mixnet.begin();
+    mixnet.reward(1, "1", "0.1");
+    let mut page = |start_after: Option<(u32, String)>| -> DelegatorRewardsResponse {
+        mixnet.ask(&QueryMsg::GetDelegatorRewards { delegator: alice.to_string(), start_after, limit: Some(2) })
+    };
+    let first = page(None);
+    let last = page(first.start_next_after.clone());
+    assert_eq!((first.rewards.len(), last.rewards.len(), last.start_next_after), (2, 1, None));
+    assert!(!first.rewards[0].amount_earned.as_ref().unwrap().amount.is_zero());
+    for (reward, node_id) in first.rewards.into_iter().chain(last.rewards).zip(1..) {
+        let alone = mixnet.delegator_reward(&alice, node_id).amount_earned;
+        assert_eq!((reward.delegation.node_id, reward.amount_earned), (node_id, alone));
+    }
+
+    let nodes: Vec<NodeWithQueuedCosts> = mixnet.ask(&QueryMsg::GetNodesById { node_ids: vec![3, 9, 1] });
+    assert_eq!(Vec::from_iter(nodes.iter().map(|node| node.details.bond_information.node_id)), [3, 1]);
 }
