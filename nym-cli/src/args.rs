@@ -116,8 +116,10 @@ impl std::fmt::Debug for Global {
 enum Command {
     /// Show whether all is well with an account's node, delegations or signer, and what to do next
     ///
-    /// Pending proposals and a verdict come first. What cannot be read in time is shown as unknown. The exit code is 0 whatever
-    /// the verdict; scripts read `verdict` from the JSON, which is good, unknown, doubtful or bad.
+    /// Pending proposals and a verdict come first. What cannot be read in time is shown as unknown. Scripts read `verdict` from
+    /// the JSON, which is good, unknown, doubtful or bad. For one account, the exit code is 0 whatever the verdict.
+    ///
+    /// A list or a pattern gives a table with a row for each account. The exit code is then 1 if any verdict is bad.
     Status(crate::status::Arguments),
     /// Create accounts, query balances and send tokens
     #[command(subcommand)]

@@ -60,6 +60,8 @@ pub struct Session {
     pub(crate) consent: Arc<Consent>,
     /// `--gas-prices`.
     gas_price: Option<String>,
+    /// The run's client on [`Self::route`]. Its clones share connections and what is known of the endpoints.
+    client: OnceLock<QueryClient>,
     journal: OnceLock<Arc<Journal>>,
     /// The transactions that were held back because of the mode.
     previews: Arc<Mutex<Vec<Preview>>>,
@@ -84,6 +86,7 @@ impl Session {
             unused,
             consent,
             gas_price,
+            client: OnceLock::new(),
             journal: OnceLock::new(),
             previews: Arc::default(),
         }
@@ -96,6 +99,7 @@ impl Session {
         let Ok((Network { details, .. }, _)) = self.resolve() else { return };
         let entries = Entries::of_user(&details);
         self.route = entries.route(&details, RelayOptions { folder, ..RelayOptions::default() });
+        self.client = OnceLock::new();
         // The route then refuses all requests, and some commands need none.
         if let Err(error) = Box::pin(entries.prepare(&details, &self.route)).await {
             tracing::warn!(%error, "cannot find a gateway that relays requests");
@@ -239,7 +243,11 @@ impl Session {
 
     /// A client that reads the chain.
     pub fn queries(&self) -> Result<QueryClient, CliError> {
-        self.connect(&self.network_using(&[GlobalOption::NyxdUrl])?)
+        if let Some(client) = self.client.get() {
+            return Ok(client.clone());
+        }
+        let client = self.connect(&self.network_using(&[GlobalOption::NyxdUrl])?)?;
+        Ok(self.client.get_or_init(|| client).clone())
     }
 
     /// A client that sends from the account. Under `--dry-run` and `--generate-only` it needs no secret, and fails at its

@@ -14,7 +14,7 @@ use super::{NodeArgs, Ran};
 use crate::mixnet::names::NodeNames;
 use crate::mixnet::query::{self, NodeKind, Whose};
 use crate::mixnet::report::{self, Score};
-use crate::mixnet::{NodeName, Overview, listing, moves};
+use crate::mixnet::{NodeName, Overview, listing};
 use crate::output::{Output, for_people};
 use crate::unused::GlobalOption;
 use crate::{CliError, Session};
@@ -183,13 +183,13 @@ impl Command {
             }
             Self::Epoch { verify: None } => Output::of(&query::epoch(&mixnet).await?),
             Self::RewardedSet => {
-                let set = mixnet.rewarded_set().await?;
-                Ok(Output::json(&set)?.with_text(query::rewarded_set_text(&set, &NodeNames::read(session).await)))
+                let (set, names) = tokio::join!(mixnet.rewarded_set(), NodeNames::read(session));
+                let set = set?;
+                Ok(Output::json(&set)?.with_text(query::rewarded_set_text(&set, &names)))
             }
             Self::PendingEvents => {
-                let events = query::pending_events(&mixnet).await?;
-                let queue = query::Queue { events, pending_moves: moves::pending(&mixnet, None).await? };
-                let names = NodeNames::read(session).await;
+                let (queue, names) = tokio::join!(query::Queue::read(&mixnet), NodeNames::read(session));
+                let queue = queue?;
                 Ok(Output::json(&queue)?.with_text(query::pending_events_text(&mixnet, &queue, &names).await))
             }
             Self::Delegations { node_id, identity_key, delegator } => {
@@ -200,9 +200,9 @@ impl Command {
                         Whose::Node(NodeArgs { mix_id, identity_key }.name()?.resolve(&mixnet).await?)
                     }
                 };
-                let found = query::delegations(&mixnet, &whose).await?;
-                let text = query::delegations_table(&found, &NodeNames::read(session).await);
-                Output::list(&found, text)
+                let (found, names) = tokio::join!(query::delegations(&mixnet, &whose), NodeNames::read(session));
+                let found = found?;
+                Output::list(&found, query::delegations_table(&found, &names))
             }
         }
     }

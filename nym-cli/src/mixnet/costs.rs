@@ -1,6 +1,9 @@
 //! Queued rises of a node's profit margin or operating cost.
 
-use nym_history::nodes::{CostRise, queued_costs};
+use std::collections::BTreeSet;
+
+use nym_history::nodes::CostRise;
+use nym_mixnet_contract::msg::NodeWithQueuedCosts;
 use nym_mixnet_contract::types::{NodeCostParams, NodeId};
 use nyxd_client::Ledger;
 use nyxd_client::mixnet::Mixnet;
@@ -39,25 +42,22 @@ fn change(current: &NodeCostParams, rise: Option<&CostRise>, show: fn(&NodeCostP
 
 /// The queued rises of these nodes.
 pub(super) async fn rises(mixnet: &Mixnet<impl Ledger>, nodes: &[NodeId]) -> Result<Vec<CostRise>, CliError> {
-    let mut rises = Vec::new();
-    if nodes.is_empty() {
-        return Ok(rises);
-    }
-    for (node_id, costs) in queued_costs(mixnet).await? {
-        if nodes.contains(&node_id)
-            && let Some(node) = mixnet.node(node_id).await?
-        {
-            rises.extend(CostRise::new(node_id, &node.rewarding_details.cost_params, costs));
-        }
-    }
-    Ok(rises)
+    let distinct: BTreeSet<NodeId> = nodes.iter().copied().collect();
+    Ok(mixnet.nodes_by_id(&Vec::from_iter(distinct)).await?.iter().filter_map(rise_of).collect())
+}
+
+pub(super) fn rise_of(NodeWithQueuedCosts { details, queued_costs }: &NodeWithQueuedCosts) -> Option<CostRise> {
+    CostRise::new(details.bond_information.node_id, &details.rewarding_details.cost_params, queued_costs.clone()?)
 }
 
 /// Warns of the queued rises of nodes that are about to get stake. A failed query does not stop the command.
 pub(crate) async fn warn_of_rises(mixnet: &Mixnet<impl Ledger>, nodes: &[NodeId]) {
     let rises = rises(mixnet, nodes).await.unwrap_or_default();
+    if rises.is_empty() {
+        return;
+    }
+    let when = interval_end(mixnet).await;
     for rise in rises {
-        let when = interval_end(mixnet).await;
         say(&format!("warning: node {} raises its costs {when}: {}", rise.node_id, describe(&rise)));
     }
 }

@@ -5,11 +5,10 @@ use std::fmt;
 
 use cosmwasm_std::{Coin, Uint128, coin};
 use futures::TryStreamExt;
-use futures::future::try_join_all;
 use nym_history::nodes::CostRise;
 use nym_mixnet_contract::events;
-use nym_mixnet_contract::msg::{ExecuteMsg, PendingMove};
-use nym_mixnet_contract::types::{Delegation, NodeId, PendingEpochEventKind};
+use nym_mixnet_contract::msg::{DelegationReward, ExecuteMsg, PendingMove};
+use nym_mixnet_contract::types::{Delegation, NodeId, PendingEpochEvent, PendingEpochEventKind};
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{AccountId, Execution, Ledger, SigningClient, Terms};
 use serde::Serialize;
@@ -26,7 +25,6 @@ use crate::{CliError, Done, Receipt, Session};
 
 /// Delegations that one transaction claims for.
 const MAX_CLAIMS: usize = 100;
-const CONCURRENT_QUERIES: usize = 8;
 const VESTING_UNDELEGATE: &str = "yours is of vesting tokens: use `nym-cli mixnet delegators undelegate-vesting`";
 const VESTING_CLAIM: &str = "yours is of vesting tokens: use `nym-cli mixnet delegators rewards vesting-claim`";
 
@@ -253,20 +251,28 @@ impl fmt::Display for Delegations {
 
 impl Delegations {
     pub(crate) async fn read(session: &Session, delegator: &AccountId) -> Result<Self, CliError> {
-        let mixnet = &session.mixnet()?;
-        let delegations = with_rewards(mixnet, delegator).await?;
-        let pending = pending_requests(mixnet, delegator).await?;
-        let pending_moves = moves::pending(mixnet, Some(delegator)).await?;
+        let mixnet = session.mixnet()?;
+        let (listed, names) = tokio::join!(Box::pin(Self::from_chain(&mixnet, delegator)), NodeNames::read(session));
+        Ok(Self { names, ..listed? })
+    }
+
+    async fn from_chain(mixnet: &Mixnet, delegator: &AccountId) -> Result<Self, CliError> {
+        let (delegations, pending, pending_moves) = tokio::try_join!(
+            with_rewards(mixnet, delegator),
+            pending_requests(mixnet, delegator),
+            moves::pending(mixnet, Some(delegator)),
+        )?;
         let mut nodes: Vec<_> = delegations.iter().map(|standing| standing.delegation.node_id).collect();
         nodes.extend(pending.iter().map(|request| request.node_id));
         nodes.extend(pending_moves.iter().filter_map(|queued| queued.to_node_id));
         let is_leaving = pending.iter().any(|request| request.amount.is_none())
             || pending_moves.iter().any(|queued| queued.to_node_id.is_none());
-        if is_leaving && moves::is_an_exit_overdue(mixnet).await? {
+        let is_overdue = async { if is_leaving { moves::is_an_exit_overdue(mixnet).await } else { Ok(false) } };
+        let (is_overdue, cost_rises) = tokio::try_join!(is_overdue, costs::rises(mixnet, &nodes))?;
+        if is_overdue {
             progress(OVERDUE_EXITS);
         }
-        let cost_rises = costs::rises(mixnet, &nodes).await?;
-        let names = NodeNames::read(session).await;
+        let names = NodeNames::default();
         Ok(Self { delegator: delegator.to_string(), delegations, pending, pending_moves, cost_rises, names })
     }
 
@@ -299,38 +305,28 @@ pub(crate) async fn with_rewards(
     queries: &Mixnet<impl Ledger>,
     delegator: &AccountId,
 ) -> Result<Vec<StandingDelegation>, CliError> {
-    let standing: Vec<Delegation> = queries.delegator_delegations(delegator).try_collect().await?;
-    let mut delegations = Vec::with_capacity(standing.len());
-    for batch in standing.chunks(CONCURRENT_QUERIES) {
-        let queries = Vec::from_iter(batch.iter().map(|delegation| queries.pending_reward_of(delegation)));
-        for (delegation, reward) in batch.iter().cloned().zip(try_join_all(queries).await?) {
-            let node_left = !reward.node_still_fully_bonded;
-            delegations.push(StandingDelegation { delegation, pending_reward: reward.amount_earned, node_left });
-        }
-    }
-    Ok(delegations)
+    let standing = |reward: DelegationReward| StandingDelegation {
+        delegation: reward.delegation,
+        pending_reward: reward.amount_earned,
+        node_left: !reward.node_still_fully_bonded,
+    };
+    Ok(queries.delegator_rewards(delegator).await?.into_iter().map(standing).collect())
 }
 
 pub(crate) async fn pending_requests(
     queries: &Mixnet<impl Ledger>,
     delegator: &AccountId,
 ) -> Result<Vec<PendingRequest>, CliError> {
-    let mut requests = Vec::new();
-    let mut events = queries.pending_epoch_events();
-    while let Some(event) = events.try_next().await? {
-        match event.event.kind {
-            PendingEpochEventKind::Delegate { owner, node_id, amount, proxy }
-                if owner.as_str() == delegator.as_ref() =>
-            {
-                requests.push(PendingRequest { node_id, amount: Some(amount), proxy: proxy.map(String::from) });
-            }
-            PendingEpochEventKind::Undelegate { owner, node_id, proxy } if owner.as_str() == delegator.as_ref() => {
-                requests.push(PendingRequest { node_id, amount: None, proxy: proxy.map(String::from) });
-            }
-            _ => {}
+    let request = |queued: PendingEpochEvent| match queued.event.kind {
+        PendingEpochEventKind::Delegate { node_id, amount, proxy, .. } => {
+            Some(PendingRequest { node_id, amount: Some(amount), proxy: proxy.map(String::from) })
         }
-    }
-    Ok(requests)
+        PendingEpochEventKind::Undelegate { node_id, proxy, .. } => {
+            Some(PendingRequest { node_id, amount: None, proxy: proxy.map(String::from) })
+        }
+        _ => None,
+    };
+    Ok(queries.delegator_pending_events(delegator).await?.into_iter().filter_map(request).collect())
 }
 
 /// A step from the present delegations to the wanted ones.

@@ -11,8 +11,8 @@ use cosmwasm_std::Decimal;
 use futures::future::select_ok;
 use nym_api_requests::client::http_client;
 use nym_history::WINDOWS;
-use nym_history::nodes::{Listed, Profile, Realised, Sources, Terms, queued_costs};
-use nym_mixnet_contract::types::NodeId;
+use nym_history::nodes::{Listed, Node, Profile, Realised, Sources, Terms, queued_costs};
+use nym_mixnet_contract::types::{NodeId, NymNodeDetails};
 use nym_net::Route;
 use nyxd_client::mixnet::Mixnet;
 use nyxd_client::{Ledger, innermost};
@@ -20,7 +20,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use url::Url;
 
-use super::query::{self, NodeKind};
+use super::query::NodeKind;
+use super::realised::Histories;
 use super::{costs, realised};
 use crate::CliError;
 use crate::output::{fit, for_people, number_for_people, say, table};
@@ -89,9 +90,14 @@ pub(crate) async fn list(
 ) -> Result<Vec<Listed>, CliError> {
     let needs_history = matches!(view.sort, Order::Realised | Order::InRole | Order::CostChanges);
     let timeout = if needs_history { REQUIRED_HISTORY_TIMEOUT } else { OPTIONAL_HISTORY_TIMEOUT };
-    let (nodes, profiles, history) =
-        tokio::join!(query::nodes(mixnet, kind), profiles(&apis), realised::download(&apis, view.days, timeout));
-    let (nodes, terms) = (nodes?, Terms::read(mixnet, exponent).await?);
+    let chain =
+        async { tokio::try_join!(mixnet.all_nodes_detailed(), Terms::read(mixnet, exponent), queued_costs(mixnet)) };
+    let history = async { Histories::find(&apis, view.days, timeout).await.realised().await };
+    let (chain, profiles, history) = tokio::join!(Box::pin(chain), profiles(&apis), history);
+    let (all, terms, queued_costs) = chain?;
+    let roles = terms.set.roles();
+    let node = |details: NymNodeDetails| Node { role: roles.get(&details.bond_information.node_id).copied(), details };
+    let nodes: Vec<Node> = all.into_iter().map(node).filter(|node| kind.includes(node.role)).collect();
     let realised = match history {
         Err(reason) if needs_history => {
             say(&reason);
@@ -100,7 +106,6 @@ pub(crate) async fn list(
         }
         history => history.unwrap_or_default(),
     };
-    let queued_costs = queued_costs(mixnet).await?;
     let profiles = profiles.unwrap_or_else(|reason| {
         say(&format!("warning: no names, countries or scores, and the yields assume a score of 1: {reason}"));
         BTreeMap::new()
@@ -178,15 +183,18 @@ struct Profiles {
 
 /// From the first API that answers.
 pub(super) async fn profiles(apis: &[Url]) -> Result<BTreeMap<NodeId, Profile>, String> {
+    let Profiles { nodes } = from_any_api(apis, "v1/nym-nodes/profiles", "list of nodes").await?;
+    Ok(nodes.into_iter().map(|profile| (profile.node_id, profile)).collect())
+}
+
+/// A route's answer from the first nym-api that gives one.
+pub(crate) async fn from_any_api<T: DeserializeOwned>(apis: &[Url], route: &str, what: &str) -> Result<T, String> {
     if apis.is_empty() {
         return Err("the network names no nym-api".to_owned());
     }
-    let mut requests = Vec::new();
-    for api in apis.iter().take(MOST_APIS) {
-        requests.push(Box::pin(ask::<Profiles>(api, "v1/nym-nodes/profiles", "list of nodes", PATIENCE)));
-    }
-    let (Profiles { nodes }, _) = select_ok(requests).await?;
-    Ok(nodes.into_iter().map(|profile| (profile.node_id, profile)).collect())
+    let requests =
+        Vec::from_iter(apis.iter().take(MOST_APIS).map(|api| Box::pin(ask::<T>(api, route, what, PATIENCE))));
+    Ok(select_ok(requests).await?.0)
 }
 
 /// One request without retries. `what` names the expected answer.
@@ -198,8 +206,8 @@ pub(super) async fn ask<T: DeserializeOwned>(
 ) -> Result<T, String> {
     let failed = |error: &dyn std::error::Error| format!("{}: {}", nyxd_client::redacted(api), innermost(error));
     let url = format!("{}/{route}", api.as_str().trim_end_matches('/'));
-    let sent =
-        nym_io::http::send(http_client(timeout, &Route::direct()).map_err(|error| failed(&error))?.get(url)).await;
+    let request = http_client(timeout, &Route::direct()).map_err(|error| failed(&error))?.get(url);
+    let sent = nym_io::http::send(nym_io::http::accept_gzip(request)).await;
     let answer = sent.and_then(|answer| answer.error_for_status()).map_err(|error| failed(&error.without_url()))?;
     let bytes = nym_io::http::read_body(answer, LONGEST_ANSWER).await.map_err(|error| failed(&error))?;
     serde_json::from_slice(&bytes).map_err(|_| failed(&std::io::Error::other(format!("the answer is no {what}"))))

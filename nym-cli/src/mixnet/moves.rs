@@ -5,7 +5,7 @@ use nym_contracts_common::compare_contract_versions;
 use nym_mixnet_contract::msg::{ExecuteMsg, PendingMove, PendingMovesResponse, QueryMsg, QueuedExit};
 use nym_mixnet_contract::types::NodeId;
 use nyxd_client::mixnet::Mixnet;
-use nyxd_client::{AccountId, Ledger, SigningClient, Transaction};
+use nyxd_client::{AccountId, ClientError, Ledger, SigningClient, Transaction};
 
 use super::costs::warn_of_rises;
 use super::delegators::{ensure_executed, pending_requests};
@@ -123,19 +123,20 @@ pub(crate) async fn pending<L: Ledger>(
     mixnet: &Mixnet<L>,
     owner: Option<&AccountId>,
 ) -> Result<Vec<PendingMove>, CliError> {
-    let (mut moves, mut start_after) = (Vec::new(), None);
-    if !are_supported(mixnet).await? {
-        return Ok(moves);
-    }
+    let mut moves: Vec<PendingMove> = Vec::new();
+    let mut start_after = None;
     let owner = owner.map(ToString::to_string);
     loop {
         let query = QueryMsg::GetPendingMoves { owner: owner.clone(), start_after, limit: Some(PAGE_SIZE) };
-        let page: PendingMovesResponse = mixnet.ask(&query).await?;
+        let page: PendingMovesResponse = match mixnet.ask(&query).await {
+            Err(ClientError::Chain(_)) if !are_supported(mixnet).await? => break,
+            page => page?,
+        };
         if page.moves.is_empty() || (start_after.is_some() && page.start_next_after == start_after) {
             break;
         }
+        start_after = page.start_next_after.filter(|_| page.moves.len() >= PAGE_SIZE as usize);
         moves.extend(page.moves);
-        start_after = page.start_next_after;
         if start_after.is_none() {
             break;
         }
@@ -146,12 +147,11 @@ pub(crate) async fn pending<L: Ledger>(
 
 /// Whether anybody's exit has passed its deadline.
 pub(super) async fn is_an_exit_overdue(mixnet: &Mixnet) -> Result<bool, CliError> {
-    if !are_supported(mixnet).await? {
-        return Ok(false);
-    }
-    let oldest: Option<QueuedExit> = mixnet.ask(&QueryMsg::GetOldestExit {}).await?;
-    let now = mixnet.ledger().latest_block().await?.time;
-    Ok(oldest.is_some_and(|exit| exit.deadline <= now))
+    let query = QueryMsg::GetOldestExit {};
+    let (is_supported, oldest, block) =
+        tokio::join!(are_supported(mixnet), mixnet.ask::<Option<QueuedExit>>(&query), mixnet.ledger().latest_block());
+    let now = block?.time;
+    Ok(is_supported? && oldest?.is_some_and(|exit| exit.deadline <= now))
 }
 
 async fn ensure_supported(mixnet: &Mixnet<SigningClient>) -> Result<(), CliError> {

@@ -6,14 +6,15 @@ use cosmwasm_std::Coin;
 use nym_files::format_time;
 use nym_history::nodes::{Figures, Node};
 use nym_mixnet_contract::msg::NodeOffer;
-use nym_mixnet_contract::types::{NodeCostParams, NymNodeDetails, PendingEpochEventKind, PendingIntervalEventKind};
+use nym_mixnet_contract::types::{
+    NodeCostParams, NymNodeDetails, PendingEpochEventKind, PendingIntervalEventKind, Role,
+};
 use nyxd_client::Ledger;
 use nyxd_client::mixnet::Mixnet;
 use serde::Serialize;
 
 use super::listing::percent;
 use super::moments::{epoch_end, interval_end};
-use super::query;
 use super::report::Score;
 use crate::CliError;
 use crate::output::for_people;
@@ -98,35 +99,44 @@ pub(super) fn describe_costs(costs: &NodeCostParams) -> String {
     format!("{cost} an interval first, then {percent} % of the rest")
 }
 
-/// A bonded node at a glance.
-///
-/// # Errors
-/// When the node of the chain does not answer.
-pub async fn overview(mixnet: &Mixnet<impl Ledger>, details: NymNodeDetails) -> Result<Overview, CliError> {
+/// A bonded node at a glance. `offers` are those of all nodes.
+pub(crate) async fn overview(
+    mixnet: &Mixnet,
+    details: NymNodeDetails,
+    role: Option<Role>,
+    offers: &[NodeOffer],
+) -> Result<Overview, CliError> {
     let node_id = details.bond_information.node_id;
-    let mut queued = Vec::new();
-    if details.bond_information.is_unbonding {
-        queued.push(format!("it unbonds {}", epoch_end(mixnet).await));
+    let (pledge_change, new_costs, reward) = tokio::join!(
+        queued_pledge_change(mixnet, &details),
+        queued_costs(mixnet, &details),
+        mixnet.pending_node_operator_reward(node_id),
+    );
+    let unbonding = details.bond_information.is_unbonding.then(|| "it unbonds".to_owned());
+    let mut queued: Vec<String> = unbonding.into_iter().chain(pledge_change?).collect();
+    if !queued.is_empty() {
+        let when = epoch_end(mixnet).await;
+        queued = queued.iter().map(|change| format!("{change} {when}")).collect();
     }
-    if let Some(event) = details.pending_changes.pledge_change
-        && let Some(event) = mixnet.pending_epoch_event(event).await?
-    {
-        let change = match &event.kind {
-            PendingEpochEventKind::NymNodePledgeMore { amount, .. } => Some(("grows", amount)),
-            PendingEpochEventKind::NymNodeDecreasePledge { decrease_by, .. } => Some(("shrinks", decrease_by)),
-            _ => None,
-        };
-        if let Some((change, amount)) = change {
-            queued.push(format!("the pledge {change} by {} {}", for_people(amount), epoch_end(mixnet).await));
-        }
-    }
-    if let Some(new_costs) = queued_costs(mixnet, &details).await? {
+    if let Some(new_costs) = new_costs? {
         queued.push(format!("the operator keeps {} {}", describe_costs(&new_costs), interval_end(mixnet).await));
     }
-    let claimable_reward = mixnet.pending_node_operator_reward(node_id).await?.amount_earned;
-    let role = query::role_of(mixnet, node_id).await?;
-    let offer = mixnet.node_offers().await?.into_iter().find(|offer| offer.node_id == node_id);
+    let claimable_reward = reward?.amount_earned;
+    let offer = offers.iter().find(|offer| offer.node_id == node_id).cloned();
     Ok(Overview { node: Node { details, role }, claimable_reward, queued, offer, figures: None, score: None })
+}
+
+async fn queued_pledge_change(mixnet: &Mixnet, details: &NymNodeDetails) -> Result<Option<String>, CliError> {
+    let Some(event) = details.pending_changes.pledge_change else { return Ok(None) };
+    Ok(match mixnet.pending_epoch_event(event).await?.map(|event| event.kind) {
+        Some(PendingEpochEventKind::NymNodePledgeMore { amount, .. }) => {
+            Some(format!("the pledge grows by {}", for_people(&amount)))
+        }
+        Some(PendingEpochEventKind::NymNodeDecreasePledge { decrease_by, .. }) => {
+            Some(format!("the pledge shrinks by {}", for_people(&decrease_by)))
+        }
+        _ => None,
+    })
 }
 
 /// What an operator has asked to keep from the next interval on.

@@ -5,7 +5,6 @@ use std::fmt;
 use cosmwasm_std::Decimal;
 use futures::TryStreamExt;
 use nym_files::{format_span, format_time};
-use nym_history::nodes::{Node, bonded};
 use nym_mixnet_contract::msg::{CurrentIntervalResponse, PendingMove};
 use nym_mixnet_contract::types::{
     Delegation, EpochState, EpochStatus, NodeId, PendingEpochEvent, PendingEpochEventKind, PendingIntervalEvent,
@@ -16,6 +15,7 @@ use nyxd_client::{AccountId, Ledger};
 use serde::Serialize;
 
 use super::moments::{epoch_end, interval_end};
+use super::moves;
 use super::names::NodeNames;
 use super::overview::describe_costs;
 use crate::CliError;
@@ -33,29 +33,13 @@ pub enum NodeKind {
 }
 
 impl NodeKind {
-    fn includes(self, role: Option<Role>) -> bool {
+    pub(super) fn includes(self, role: Option<Role>) -> bool {
         match self {
             Self::Any => true,
             Self::Mixnodes => matches!(role, Some(Role::Layer1 | Role::Layer2 | Role::Layer3)),
             Self::Gateways => matches!(role, Some(Role::EntryGateway | Role::ExitGateway)),
         }
     }
-}
-
-/// Bonded nodes of a kind, by ascending number.
-///
-/// # Errors
-/// When the node does not answer.
-pub async fn nodes(queries: &Mixnet<impl Ledger>, kind: NodeKind) -> Result<Vec<Node>, CliError> {
-    Ok(bonded(queries).await?.into_iter().filter(|node| kind.includes(node.role)).collect())
-}
-
-/// What this epoch's rewarded set makes of one node.
-///
-/// # Errors
-/// When the node does not answer.
-pub async fn role_of(queries: &Mixnet<impl Ledger>, node_id: NodeId) -> Result<Option<Role>, CliError> {
-    Ok(queries.rewarded_set().await?.roles().get(&node_id).copied())
 }
 
 /// The current interval and epoch.
@@ -99,7 +83,8 @@ impl fmt::Display for Epoch {
 /// # Errors
 /// When the node does not answer.
 pub async fn epoch(queries: &Mixnet<impl Ledger>) -> Result<Epoch, CliError> {
-    Ok(Epoch { interval: queries.current_interval().await?, status: queries.epoch_status().await? })
+    let (interval, status) = tokio::try_join!(queries.current_interval(), queries.epoch_status())?;
+    Ok(Epoch { interval, status })
 }
 
 /// Parameters of rewarding.
@@ -138,37 +123,39 @@ pub(crate) fn rewarded_set_text(set: &RewardedSet, names: &NodeNames) -> String 
     format!("epoch {}\n{}", set.epoch_id, table(&["Role", "Nodes", "Node Ids"], rows))
 }
 
-/// Everything that waits for the end of the epoch or the interval.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct PendingEvents {
-    /// Waiting for the end of the epoch, in order.
-    pub epoch_events: Vec<PendingEpochEvent>,
-    /// Waiting for the end of the interval, in order.
-    pub interval_events: Vec<PendingIntervalEvent>,
-}
-
-/// [`PendingEvents`] with the moves, which the contract lists separately.
+/// Everything that waits for the end of the epoch or the interval, in order.
 #[derive(Serialize)]
 pub(crate) struct Queue {
-    #[serde(flatten)]
-    pub(crate) events: PendingEvents,
-    pub(crate) pending_moves: Vec<PendingMove>,
+    epoch_events: Vec<PendingEpochEvent>,
+    interval_events: Vec<PendingIntervalEvent>,
+    pending_moves: Vec<PendingMove>,
+}
+
+impl Queue {
+    pub(crate) async fn read(mixnet: &Mixnet) -> Result<Self, CliError> {
+        let (epoch_events, interval_events, pending_moves) = tokio::join!(
+            mixnet.pending_epoch_events().try_collect::<Vec<PendingEpochEvent>>(),
+            mixnet.pending_interval_events().try_collect::<Vec<PendingIntervalEvent>>(),
+            moves::pending(mixnet, None),
+        );
+        Ok(Self { epoch_events: epoch_events?, interval_events: interval_events?, pending_moves: pending_moves? })
+    }
 }
 
 /// A line for each request, under the moment at which it counts.
 pub(crate) async fn pending_events_text(mixnet: &Mixnet<impl Ledger>, queue: &Queue, names: &NodeNames) -> String {
-    let (mut lines, events) = (Vec::new(), &queue.events);
+    let mut lines = Vec::new();
     let mut requests: Vec<_> =
-        events.epoch_events.iter().map(|event| (event.id, epoch_request(&event.event.kind, names))).collect();
+        queue.epoch_events.iter().map(|event| (event.id, epoch_request(&event.event.kind, names))).collect();
     requests.extend(queue.pending_moves.iter().map(|queued| (queued.event_id, move_request(queued, names))));
     requests.sort_unstable();
     if !requests.is_empty() {
         lines.push(format!("{}:", epoch_end(mixnet).await));
         lines.extend(requests.iter().map(|(_, request)| format!("  {request}")));
     }
-    if !events.interval_events.is_empty() {
+    if !queue.interval_events.is_empty() {
         lines.push(format!("{}:", interval_end(mixnet).await));
-        lines.extend(events.interval_events.iter().map(|event| match &event.event.kind {
+        lines.extend(queue.interval_events.iter().map(|event| match &event.event.kind {
             PendingIntervalEventKind::ChangeNymNodeCostParams { node_id, new_costs } => {
                 format!("  node {} keeps {}", names.label(*node_id), describe_costs(new_costs))
             }
@@ -213,17 +200,6 @@ fn named(kind: &impl Serialize) -> String {
     let json = serde_json::to_value(kind).unwrap_or_default();
     let name = json.as_object().and_then(|members| members.keys().next()).map_or("a request", String::as_str);
     format!("{} (-o json has the values)", name.replace('_', " "))
-}
-
-/// Everything that waits for the end of the epoch or the interval.
-///
-/// # Errors
-/// When the node does not answer.
-pub(crate) async fn pending_events(queries: &Mixnet<impl Ledger>) -> Result<PendingEvents, CliError> {
-    Ok(PendingEvents {
-        epoch_events: queries.pending_epoch_events().try_collect().await?,
-        interval_events: queries.pending_interval_events().try_collect().await?,
-    })
 }
 
 /// Whose delegations are asked for.

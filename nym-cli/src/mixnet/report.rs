@@ -19,13 +19,18 @@ impl Overview {
     pub(crate) async fn with_figures(mixnet: &Mixnet, details: NymNodeDetails, apis: &[Url]) -> Result<Self, CliError> {
         let node_id = details.bond_information.node_id;
         let exponent = mixnet.ledger().config().chain.mix_denom.display_exponent;
-        let queued = queued_costs(mixnet, &details).await?;
-        let rise = queued.and_then(|queued| CostRise::new(node_id, &details.rewarding_details.cost_params, queued));
-        let (overview, terms, profile) =
-            tokio::join!(overview(mixnet, details), Terms::read(mixnet, exponent), profile(apis, node_id));
-        let overview = overview?;
+        let (queued, terms, offers, profile) = tokio::join!(
+            queued_costs(mixnet, &details),
+            Terms::read(mixnet, exponent),
+            mixnet.node_offers(),
+            profile(apis, node_id),
+        );
+        let rise = queued?.and_then(|queued| CostRise::new(node_id, &details.rewarding_details.cost_params, queued));
+        let terms = terms?;
+        let role = terms.set.roles().remove(&node_id);
+        let overview = overview(mixnet, details, role, &offers?).await?;
         let score = Score::of(&profile);
-        let figures = Figures::new(&overview.node, profile.unwrap_or_default(), &terms?, rise);
+        let figures = Figures::new(&overview.node, profile.unwrap_or_default(), &terms, rise);
         Ok(Self { figures: Some(figures), score: Some(score), ..overview })
     }
 }

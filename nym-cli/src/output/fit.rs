@@ -35,7 +35,7 @@ const OPTIONAL: [&str; 25] = [
     "owner",
 ];
 /// Headers of last columns that hold sentences or lists.
-const WRAPPED: [&str; 6] = ["Pending", "Description", "Node Ids", "Command", "Runs", "Request"];
+const WRAPPED: [&str; 7] = ["Checks", "Pending", "Description", "Node Ids", "Command", "Runs", "Request"];
 /// Other columns are hidden rather than wrapping one more narrowly than this.
 const WRAP_WIDTH: usize = 20;
 const DEFAULT_WIDTH: usize = 80;

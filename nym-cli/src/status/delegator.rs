@@ -2,16 +2,17 @@
 
 use std::cmp::Reverse;
 
-use cosmwasm_std::{Coin, coin};
+use cosmwasm_std::{Coin, Decimal, coin};
 use nym_mixnet_contract::types::NodeId;
 use nym_program::{Check, Verdict};
+use nyxd_client::AccountId;
 use serde::Serialize;
 
 use super::advice::{Adviser, weakness};
 use super::report::Commands;
 use super::{Facts, Reader};
 use crate::CliError;
-use crate::mixnet::listing::market::{Market, percent};
+use crate::mixnet::listing::market::{Market, Offer, percent};
 use crate::mixnet::{delegators, moves};
 use crate::output::for_people;
 
@@ -20,7 +21,7 @@ const NAME: &str = "delegation";
 #[derive(Serialize)]
 pub(super) struct Delegator {
     delegated: Coin,
-    unclaimed: Coin,
+    pub(super) unclaimed: Coin,
     /// The largest first.
     positions: Vec<Position>,
     /// What the end of the epoch takes from a node, in words.
@@ -39,15 +40,19 @@ struct Position {
 }
 
 impl Delegator {
-    pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
-        let (mixnet, address) = (reader.mixnet()?, &reader.address);
-        let delegations = delegators::with_rewards(&mixnet, address).await?;
-        let pending = delegators::pending_requests(&mixnet, address).await?;
+    pub(super) async fn read(reader: &Reader<'_>, address: &AccountId) -> Result<Option<Self>, CliError> {
+        let mixnet = reader.mixnet()?;
+        let (delegations, pending) = tokio::try_join!(
+            delegators::with_rewards(&mixnet, address),
+            delegators::pending_requests(&mixnet, address)
+        )?;
         if delegations.is_empty() && pending.is_empty() {
             return Ok(None);
         }
-        let (moves, can_move) =
-            tokio::try_join!(moves::pending(&mixnet, Some(address)), moves::are_supported(&mixnet))?;
+        let (moves, can_move) = tokio::join!(moves::pending(&mixnet, Some(address)), reader.can_move());
+        let moves = moves?;
+        // Undelegating is possible on every contract.
+        let can_move = can_move.unwrap_or(false);
         let tokens = |amount: u128| coin(amount, &reader.network.details.chain_details.mix_denom.base);
         let (mut delegated, mut unclaimed, mut positions, mut queued) = (0, 0, Vec::new(), Vec::new());
         for standing in &delegations {
@@ -86,6 +91,18 @@ impl Delegator {
         positions.sort_by_key(|position| Reverse(position.amount.amount));
         Ok(Some(Self { delegated: tokens(delegated), unclaimed: tokens(unclaimed), positions, queued, can_move }))
     }
+
+    pub(super) fn node_ids(&self) -> Vec<NodeId> {
+        self.positions.iter().map(|position| position.node_id).collect()
+    }
+
+    /// Whether [`judge`] will look for a better node.
+    pub(super) fn needs_advice(&self, market: &Market) -> bool {
+        self.positions.iter().any(|position| {
+            let node = market.nodes.get(&position.node_id);
+            node.and_then(|node| weakness(node, position.yearly(market, node)?)).is_some()
+        })
+    }
 }
 
 pub(super) fn judge(delegator: &Delegator, facts: &Facts, commands: &Commands) -> Vec<Check> {
@@ -108,6 +125,10 @@ pub(super) fn judge(delegator: &Delegator, facts: &Facts, commands: &Commands) -
 }
 
 impl Position {
+    fn yearly(&self, market: &Market, node: &Offer) -> Option<Decimal> {
+        market.yearly(node, if self.is_queued { self.amount.amount.u128() } else { 0 })
+    }
+
     fn judge(&self, market: &Market, adviser: &mut Adviser<'_>, can_move: bool, commands: &Commands) -> Check {
         let (node_id, amount) = (self.node_id, self.amount.amount.u128());
         let kind = if self.is_vesting { " of vesting tokens" } else { "" };
@@ -125,7 +146,7 @@ impl Position {
             return Check::doubtful(NAME, format!("{stake} will earn nothing: it unbonds at the end of the epoch"))
                 .with_next(leave);
         }
-        let Some(yearly) = market.yearly(node, if self.is_queued { amount } else { 0 }) else {
+        let Some(yearly) = self.yearly(market, node) else {
             let rise = node.cost_rise.as_ref().map(|rise| format!("; its costs rise ({rise})")).unwrap_or_default();
             let detail = format!("{stake}: its score is unknown{rise}");
             return Check::unknown(NAME, detail).with_next(commands.query(&format!("mixnet query score {node_id}")));

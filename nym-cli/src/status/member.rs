@@ -1,13 +1,15 @@
 //! A member of the quorum: its key share, how many signers may still fail, and the votes that it owes.
 
+use std::sync::Arc;
+
 use cosmwasm_std::Coin;
 use nym_governance::{Departure, Keys, Pending, PendingProposal, Voters};
 use nym_program::Check;
-use nyxd_client::{AccountId, Ledger, QuorumContracts};
+use nyxd_client::{AccountId, Ledger, QueryClient, QuorumContracts};
 use serde::Serialize;
 
 use super::report::{Commands, top_up};
-use super::{Known, Reader, or_null};
+use super::{Known, Reader, in_time, or_null};
 use crate::CliError;
 use crate::output::for_people;
 
@@ -26,7 +28,7 @@ pub(super) struct Member {
     is_in_ceremony: bool,
     /// `None` before the first ceremony has ended.
     #[serde(serialize_with = "or_null")]
-    keys: Known<Option<Keys>>,
+    keys: Arc<Known<Option<Keys>>>,
     #[serde(serialize_with = "or_null")]
     votes_owed: Known<Vec<u64>>,
 }
@@ -39,27 +41,40 @@ pub(super) struct Leaver {
     pub(super) departure: Departure,
 }
 
+/// An account is at most one of the two. The votes that a member owes are left to [`Member::note_votes`].
+pub(super) async fn read(reader: &Reader<'_>, account: &AccountId) -> (Known<Option<Member>>, Known<Option<Leaver>>) {
+    if reader.network.details.contracts.group_contract_address.is_none() {
+        return (Ok(None), Ok(None));
+    }
+    let find = async {
+        let contracts = QuorumContracts::of(&reader.network, reader.chain.clone())?;
+        let address = contracts.multisig.owner_of_governance_key(account).await?.unwrap_or_else(|| account.clone());
+        let is_member = contracts.group.member(&address).await?.unwrap_or(0) > 0;
+        Ok::<_, CliError>((contracts, address, is_member))
+    };
+    match in_time(find).await {
+        Err(reason) => (Err(reason), Ok(None)),
+        Ok((contracts, address, true)) => (Member::read(reader, &contracts, address).await.map(Some), Ok(None)),
+        Ok((contracts, address, false)) => {
+            let departure = in_time(Departure::read(&contracts.dkg, &address)).await;
+            (Ok(None), departure.map(|departure| departure.map(|departure| Leaver { address, departure })))
+        }
+    }
+}
+
 impl Member {
-    /// The votes that it owes are left to [`Self::note_votes`].
-    pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
-        if reader.network.details.contracts.group_contract_address.is_none() {
-            return Ok(None);
-        }
-        let chain = reader.session.queries()?;
-        let QuorumContracts { group, multisig, dkg, .. } = QuorumContracts::of(&reader.network, chain.clone())?;
-        let owner = multisig.owner_of_governance_key(&reader.address).await?;
-        let address = owner.unwrap_or_else(|| reader.address.clone());
-        if group.member(&address).await?.unwrap_or(0) == 0 {
-            return Ok(None);
-        }
-        let (governance_key, balance, epoch) = tokio::try_join!(
-            multisig.governance_key(&address),
-            Ledger::balance(&chain, &address, chain.mix_denom()),
-            dkg.current_epoch(),
-        )?;
+    async fn read(reader: &Reader<'_>, contracts: &QuorumContracts<QueryClient>, address: AccountId) -> Known<Self> {
+        let own = async {
+            tokio::try_join!(
+                contracts.multisig.governance_key(&address),
+                Ledger::balance(&reader.chain, &address, reader.chain.mix_denom()),
+                contracts.dkg.current_epoch(),
+            )
+        };
+        let (own, keys) = tokio::join!(in_time(own), reader.keys(&contracts.dkg));
+        let (governance_key, balance, epoch) = own?;
         let is_in_ceremony = epoch.state.resharing().is_some();
-        let keys = Keys::read(&dkg, reader.time).await.map_err(|error| error.to_string());
-        Ok(Some(Self { address, governance_key, balance, is_in_ceremony, keys, votes_owed: Err(String::new()) }))
+        Ok(Self { address, governance_key, balance, is_in_ceremony, keys, votes_owed: Err(String::new()) })
     }
 
     /// A vote is also owed on a passed proposal that today's members or threshold block.
@@ -76,22 +91,9 @@ impl Member {
     }
 }
 
-impl Leaver {
-    /// For an account that is no member.
-    pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
-        if reader.network.details.contracts.group_contract_address.is_none() {
-            return Ok(None);
-        }
-        let QuorumContracts { multisig, dkg, .. } = QuorumContracts::of(&reader.network, reader.session.queries()?)?;
-        let owner = multisig.owner_of_governance_key(&reader.address).await?;
-        let address = owner.unwrap_or_else(|| reader.address.clone());
-        Ok(Departure::read(&dkg, &address).await?.map(|departure| Self { address, departure }))
-    }
-}
-
 pub(super) fn judge(member: &Member, token: u128, commands: &Commands) -> Vec<Check> {
     let ceremony = if member.is_in_ceremony { "; a ceremony is running" } else { "" };
-    let mut checks = match &member.keys {
+    let mut checks = match &*member.keys {
         Err(reason) => vec![commands.unread("share", reason)],
         Ok(None) => {
             vec![

@@ -1,7 +1,5 @@
 //! An account's node: its role, score, stake, clients and income.
 
-use std::time::Duration;
-
 use cosmwasm_std::{Coin, Decimal, coin};
 use futures::TryStreamExt;
 use nym_epochs::scores::GOOD_SCORE;
@@ -13,20 +11,19 @@ use nym_mixnet_contract::msg::NodeOffer;
 use nym_mixnet_contract::types::{NodeId, NymNode, Role};
 use nym_program::{Check, Verdict};
 use nym_topology::{Asker, AskingError, HopReport, HopsReport, Service, Sources};
-use serde::Serialize;
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{AccountId, ClientError, Ledger};
+use serde::{Deserialize, Serialize};
 
 use super::advice::USUALLY_ACTIVE;
 use super::report::Commands;
-use super::{Facts, Known, Reader, or_null};
-use crate::CliError;
-use crate::mixnet::listing::market::{Offer, RECENT_DAYS, from_any_api, percent};
-use crate::mixnet::realised::from_best_history;
+use super::{Facts, Known, Reader, in_time, or_null};
+use crate::mixnet::listing::market::{Offer, RECENT_DAYS, percent};
 use crate::mixnet::{Overview, overview};
 use crate::output::for_people;
 
 /// Below it a node is seldom drawn.
 const LOW_SATURATION: Decimal = Decimal::percent(1);
-const HISTORY_TIMEOUT: Duration = Duration::from_secs(3);
 const DOCTOR: &str = "nym-node doctor  # on the node's machine, with its --folder";
 
 #[derive(Serialize)]
@@ -43,7 +40,7 @@ pub(super) enum Operator {
 
 #[derive(Serialize)]
 pub(super) struct Bonded {
-    node: Overview,
+    pub(super) node: Overview,
     /// Why the node did not answer with its bonded identity, if it did not.
     #[serde(skip)]
     fault: Known<Option<AskingError>>,
@@ -51,6 +48,18 @@ pub(super) struct Bonded {
     clients: Known<Clients>,
     #[serde(serialize_with = "or_null")]
     income: Known<Income>,
+    /// `None` if the node names none, or does not answer.
+    fee_account: Option<FeeAccount>,
+}
+
+/// The account whose key is on the node's machine.
+#[derive(Serialize)]
+struct FeeAccount {
+    address: AccountId,
+    balance: Coin,
+    /// Only upstream's network makes a node pay fees, and scores its balance.
+    #[serde(skip)]
+    is_needed: bool,
 }
 
 /// The node's weight among those that clients choose from.
@@ -79,18 +88,24 @@ struct Income {
 
 impl Operator {
     /// From the chain alone. [`Bonded::read_traffic`] adds what the node and a nym-api say.
-    pub(super) async fn read(reader: &Reader<'_>) -> Result<Option<Self>, CliError> {
-        let mixnet = reader.mixnet()?;
-        if let Some(details) = mixnet.owned_node(&reader.address).await? {
-            let node = overview(&mixnet, details).await?;
-            return Ok(Some(Self::Bonded(Box::new(Bonded {
-                node,
-                fault: Err(String::new()),
-                clients: Err(String::new()),
-                income: Err(String::new()),
-            }))));
-        }
-        let unbonded: Vec<_> = mixnet.unbonded_nodes_of_owner(&reader.address).try_collect().await?;
+    pub(super) async fn read(reader: &Reader<'_>, address: &AccountId) -> Known<Option<Self>> {
+        let mixnet = reader.mixnet().map_err(|error| error.to_string())?;
+        let Some(details) = in_time(mixnet.owned_node(address)).await? else {
+            return in_time(Self::unbonded(&mixnet, address)).await;
+        };
+        let (terms, offers) = tokio::join!(reader.terms(), reader.offers());
+        let role = terms?.set.roles().remove(&details.bond_information.node_id);
+        Ok(Some(Self::Bonded(Box::new(Bonded {
+            node: in_time(overview(&mixnet, details, role, offers?)).await?,
+            fault: Err(String::new()),
+            clients: Err(String::new()),
+            income: Err(String::new()),
+            fee_account: None,
+        }))))
+    }
+
+    async fn unbonded(mixnet: &Mixnet, address: &AccountId) -> Result<Option<Self>, ClientError> {
+        let unbonded: Vec<_> = mixnet.unbonded_nodes_of_owner(address).try_collect().await?;
         let Some(last) = unbonded.into_iter().max_by_key(|node| node.unbonding_height) else { return Ok(None) };
         let delegations = mixnet.node_rewarding(last.node_id).await?.map_or(0, |stake| stake.unique_delegations);
         Ok(Some(Self::Unbonded { node_id: last.node_id, height: last.unbonding_height, delegations }))
@@ -98,6 +113,10 @@ impl Operator {
 }
 
 impl Bonded {
+    pub(super) fn node_id(&self) -> NodeId {
+        self.node.node.details.bond_information.node_id
+    }
+
     /// The chain and the nym-apis list a node for a while after it has stopped.
     fn if_answering(&self, check: Check) -> Check {
         if check.result != Verdict::Good || matches!(self.fault, Ok(None)) {
@@ -108,30 +127,64 @@ impl Bonded {
 
     pub(super) async fn read_traffic(&mut self, reader: &Reader<'_>) {
         let since = reader.time.saturating_sub(u64::from(RECENT_DAYS - 1) * SECONDS_PER_DAY).cast_signed();
-        let route = format!("v1/history/accounts/{}/statement?since={}", reader.address, format_date(since));
         let bond = &self.node.node.details.bond_information;
-        let (fault, hops, statement) = tokio::join!(
-            reader.in_time(async { Ok::<_, String>(ask(&bond.node, reader).await.err()) }),
-            reader.in_time(from_any_api::<HopsReport>(&reader.apis, "v1/nym-nodes/hops", "list of hops")),
-            reader.in_time(from_best_history::<Statement>(
-                &reader.apis,
-                RECENT_DAYS,
-                &route,
-                "statement",
-                HISTORY_TIMEOUT
-            )),
+        let route = format!("v1/history/accounts/{}/statement?since={}", bond.owner, format_date(since));
+        let own_words = async {
+            let asked = in_time(async { Ok::<_, String>(ask(&bond.node, reader).await) }).await;
+            let fee_account = match &asked {
+                Ok(Ok(Some(address))) => FeeAccount::read(reader, address).await,
+                _ => None,
+            };
+            (asked.map(Result::err), fee_account)
+        };
+        let ((fault, fee_account), hops, statement) = tokio::join!(
+            own_words,
+            reader.hops(),
+            in_time(async { reader.histories().await.ask::<Statement>(&route, "statement").await }),
         );
         self.fault = fault;
-        self.clients = hops.map(|hops| Clients::of(bond.node_id, &hops));
+        self.fee_account = fee_account;
+        self.clients = hops.map(|hops| Clients::of(bond.node_id, hops));
         self.income = statement.map(|statement| Income::of(statement, since, &bond.original_pledge.denom));
     }
 }
 
-/// Asks at the bonded address, as the monitors do, and checks the identity.
-async fn ask(node: &NymNode, reader: &Reader<'_>) -> Result<(), AskingError> {
+/// Asks at the bonded address, as the monitors do, and checks the identity. Returns the account that the node names.
+async fn ask(node: &NymNode, reader: &Reader<'_>) -> Result<Option<String>, AskingError> {
+    #[derive(Deserialize)]
+    struct Details {
+        address: String,
+    }
     let is_local = Sources::of(&reader.network.details).is_ok_and(|sources| sources.are_local());
     let asker = Asker::for_user("nym-cli", is_local, node);
-    Asker::patiently(async { asker.signed(&asker.find(node).await?, &node.identity_key).await.map(drop) }).await
+    Asker::patiently(async {
+        let found = asker.find(node).await?;
+        let (signed, details) = tokio::join!(
+            asker.signed(&found, &node.identity_key),
+            asker.get::<Details>(&found.base, "../v2/auxiliary-details"),
+        );
+        signed.map(|_| details.ok().map(|details| details.address))
+    })
+    .await
+}
+
+impl FeeAccount {
+    async fn read(reader: &Reader<'_>, address: &str) -> Option<Self> {
+        let address = reader.chain.address(address).ok()?;
+        let balance = in_time(Ledger::balance(&reader.chain, &address, reader.chain.mix_denom()));
+        let (balance, is_upstream) = tokio::join!(balance, reader.is_upstream());
+        Some(Self { address, balance: balance.ok()?, is_needed: is_upstream.ok()? })
+    }
+
+    /// The node does not sign the address, so no transfer to it is advised.
+    fn judge(&self, token: u128) -> Option<Check> {
+        let found = format!("the node's account {} has {}", self.address, for_people(&self.balance));
+        if self.is_needed && self.balance.amount.u128() < token {
+            let detail = format!("{found}: without a fee grant, less than one token lowers its score");
+            return Some(Check::doubtful("fees", detail).with_next(DOCTOR));
+        }
+        self.balance.amount.is_zero().then(|| Check::good("fees", format!("{found}, and needs none here")))
+    }
 }
 
 impl Clients {
@@ -218,6 +271,7 @@ pub(super) fn judge(operator: &Operator, facts: &Facts, commands: &Commands) -> 
     let earned = bonded.income.as_ref().map(|income| format!("; earned {}", income.describe(&income.rewards)));
     checks.push(Check::good("rewards", format!("{} to claim{}", for_people(&claimable), earned.unwrap_or_default())));
     checks.extend(tickets(bonded));
+    checks.extend(bonded.fee_account.as_ref().and_then(|account| account.judge(facts.token)));
     checks.extend(overview.queued.iter().map(|change| Check::good("queued", change.clone())));
     checks
 }

@@ -24,18 +24,18 @@ const NAME_WIDTH: usize = 11;
 #[derive(Serialize)]
 pub(super) struct Report<'a> {
     /// The worst result of the checks.
-    verdict: Verdict,
+    pub(super) verdict: Verdict,
     #[serde(serialize_with = "serialize_checks")]
-    checks: Vec<(Section, Check)>,
+    pub(super) checks: Vec<(Section, Check)>,
     #[serde(flatten)]
-    facts: &'a Facts,
+    pub(super) facts: &'a Facts,
     #[serde(skip)]
     commands: &'a Commands,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-enum Section {
+pub(super) enum Section {
     Governance,
     Account,
     Operator,
@@ -163,15 +163,14 @@ fn account(facts: &Facts, commands: &Commands) -> Vec<Check> {
     let is_staker =
         matches!(facts.operator, Ok(Some(operator::Operator::Bonded(_)))) || matches!(facts.delegator, Ok(Some(_)));
     let balance = for_people(&facts.balance);
-    let mut checks = vec![if is_staker && facts.balance.amount.u128() < facts.token / FEES_IN_A_TOKEN {
-        let detail = format!("{balance} may not pay the fee of a claim or an exit");
-        Check::doubtful("balance", detail).with_next(top_up(
-            facts.address.as_ref(),
-            1,
-            facts.token,
-            &facts.balance.denom,
-            commands,
-        ))
+    let mut checks = vec![if facts.balance.amount.u128() < facts.token / FEES_IN_A_TOKEN {
+        let detail = match (facts.exists, is_staker) {
+            (false, _) => "the account does not exist on this chain: it has never received tokens".to_owned(),
+            (true, true) => format!("{balance} may not pay the fee of a claim or an exit"),
+            (true, false) => format!("{balance} may not pay the fee of a transaction"),
+        };
+        let next = top_up(facts.address.as_ref(), 1, facts.token, &facts.balance.denom, commands);
+        Check::doubtful("balance", detail).with_next(next)
     } else {
         Check::good("balance", balance)
     }];
@@ -232,7 +231,7 @@ impl Report<'_> {
         if unknown == 0 { format!("{attention}.") } else { format!("{attention}, and {unknown} could not be checked.") }
     }
 
-    fn write_section(&self, f: &mut fmt::Formatter<'_>, section: Section) -> fmt::Result {
+    pub(super) fn write_section(&self, f: &mut fmt::Formatter<'_>, section: Section) -> fmt::Result {
         let checks = Vec::from_iter(self.checks.iter().filter(|(place, _)| *place == section).map(|(_, check)| check));
         let indent = " ".repeat(Verdict::Good.line("", NAME_WIDTH, "").len());
         let width = fit::width().map_or(usize::MAX, |width| width.saturating_sub(indent.len()));

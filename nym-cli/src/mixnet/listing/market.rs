@@ -1,25 +1,28 @@
-//! What each bonded node would pay for a given stake, from the same sources and formulas as the node list.
+//! What bonded nodes would pay for a given stake, from the same sources and formulas as the node list.
 
 use std::collections::BTreeMap;
 
 use cosmwasm_std::Decimal;
-use futures::future::select_ok;
-use nym_history::nodes::{CostRise, LONGEST_NAME, Terms, queued_costs};
+use nym_history::nodes::{LONGEST_NAME, Profile, Realised, Terms};
+use nym_mixnet_contract::msg::NodeWithQueuedCosts;
 use nym_mixnet_contract::types::{NodeId, NodeRewarding, Role};
-use nyxd_client::mixnet::Mixnet;
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use url::Url;
 
-use super::{MOST_APIS, OPTIONAL_HISTORY_TIMEOUT, PATIENCE, ask, profiles};
-use crate::CliError;
-use crate::mixnet::query::{self, NodeKind};
-use crate::mixnet::{costs, names, realised};
+use super::profiles;
+use crate::mixnet::realised::Histories;
+use crate::mixnet::{costs, names};
 
 /// The days that [`Offer::active_share`] covers.
 pub(crate) const RECENT_DAYS: u16 = 7;
 
-/// All bonded nodes.
+/// What the nym-apis say of all nodes.
+pub(crate) struct Ratings {
+    profiles: Result<BTreeMap<NodeId, Profile>, String>,
+    history: BTreeMap<NodeId, Vec<Realised>>,
+}
+
+/// The bonded nodes that were added to it.
 pub(crate) struct Market {
     pub(crate) nodes: BTreeMap<NodeId, Offer>,
     /// Why there are no names and scores.
@@ -58,46 +61,48 @@ impl Offer {
     }
 }
 
+impl Ratings {
+    pub(crate) async fn read<'a>(apis: &[Url], histories: impl Future<Output = &'a Histories>) -> Self {
+        let (profiles, history) = tokio::join!(profiles(apis), async { histories.await.realised().await });
+        Self { profiles, history: history.unwrap_or_default() }
+    }
+}
+
 impl Market {
-    /// It fails only if the chain does.
-    pub(crate) async fn read(mixnet: &Mixnet, apis: &[Url]) -> Result<Self, CliError> {
-        let (nodes, terms, queued, profiles, history) = tokio::join!(
-            query::nodes(mixnet, NodeKind::Any),
-            Terms::read(mixnet, 0),
-            queued_costs(mixnet),
-            profiles(apis),
-            realised::download(apis, RECENT_DAYS, OPTIONAL_HISTORY_TIMEOUT),
-        );
-        let mut terms = terms?;
+    pub(crate) fn new(mut terms: Terms, ratings: &Ratings) -> Self {
         terms.amount = 0;
-        let mut queued = queued?;
-        let history = history.unwrap_or_default();
-        let missing_scores = profiles.as_ref().err().cloned();
-        let mut profiles = profiles.unwrap_or_default();
+        Self { nodes: BTreeMap::new(), missing_scores: ratings.profiles.as_ref().err().cloned(), terms }
+    }
+
+    pub(crate) fn add(&mut self, nodes: &[NodeWithQueuedCosts], ratings: &Ratings) {
+        let roles = self.terms.set.roles();
         let share = |hundredths: u8| Decimal::percent(hundredths.min(100).into());
-        let offers = nodes?.into_iter().map(|node| {
-            let (bond, mut stake) = (node.details.bond_information, node.details.rewarding_details);
-            let (node_id, profile) = (bond.node_id, profiles.remove(&bond.node_id).unwrap_or_default());
-            let rise = queued.remove(&node_id).and_then(|costs| CostRise::new(node_id, &stake.cost_params, costs));
+        for node in nodes {
+            let node_id = node.details.bond_information.node_id;
+            let profile = ratings.profiles.as_ref().ok().and_then(|profiles| profiles.get(&node_id));
+            let rise = costs::rise_of(node);
+            let mut stake = node.details.rewarding_details.clone();
             if let Some(rise) = &rise {
                 stake.cost_params = rise.highest();
             }
-            let recent = history.get(&node_id).into_iter().flatten().find(|window| window.window_days == RECENT_DAYS);
+            let recent =
+                ratings.history.get(&node_id).into_iter().flatten().find(|window| window.window_days == RECENT_DAYS);
             let offer = Offer {
                 node_id,
-                name: profile.name.map(|name| name.chars().take(LONGEST_NAME).collect()),
-                role: node.role,
-                is_leaving: bond.is_unbonding,
-                score: profile.score.map(share),
-                performance: profile.performance.map(share),
-                saturation: stake.uncapped_saturation(&terms.params).ok(),
+                name: profile
+                    .and_then(|profile| profile.name.as_ref())
+                    .map(|name| name.chars().take(LONGEST_NAME).collect()),
+                role: roles.get(&node_id).copied(),
+                is_leaving: node.details.bond_information.is_unbonding,
+                score: profile.and_then(|profile| profile.score).map(share),
+                performance: profile.and_then(|profile| profile.performance).map(share),
+                saturation: stake.uncapped_saturation(&self.terms.params).ok(),
                 active_share: recent.and_then(|window| window.active_share),
                 cost_rise: rise.as_ref().map(costs::describe),
                 stake,
             };
-            (node_id, offer)
-        });
-        Ok(Self { nodes: offers.collect(), missing_scores, terms })
+            self.nodes.insert(node_id, offer);
+        }
     }
 
     /// A delegated token's yearly yield once the node has `added` base units more: that of an active role, times the
@@ -110,16 +115,6 @@ impl Market {
         let share = offer.active_share.filter(|share| !(share.is_zero() && offer.is_active()));
         Some(if_active.saturating_mul(share.unwrap_or(Decimal::one())))
     }
-}
-
-/// A route's answer from the first nym-api that gives one.
-pub(crate) async fn from_any_api<T: DeserializeOwned>(apis: &[Url], route: &str, what: &str) -> Result<T, String> {
-    if apis.is_empty() {
-        return Err("the network names no nym-api".to_owned());
-    }
-    let requests =
-        Vec::from_iter(apis.iter().take(MOST_APIS).map(|api| Box::pin(ask::<T>(api, route, what, PATIENCE))));
-    Ok(select_ok(requests).await?.0)
 }
 
 /// A fraction as a percentage with one decimal.

@@ -364,6 +364,120 @@ async fn the_account_needs_no_passphrase_and_a_silent_nym_api_is_unknown() {
     status.has("good", "node", "node 1 at 127.0.0.1");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn several_accounts_get_a_row_each_and_one_exit_code() {
+    let staking = Staking::start().await;
+    let world = &staking.world;
+    let unused = AccountId::new("n", &[9; 20]).unwrap().to_string();
+    let plain = |line: &str| {
+        let mut command = nym_cli(&["-c", "network.env", "--nym-api-url", &staking.api, "status"]);
+        command.args(line.split_whitespace()).current_dir(world.folder.path()).env("HOME", world.folder.path());
+        command
+    };
+    let rows = |line: &str, code: i32| -> Vec<String> {
+        let output = plain(&format!("{line} -o json")).output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{line}: {}", text(&output.stderr));
+        let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+        let row = |row: &Value| format!("{} {}", row["name"].as_str().unwrap(), row["verdict"].as_str().unwrap());
+        summary["accounts"].as_array().unwrap().iter().map(row).collect()
+    };
+    for owner in [1, 2] {
+        let mut add = world.typed(owner, &format!("keys add owner-{owner} --recover"));
+        answers(add.env("NYM_KEY_PASSPHRASE", "a long passphrase"), 0, "");
+    }
+
+    // Only node 1 answers with its identity.
+    for line in ["", "owner-*", "--from *", "1 2", "owner-1,2 owner-2"] {
+        assert_eq!(rows(line, 1), ["owner-1 doubtful", "owner-2 bad"], "{line}");
+    }
+    assert_eq!(rows("*-1", 0), ["owner-1 doubtful"]);
+    assert_eq!(rows(&format!("1 {unused}"), 0), ["owner-1 doubtful".to_owned(), format!("{unused} doubtful")]);
+    assert_eq!(rows("77 1", 1), ["77 bad", "owner-1 doubtful"]);
+    let screen = text(&plain("1 2 3").output().unwrap().stdout);
+    let row = screen.lines().find(|line| line.starts_with(" owner-2 ")).unwrap_or_else(|| panic!("{screen}"));
+    assert!(row.contains(r#" 2 "two" "#) && row.contains(" FAILED ") && row.contains(" node, role"), "{screen}");
+    assert!(screen.contains("\nFAILED owner-2: node 2") && screen.contains("Accounts: 3; failed: 2;"), "{screen}");
+
+    let identity = world.asks("mixnet query node 2")["bond_information"]["node"]["identity_key"].clone();
+    for node in ["2", identity.as_str().unwrap()] {
+        assert_eq!(Status::of(&mut plain(node)).0["address"], world.account(2));
+    }
+    answers(&mut plain("77"), 10, "bonded node 77");
+    Status::of(&mut plain(&unused)).has("doubtful", "balance", "does not exist");
+    staking.answer("auxiliary-details", json!({"address": unused}));
+    staking.status(1).has("good", "fees", &format!("{unused} has 0 nym"));
+}
+
+fn hex(text: &str) -> String {
+    text.bytes().map(|byte| format!("{byte:02X}")).collect()
+}
+
+/// An RPC endpoint that records the queries, and misspells these words in them, so that the contract does not know them.
+async fn recording(world: &World, unknown: &'static [&str]) -> (String, Arc<Mutex<Vec<String>>>) {
+    let queries = Arc::new(Mutex::new(Vec::<String>::new()));
+    let (chain, recorded) = (world.chain.rpc_url(), queries.clone());
+    let relay = axum::Router::new().fallback(async move |mut body: String| {
+        if body.contains("abci_query") {
+            recorded.lock().push(body.clone());
+        }
+        for word in unknown {
+            body = body.replace(&hex(word), &hex(&word.to_uppercase()));
+        }
+        let request = reqwest::Client::new().post(chain).header("content-type", "application/json").body(body);
+        request.send().await.unwrap().text().await.unwrap()
+    });
+    (serve(relay).await, queries)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn requests_do_not_grow_with_delegations_and_upstreams_queries_give_the_same() {
+    let staking = Staking::start().await;
+    let world = &staking.world;
+    let ours = recording(world, &[]).await;
+    let upstream =
+        recording(world, &["get_delegator_rewards", "get_delegator_pending_events", "get_nodes_by_id"]).await;
+    let run = |(rpc, queries): &(String, Arc<Mutex<Vec<String>>>), line: &str| -> (Value, Vec<String>) {
+        let line = format!("{line} --nyxd-url {rpc} --nym-api-url {} -o json", staking.api);
+        let output = world.typed(DELEGATOR, &line).output().unwrap();
+        (serde_json::from_slice(&output.stdout).unwrap(), std::mem::take(&mut *queries.lock()))
+    };
+    let count = |queries: &[String], word: &str| queries.iter().filter(|query| query.contains(&hex(word))).count();
+    let requests = || ["status", "mixnet delegators list"].map(|line| run(&ours, line).1.len());
+    // With a low score, each run of `status` looks for a better node.
+    staking.set_scores([50, 100, 100]);
+    staking.delegate(DELEGATOR, 1, 1000);
+    world.turn_epoch(&staking.contract, &[], THREE_ACTIVE).await;
+    let with_one = requests();
+    assert!(with_one.iter().all(|count| *count > 0));
+
+    for node_id in [2, 3] {
+        staking.delegate(DELEGATOR, node_id, 1000);
+    }
+    world.turn_epoch(&staking.contract, &[1, 2, 3], THREE_ACTIVE).await;
+    for account in [0, DELEGATOR] {
+        staking.delegate(account, 2, 5);
+    }
+    world.types(0, "mixnet operators nymnode settings update-cost-parameters --profit-margin-percent 90", 0, "");
+    assert_eq!(requests(), with_one);
+
+    let (listed, _) = run(&ours, "mixnet delegators list");
+    assert_eq!(["delegations", "pending", "cost_rises"].map(|key| listed[key].as_array().unwrap().len()), [3, 1, 1]);
+    let (listed_by_rows, queries) = run(&upstream, "mixnet delegators list");
+    assert_eq!((listed_by_rows, count(&queries, "get_pending_delegator_reward")), (listed, 3));
+    let advice = |endpoint| {
+        let checks = run(endpoint, "status").0["checks"].as_array().unwrap().clone();
+        Vec::from_iter(checks.into_iter().filter(|check| check["section"] == "delegator"))
+    };
+    let advised = advice(&ours);
+    assert_eq!(advised.len(), 5, "the holdings, and four delegations: {advised:?}");
+    assert_eq!(advice(&upstream), advised);
+
+    let (_, queries) = run(&ours, "status 1 2 3");
+    for (query, times) in [("get_role_assignment", 6), ("get_node_offers", 1), ("get_nym_nodes_detailed_paged", 0)] {
+        assert_eq!(count(&queries, query), times, "{query}");
+    }
+}
+
 /// A world with a multisig, and an RPC endpoint that never answers a question to it.
 async fn with_silent_multisig() -> (World, String) {
     let (world, multisig) = (World::start(), AccountId::new("n", &[7; 32]).unwrap().to_string());
