@@ -136,8 +136,8 @@ impl Account {
         if is_new {
             self.set(&words)?;
         }
-        write_private(&self.home.path(HAS_CREDIT), b"")?;
-        self.home.change_options(|options| options.credential_proxy = url.trim().to_owned())?;
+        self.home.with(|home| write_private(&home.path(HAS_CREDIT), b"")).await?;
+        self.home.change_options(|options| options.credential_proxy = url.trim().to_owned()).await?;
         Ok(proxy)
     }
 
@@ -182,19 +182,22 @@ impl Account {
     /// # Errors
     /// A client runs there; something of value is left, and it is not `forced`.
     pub async fn forget(home: &Home, forced: bool) -> Result<()> {
-        let _lock = home.lock()?;
+        let lock = home.lock()?;
         if !forced && !Self::is_worthless(home).await? {
             return Err(Error::Valuable);
         }
-        for name in [Sessions::FILE, &format!("{TICKETS}-wal"), &format!("{TICKETS}-shm"), TICKETS, USER, DEVICE, WORDS]
-        {
-            wipe(&home.path(name))?;
-        }
         if home.path(HAS_CREDIT).exists() {
-            home.change_options(|options| options.credential_proxy.clear())?;
-            wipe(&home.path(HAS_CREDIT))?;
+            home.change_options(|options| options.credential_proxy.clear()).await?;
         }
-        crate::mixnet::forget(home)
+        home.with(move |home| {
+            let _lock = lock;
+            let [log, index] = ["wal", "shm"].map(|suffix| format!("{TICKETS}-{suffix}"));
+            for name in [Sessions::FILE, &log, &index, TICKETS, USER, DEVICE, WORDS, HAS_CREDIT] {
+                wipe(&home.path(name))?;
+            }
+            crate::mixnet::forget(home)
+        })
+        .await
     }
 
     /// Whether the folder has no tickets, no unfinished purchases, and no proxy at which it may have credit.

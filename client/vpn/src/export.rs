@@ -95,7 +95,8 @@ async fn pay_and_write(
     }
     let files = ["nym-entry.conf", "nym-exit.conf"].map(|name| folder.join(name));
     for (file, text) in files.iter().zip(texts(&tunnel.hops)) {
-        write_private(file, text.as_bytes())?;
+        let file = file.clone();
+        nym_io::disk::blocking(move || write_private(&file, text.as_bytes())).await?;
     }
     Ok([0, 1].map(|hop| (files[hop].clone(), tunnel.keepers[hop].shown.clone())))
 }

@@ -138,6 +138,12 @@ impl Home {
         Ok(write_private(&self.path(SETTINGS), text.as_bytes())?)
     }
 
+    /// The same from async code.
+    pub(crate) async fn replace(&self, settings: &Settings) -> Result<()> {
+        let settings = settings.clone();
+        self.with(move |home| home.store(&settings)).await
+    }
+
     pub(crate) fn options(&self) -> Result<Options> {
         let options: Options = self.load(TUNNEL)?.unwrap_or_default();
         options.check().map_err(|reason| SettingsError::Syntax { path: self.path(TUNNEL), reason })?;
@@ -145,12 +151,15 @@ impl Home {
     }
 
     /// Changes the stored options, unless the result cannot be used.
-    pub(crate) fn change_options(&self, change: impl FnOnce(&mut Options)) -> Result<Options> {
+    pub(crate) async fn change_options(&self, change: impl FnOnce(&mut Options)) -> Result<Options> {
+        // The daemon runs its callers' commands side by side.
+        static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+        let turn = TURN.lock().await;
         let mut options: Options = self.load(TUNNEL)?.unwrap_or_default();
         change(&mut options);
         options.check().map_err(|reason| Error::value("the setting", reason))?;
         let text = toml::to_string(&options).map_err(|error| Error::value("the settings", error))?;
-        write_private(&self.path(TUNNEL), text.as_bytes())?;
+        self.with(move |home| (write_private(&home.path(TUNNEL), text.as_bytes()), turn)).await.0?;
         Ok(options)
     }
 

@@ -182,7 +182,7 @@ impl Supervisor {
                 context::network(&self.home, &settings)?;
                 vpn.reconfigure(settings).await?;
             }
-            None if self.is_wanted => self.home.with(move |home| home.store(&settings)).await?,
+            None if self.is_wanted => self.home.replace(&settings).await?,
             None => {}
         }
         self.repair().await;

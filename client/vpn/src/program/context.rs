@@ -85,13 +85,13 @@ impl Context {
     /// Has a running client take the settings, and stores them unless it cannot. Says whether one runs.
     pub(crate) async fn apply(&self) -> Result<bool> {
         let is_running = self.tell().await?.is_some();
-        self.home.store(&self.settings)?;
+        self.home.replace(&self.settings).await?;
         Ok(is_running)
     }
 
     /// Stores a change of the options, and has a running client take it.
     pub(crate) async fn change(&self, change: impl FnOnce(&mut Options)) -> Result<Options> {
-        let options = self.home.change_options(change)?;
+        let options = self.home.change_options(change).await?;
         self.tell().await?;
         Ok(options)
     }

@@ -93,8 +93,9 @@ impl AdBlock {
         let is_enabled = match self {
             Self::Get => context.home.options()?.ad_block,
             Self::Set { state, .. } => {
-                if let Some(list) = &context.given.blocklist
-                    && let skipped @ [first, ..] = &Blocklist::store(&context.home, list)?[..]
+                if let Some(list) = context.given.blocklist.clone()
+                    && let skipped @ [first, ..] =
+                        &context.home.with(move |home| Blocklist::store(home, &list)).await?[..]
                 {
                     let count = skipped.len();
                     context

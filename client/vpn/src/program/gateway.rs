@@ -121,10 +121,13 @@ impl Command {
                 context.settings = context.home.settings()?;
                 context.settings.gateways = choice.clone();
                 if route != before.1 {
-                    context.home.change_options(|options| {
-                        set.narrow(options);
-                        [options.accepted_entry, options.accepted_exit] = route.accepted.clone();
-                    })?;
+                    context
+                        .home
+                        .change_options(|options| {
+                            set.narrow(options);
+                            [options.accepted_entry, options.accepted_exit] = route.accepted.clone();
+                        })
+                        .await?;
                 }
                 if context.apply().await? && (choice, route) != before {
                     context.note(

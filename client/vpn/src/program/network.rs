@@ -63,7 +63,7 @@ pub(super) async fn choose(context: &mut Context, (env_file, network): Named) ->
     }
     (context.settings.env_file, context.settings.network) = named;
     context.network()?;
-    context.home.store(&context.settings)
+    context.home.replace(&context.settings).await
 }
 
 /// Stores the network of a daemon, which has only one folder for all of them.
@@ -90,9 +90,11 @@ pub(crate) async fn adopt(home: &Home, env_text: Option<&str>, name: Option<Stri
         // It was agreed to for other money.
         settings.auto_buy = false;
     }
-    env_text.iter().try_for_each(|text| write_private(&home.path(COPY), text.as_bytes()))?;
+    if let Some(text) = env_text.map(str::to_owned) {
+        home.with(move |home| write_private(&home.path(COPY), text.as_bytes())).await?;
+    }
     (settings.env_file, settings.network) = (env_text.map(|_| home.path(COPY)), name);
-    home.store(&settings)?;
+    home.replace(&settings).await?;
     Ok(settings)
 }
 

@@ -148,7 +148,7 @@ impl Command {
             Self::Get => {}
             Self::Set(set) => {
                 let before = context.home.options()?;
-                let options = context.home.change_options(|options| set.apply(options))?;
+                let options = context.home.change_options(|options| set.apply(options)).await?;
                 context.settings.legacy = set.legacy.map_or(context.settings.legacy, Switch::is_on);
                 context.apply().await?;
                 advise(&context, &before, &options);
@@ -258,7 +258,8 @@ async fn export(context: &Context, directory: &Path, tickets: u8) -> Result<()> 
     for (path, written) in [&outer, &inner].into_iter().filter(|_| context.daemon.is_some()) {
         let text = read_text(written, nym_files::Kind::Settings)?.unwrap_or_default().to_string();
         context.output.send(Reply::File { path: path.clone(), text });
-        wipe(written)?;
+        let written = written.clone();
+        nym_io::disk::blocking(move || wipe(&written)).await?;
     }
     let (outer, inner) = (outer.0, inner.0);
     let commands = format!("wg-quick up {}\nwg-quick up {}", quoted(&outer), quoted(&inner));
