@@ -65,18 +65,16 @@ impl Stakes {
                 stakes.nodes.entry(delegation.node_id).or_default().standing = delegation.amount.amount.u128();
             }
         }
-        let (mut events, mut requests) = (mixnet.pending_epoch_events(), Vec::new());
-        while let Some(event) = events.try_next().await? {
-            let (owner, node_id, amount) = match event.event.kind {
-                PendingEpochEventKind::Delegate { owner, node_id, amount, proxy: None } => {
-                    (owner, node_id, Some(amount.amount.u128()))
+        let mut requests = Vec::new();
+        for event in mixnet.delegator_pending_events(account).await? {
+            let (node_id, amount) = match event.event.kind {
+                PendingEpochEventKind::Delegate { node_id, amount, proxy: None, .. } => {
+                    (node_id, Some(amount.amount.u128()))
                 }
-                PendingEpochEventKind::Undelegate { owner, node_id, proxy: None } => (owner, node_id, None),
+                PendingEpochEventKind::Undelegate { node_id, proxy: None, .. } => (node_id, None),
                 _ => continue,
             };
-            if owner.as_str() == account.as_ref() {
-                requests.push((event.id, node_id, amount));
-            }
+            requests.push((event.id, node_id, amount));
         }
         let mut pending = Vec::new();
         if moves::are_supported(mixnet).await? {
