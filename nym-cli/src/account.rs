@@ -178,7 +178,9 @@ pub(crate) async fn send_all(
         gas = Gas::Limit(estimate.gas_limit);
     }
     if amount.amount.is_zero() {
-        let outcome = Outcome::already_so(format!("there is nothing to send: {sender} holds {}", for_people(&held)));
+        let reason =
+            if recipient == sender { "is the recipient".into() } else { format!("holds {}", for_people(&held)) };
+        let outcome = Outcome::already_so(format!("there is nothing to send: {sender} {reason}"));
         return Ok(Decision::AlreadySo(outcome.with(json!({"sender": sender.to_string(), "transfers": []}))));
     }
     let messages = transfer(&amount);

@@ -45,7 +45,7 @@ pub(crate) fn read<Options: Args, Checked>(
     Ok(rows)
 }
 
-/// A row's owner and options. An empty cell leaves its option out.
+/// A row's owner and options. An empty cell leaves its option out, and `true` sets a switch.
 fn parse<Options: Args>(header: &Line, line: &Line) -> Result<(String, Options), String> {
     let mut owners: Vec<&str> = Vec::new();
     let mut words: Vec<String> = Vec::new();
@@ -54,6 +54,7 @@ fn parse<Options: Args>(header: &Line, line: &Line) -> Result<(String, Options),
             ("", _) => return Err(format!("cell {} has no header", index + 1)),
             ("note", _) => {}
             ("owner", cell) => owners.push(cell),
+            (name, cell) if cell.eq_ignore_ascii_case("true") => words.push(format!("--{name}")),
             (name, cell) => words.push(format!("--{name}={cell}")),
         }
     }

@@ -154,8 +154,11 @@ async fn a_set_has_one_plan_and_an_account_that_fails_does_not_stop_the_others()
     // The gate's doubts hold, and the third account has no node.
     let doubted = rows(&mut set("settings update-config --host 0.0.0.0 --yes"), 13);
     assert_eq!(column(&doubted, "exit_code"), json!([9, 9, 10]));
-    fs::write(world.path("hosts.csv"), "owner,host,http-api-port\nowner-1,node0.example,\nowner-2,b.example,81\n")
-        .unwrap();
+    fs::write(
+        world.path("hosts.csv"),
+        "owner,host,http-api-port,restore-default-http-port\nowner-1,node0.example,,true\nowner-2,b.example,81\n",
+    )
+    .unwrap();
     let moved = rows(&mut world.unlocked(&line("settings update-config-multi --input hosts.csv --yes")), 0);
     assert_eq!(column(&moved, "sent"), json!([false, true]));
     let node = &world.asks(&format!("mixnet query node {}", nodes[1]))["bond_information"]["node"];
