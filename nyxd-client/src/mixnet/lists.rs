@@ -65,7 +65,16 @@ impl<L: Ledger> Mixnet<L> {
         &'a self,
         question: impl Fn(Option<u32>, Option<NodeId>) -> QueryMsg + Send + Sync + 'a,
     ) -> BoxStream<'a, Result<UnbondedNymNode, ClientError>> {
-        self.list(pages::UNBONDED, question, |page: PagedUnbondedNymNodesResponse| (page.nodes, page.start_next_after))
+        // Upstream's contract swaps `limit` and `start_after`. So the first page has neither, and a node that comes again is the end.
+        let nodes = self.list(
+            pages::UNBONDED,
+            move |limit: Option<u32>, start_after: Option<NodeId>| question(start_after.and(limit), start_after),
+            |page: PagedUnbondedNymNodesResponse| (page.nodes, page.start_next_after),
+        );
+        let mut last: Option<NodeId> = None;
+        let is_new =
+            move |node: &UnbondedNymNode| std::future::ready(Ok(last.replace(node.node_id) < Some(node.node_id)));
+        Box::pin(nodes.try_take_while(is_new))
     }
 
     /// The offers of nodes that have not expired, by ascending node. A contract that cannot list them gives none.

@@ -412,17 +412,27 @@ fn hex(text: &str) -> String {
     text.bytes().map(|byte| format!("{byte:02X}")).collect()
 }
 
-/// An RPC endpoint that records the queries, and misspells these words in them, so that the contract does not know them.
-async fn recording(world: &World, unknown: &'static [&str]) -> (String, Arc<Mutex<Vec<String>>>) {
+/// Changes a request so that our contract answers as upstream's: it lacks our queries, and swaps two fields of one list.
+fn as_to_upstream(mut request: String) -> String {
+    for word in ["get_delegator_rewards", "get_delegator_pending_events", "get_nodes_by_id"] {
+        request = request.replace(&hex(word), &hex(&word.to_uppercase()));
+    }
+    if !request.contains(&hex("get_unbonded_nym_nodes")) {
+        return request;
+    }
+    let [limit, start] = ["limit", "start_after"].map(hex);
+    request.replace(&limit, "@").replace(&start, &limit).replace('@', &start)
+}
+
+/// An RPC endpoint that records the queries.
+async fn recording(world: &World, change: fn(String) -> String) -> (String, Arc<Mutex<Vec<String>>>) {
     let queries = Arc::new(Mutex::new(Vec::<String>::new()));
     let (chain, recorded) = (world.chain.rpc_url(), queries.clone());
-    let relay = axum::Router::new().fallback(async move |mut body: String| {
+    let relay = axum::Router::new().fallback(async move |body: String| {
         if body.contains("abci_query") {
             recorded.lock().push(body.clone());
         }
-        for word in unknown {
-            body = body.replace(&hex(word), &hex(&word.to_uppercase()));
-        }
+        let body = change(body);
         let request = reqwest::Client::new().post(chain).header("content-type", "application/json").body(body);
         request.send().await.unwrap().text().await.unwrap()
     });
@@ -433,9 +443,8 @@ async fn recording(world: &World, unknown: &'static [&str]) -> (String, Arc<Mute
 async fn requests_do_not_grow_with_delegations_and_upstreams_queries_give_the_same() {
     let staking = Staking::start().await;
     let world = &staking.world;
-    let ours = recording(world, &[]).await;
-    let upstream =
-        recording(world, &["get_delegator_rewards", "get_delegator_pending_events", "get_nodes_by_id"]).await;
+    let ours = recording(world, std::convert::identity).await;
+    let upstream = recording(world, as_to_upstream).await;
     let run = |(rpc, queries): &(String, Arc<Mutex<Vec<String>>>), line: &str| -> (Value, Vec<String>) {
         let line = format!("{line} --nyxd-url {rpc} --nym-api-url {} -o json", staking.api);
         let output = world.typed(DELEGATOR, &line).output().unwrap();
@@ -475,6 +484,12 @@ async fn requests_do_not_grow_with_delegations_and_upstreams_queries_give_the_sa
     let (_, queries) = run(&ours, "status 1 2 3");
     for (query, times) in [("get_role_assignment", 6), ("get_node_offers", 1), ("get_nym_nodes_detailed_paged", 0)] {
         assert_eq!(count(&queries, query), times, "{query}");
+    }
+
+    world.types(1, "mixnet operators nymnode unbond", 0, "");
+    world.turn_epoch(&staking.contract, &[1, 2, 3], &[]).await;
+    for endpoint in [&ours, &upstream] {
+        Status(run(endpoint, &format!("status {}", world.account(1))).0).has("doubtful", "node", "node 1 was unbonded");
     }
 }
 
