@@ -87,12 +87,10 @@ impl Arguments {
         }
 
         let apis = Vec::from_iter(network.nym_apis().cloned());
-        let (mut servers, mut reports) = (Servers::find(apis).await, Vec::new());
-        for account in &accounts {
-            let mut report = servers.report(account, &days).await?;
+        let mut reports = Servers::find(apis).await.reports(&accounts, &days).await?;
+        for report in &mut reports {
             report.check(&days, prices.as_ref())?;
             report.values = prices.as_ref().map(|prices| Values::of(report.statement.rows.iter(), prices, &unit));
-            reports.push(report);
         }
         for Statement { account, corrected_at, .. } in reports.iter().map(|report| &report.statement) {
             if let Some(time) = corrected_at.map(format_time) {

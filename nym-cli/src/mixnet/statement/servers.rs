@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
+use futures::{StreamExt, TryStreamExt, stream};
 use nym_api_requests::{ClientError, NymApiClient};
 use nym_epochs::EpochError;
 use nym_files::format_date;
@@ -21,6 +22,7 @@ use crate::output::say;
 const TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_ROWS: usize = 500_000;
 const MAX_PAGES: usize = 5000;
+const PARALLEL_ACCOUNTS: usize = 4;
 
 /// The nym-apis that have a history and have not failed.
 pub(super) struct Servers {
@@ -31,9 +33,7 @@ pub(super) struct Servers {
 }
 
 impl Servers {
-    pub(super) async fn find(mut apis: Vec<Url>) -> Self {
-        let mut seen = BTreeSet::new();
-        apis.retain(|api| seen.insert(api.clone()));
+    pub(super) async fn find(apis: Vec<Url>) -> Self {
         let answers = join_all(apis.iter().map(coverage)).await;
         let (mut usable, mut failures) = (Vec::new(), Vec::new());
         for (api, answer) in apis.into_iter().zip(answers) {
@@ -49,17 +49,19 @@ impl Servers {
         Self { usable, failures, now }
     }
 
-    /// After a server's failure it plans again without that one.
-    pub(super) async fn report(&mut self, account: &str, days: &Days) -> Result<Report, CliError> {
+    /// One for each account. After a server's failure it plans again without that one.
+    pub(super) async fn reports(mut self, accounts: &[String], days: &Days) -> Result<Vec<Report>, CliError> {
         let wanted = days.span();
         'planning: while !self.usable.is_empty() {
             let pieces = plan(&Vec::from_iter(self.usable.iter().map(|(_, known)| known)), wanted, self.now);
-            let (mut parts, mut servers) = (Vec::new(), BTreeSet::new());
+            let mut parts: Vec<Vec<(Span, Statement)>> = accounts.iter().map(|_| Vec::new()).collect();
+            let mut servers = BTreeSet::new();
             for piece in pieces {
                 let api = self.usable[piece.server].0.clone();
                 let span = Span { from: piece.span.from.max(wanted.from), to: piece.span.to.min(wanted.to) };
-                match download(&api, account, span).await {
-                    Ok(part) => parts.push((piece.span, part)),
+                let downloads = stream::iter(accounts).map(|account| download(&api, account, span));
+                match downloads.buffered(PARALLEL_ACCOUNTS).try_collect::<Vec<Statement>>().await {
+                    Ok(found) => parts.iter_mut().zip(found).for_each(|(parts, part)| parts.push((piece.span, part))),
                     Err(error) => {
                         self.failures.push(error);
                         self.usable.remove(piece.server);
@@ -68,16 +70,24 @@ impl Servers {
                 }
                 servers.insert(redacted(&api));
             }
-            let (mut statement, mut missing) = join(parts, self.now).expect("a plan has at least one piece");
-            days.cut(&mut statement);
-            missing.retain(|hole| hole.overlap(wanted).is_some());
-            if !missing.is_empty() {
-                self.failures
-                    .drain(..)
-                    .for_each(|failure| say(&format!("warning: a history server failed: {failure}")));
+            let reports = Vec::from_iter(parts.into_iter().map(|parts| {
+                let (mut statement, mut missing) = join(parts, self.now).expect("a plan has at least one piece");
+                days.cut(&mut statement);
+                missing.retain(|hole| hole.overlap(wanted).is_some());
+                let note = days.note(&statement);
+                Report {
+                    statement,
+                    complete: missing.is_empty(),
+                    missing,
+                    servers: servers.clone(),
+                    note,
+                    values: None,
+                }
+            }));
+            if reports.iter().any(|report| !report.complete) {
+                self.failures.iter().for_each(|failure| say(&format!("warning: a history server failed: {failure}")));
             }
-            let note = days.note(&statement);
-            return Ok(Report { statement, complete: missing.is_empty(), missing, servers, note, values: None });
+            return Ok(reports);
         }
         let is_fault = |error: &ClientError| error.server().is_none_or(|refusal| refusal.status != 404);
         if let Some(at) = self.failures.iter().position(is_fault) {
