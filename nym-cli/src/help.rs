@@ -77,6 +77,7 @@ const USES: [(Uses, &[&str]); 6] = [
             "name terms",
             "network check",
             "network code",
+            "quorum exit-policy",
             "quorum proposals",
             "quorum show",
             "quorum sweep",

@@ -87,6 +87,9 @@ impl Silence {
     /// What to do about it, as the second half of a sentence.
     pub(super) fn advice(&self) -> &'static str {
         match self {
+            Self::Failed(reason) if reason.contains("Too many open files") => {
+                "this program has no file left for a connection: raise its limit on open files"
+            }
             Self::Rejected(StatusCode::FORBIDDEN, _) => {
                 "a firewall in front of the node is the likely cause: ask its provider, or use another RPC address"
             }
