@@ -2,6 +2,7 @@
 #![allow(clippy::print_stdout, reason = "the table is what this program is for")]
 
 mod chain;
+mod commands;
 mod epochs;
 mod filter;
 mod gas;
@@ -36,7 +37,7 @@ use clap::{Parser, ValueEnum};
 
 /// Where the programs and contracts under measurement are.
 #[derive(Parser)]
-#[command(name = "nym-bench", version, about)]
+#[command(name = "nym-bench", version, about, args_override_self = true)]
 pub struct Options {
     /// What is measured.
     #[arg(value_enum, default_value_t = Group::Chain)]
@@ -60,6 +61,12 @@ pub struct Options {
     /// For the lines: only the one of this name.
     #[arg(long)]
     line: Option<String>,
+    /// For the commands: only those, and the routes, that contain one of these texts.
+    #[arg(long, value_delimiter = ',')]
+    only: Vec<String>,
+    /// For the commands: the sizes of the network, ascending.
+    #[arg(long, value_delimiter = ',', default_value = "100,1000", value_parser = clap::value_parser!(u32).range(50..=10_000))]
+    nodes: Vec<u32>,
     /// For the soak: how long it runs. Memory still grows in the first hour, while caches fill.
     #[arg(long, default_value_t = 120, value_parser = clap::value_parser!(u32).range(3..=100_000))]
     minutes: u32,
@@ -73,6 +80,8 @@ pub struct Options {
 enum Group {
     /// nyxlet and localnet.
     Chain,
+    /// nym-cli and the large routes of nym-api, 100 ms from the servers.
+    Commands,
     /// Ceremonies, and what a signer does.
     Quorum,
     /// The rates among these, without the minutes that large ceremonies take.
@@ -130,6 +139,7 @@ async fn main() -> Result<ExitCode> {
     });
     let rows = match options.group {
         Group::Chain => chain::measure(&options).await?,
+        Group::Commands => commands::measure(&options).await?,
         Group::Quorum => quorum::measure(&options).await?,
         Group::Signer => quorum::measure_signer(&options).await?,
         Group::Filter => filter::measure().await?,

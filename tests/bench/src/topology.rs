@@ -1,7 +1,7 @@
 //! What following the topology costs a client and the servers that it asks.
 
 mod cached;
-mod day;
+pub mod day;
 
 use anyhow::Result;
 

@@ -247,7 +247,7 @@ fn addresses(random: &mut StdRng) -> Vec<IpAddr> {
 }
 
 /// A gateway has everything: a host name, both exits and the VPN.
-fn announcement(identity: &SigningKey, is_gateway: bool, random: &mut StdRng) -> Announcement {
+pub fn announcement(identity: &SigningKey, is_gateway: bool, random: &mut StdRng) -> Announcement {
     let (ed25519_identity, ip_address) = (identity.verifying_key().to_bytes(), addresses(random));
     let (operator, signed_at) =
         (format!("{:08x}", random.r#gen::<u32>()), random.gen_range(1_790_000_000..1_790_086_400));
