@@ -283,7 +283,12 @@ impl Model for Deposits {
 
 #[test]
 fn a_deposit_gives_one_ticketbook_and_its_only_request_is_signed() {
-    for (members, dishonest, losses) in [(3, 0, 1), (4, 1, 0), (4, 0, 2)] {
+    for (members, dishonest, losses) in [(3, 0, 1), (4, 1, 0)] {
         crate::check_model(Deposits { members, dishonest, losses });
     }
+}
+
+#[test]
+fn a_deposit_gives_one_ticketbook_after_two_losses_among_four_members() {
+    crate::check_model(Deposits { members: 4, dishonest: 0, losses: 2 });
 }

@@ -298,9 +298,14 @@ impl Model for Payouts {
 
 #[test]
 fn a_ticket_is_paid_once() {
-    for (members, dishonest, restores, replacements) in [(3, 0, 1, 1), (4, 1, 0, 1), (4, 0, 2, 1), (4, 0, 0, 2)] {
+    for (members, dishonest, restores, replacements) in [(3, 0, 1, 1), (4, 1, 0, 1), (4, 0, 0, 2)] {
         crate::check_model(Payouts { members, dishonest, restores, replacements, are_former_dead: false });
     }
+}
+
+#[test]
+fn a_ticket_is_paid_once_after_two_restores_among_four_members() {
+    crate::check_model(Payouts { members: 4, dishonest: 0, restores: 2, replacements: 1, are_former_dead: false });
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! The adversary draws messages from the contracts' schemas, and follows the honest programs' procedures with its own keys. `bounds`
 //! checks what it gains and destroys, and `honest` what it blocks. `NYM_SEED` repeats one game, and `NYM_SEEDS` sets the number of
-//! games in the long run.
+//! games.
 
 mod adversary;
 mod bounds;
@@ -63,20 +63,20 @@ const ROWS: [Row; 16] = [
     Row::Members(3),
 ];
 
-const DEFAULT_GAMES: u64 = 160;
+const DEFAULT_GAMES: u64 = 48;
 
 #[test]
 fn no_party_exceeds_its_bound() {
     match variable("NYM_SEED") {
         Some(seed) => drop(play(seed..seed + 1)),
-        None => ensure_all_were_tested(&play(0..DEFAULT_GAMES)),
+        None => ensure_all_were_tested(&play(0..variable("NYM_SEEDS").unwrap_or(DEFAULT_GAMES))),
     }
 }
 
 #[test]
 #[ignore = "takes about eight minutes; scripts/test --all runs it"]
 fn no_party_exceeds_its_bound_in_many_games() {
-    ensure_all_were_tested(&play(DEFAULT_GAMES..DEFAULT_GAMES + variable("NYM_SEEDS").unwrap_or(1000)));
+    ensure_all_were_tested(&play(DEFAULT_GAMES..DEFAULT_GAMES + variable("NYM_SEEDS").unwrap_or(1100)));
 }
 
 #[test]

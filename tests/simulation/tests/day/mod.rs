@@ -25,12 +25,14 @@ use test_support::{Network, in_time, simulate};
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-const DAY: &str = "day::every_message_of_a_day_with_faults_arrives_once";
+const DAY: &str = "day::every_message_arrives_once_despite_faults";
 /// Messages are sent in bursts, and most bursts meet a fault while their packets are under way.
 const STEP: Duration = Duration::from_secs(600);
 const STEPS_PER_EPOCH: u32 = 6;
 /// Without faults, for the last retransmissions.
 const CALM_EPOCHS: u32 = 2;
+/// Enough for two key rotations.
+const DEFAULT_HOURS: u32 = 8;
 
 /// The number of a message, and the client that has got it.
 type Arrival = (u32, usize);
@@ -90,8 +92,8 @@ async fn day(network: &Network, rng: &mut ChaCha8Rng, epochs: u32) -> (Vec<Arriv
 
 /// Clients retransmit until they get an acknowledgement, so a message that is missing was acknowledged and lost, or is stuck.
 #[test]
-fn every_message_of_a_day_with_faults_arrives_once() {
-    let (seed, epochs) = (setting("NYM_SEED", 1).into(), setting("NYM_HOURS", 24));
+fn every_message_arrives_once_despite_faults() {
+    let (seed, epochs) = (setting("NYM_SEED", 1).into(), setting("NYM_HOURS", DEFAULT_HOURS));
     tracing_subscriber::fmt()
         .with_env_filter(tracing_subscriber::EnvFilter::from_default_env())
         .with_test_writer()
@@ -129,7 +131,7 @@ fn a_seed_gives_the_same_events_every_time() {
 #[test]
 #[ignore = "simulates many days: scripts/test --all"]
 fn many_days() {
-    let days = (2..=setting("NYM_DAYS", 12)).map(|seed| in_child(seed, 24));
+    let days = (1..=setting("NYM_DAYS", 12)).map(|seed| in_child(seed, 24));
     let failed: Vec<_> =
         days.filter(|day| !day.status.success()).map(|day| String::from_utf8(day.stderr).unwrap()).collect();
     assert!(failed.is_empty(), "{}", failed.concat());
