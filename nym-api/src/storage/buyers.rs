@@ -32,15 +32,8 @@ impl Storage {
     /// # Errors
     /// Of the database.
     pub async fn forget_buyers_before(&self, day: EcashDay) -> Result<()> {
-        let day = day.to_string();
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    sqlx::query("DELETE FROM buyer WHERE expiration_date < ?").bind(day).execute(connection).await?;
-                    Ok(())
-                })
-            })
-            .await
+        let forget = sqlx::query("DELETE FROM buyer WHERE expiration_date < ?");
+        self.writer.execute(forget.bind(day.to_string())).await.map(drop)
     }
 
     /// Keeps a payment as the second of its ticket, unless there is one, and tells how the contest stands.

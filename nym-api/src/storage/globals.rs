@@ -34,18 +34,8 @@ impl Storage {
             GlobalKind::Partial => "INSERT OR REPLACE INTO partial_coin_index_signatures VALUES (?, ?)",
             GlobalKind::Aggregated => "INSERT OR REPLACE INTO global_coin_index_signatures VALUES (?, ?)",
         };
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    sqlx::query(statement)
-                        .bind(super::deposits::signed(epoch_id))
-                        .bind(signatures)
-                        .execute(connection)
-                        .await?;
-                    Ok(())
-                })
-            })
-            .await
+        let store = sqlx::query(statement).bind(super::deposits::signed(epoch_id)).bind(signatures);
+        self.writer.execute(store).await.map(drop)
     }
 
     /// A stored set of expiration-date signatures.
@@ -87,18 +77,10 @@ impl Storage {
             GlobalKind::Partial => "INSERT OR REPLACE INTO partial_expiration_date_signatures VALUES (?, ?, ?)",
             GlobalKind::Aggregated => "INSERT OR REPLACE INTO global_expiration_date_signatures VALUES (?, ?, ?)",
         };
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    sqlx::query(statement)
-                        .bind(expiration.to_string())
-                        .bind(super::deposits::signed(epoch_id))
-                        .bind(signatures)
-                        .execute(connection)
-                        .await?;
-                    Ok(())
-                })
-            })
-            .await
+        let store = sqlx::query(statement)
+            .bind(expiration.to_string())
+            .bind(super::deposits::signed(epoch_id))
+            .bind(signatures);
+        self.writer.execute(store).await.map(drop)
     }
 }

@@ -275,11 +275,8 @@ impl Storage {
 
     /// Moves the time of a loss back to `latest`, if the clock was ahead when it was noted.
     pub(crate) async fn lost_at_latest(&self, latest: i64) -> Result<()> {
-        let limit = async move |connection: &mut SqliteConnection| {
-            let limited = sqlx::query("UPDATE generation_memory SET lost_at = ?1 WHERE lost_at > ?1");
-            limited.bind(latest).execute(connection).await.map(drop)
-        };
-        self.writer.write(move |connection| Box::pin(async move { Ok(limit(connection).await?) })).await
+        let limit = sqlx::query("UPDATE generation_memory SET lost_at = ?1 WHERE lost_at > ?1");
+        self.writer.execute(limit.bind(latest)).await.map(drop)
     }
 
     /// Returns when everything that was to be written before is on disk or given up.

@@ -13,16 +13,8 @@ impl Storage {
     }
 
     pub(crate) async fn note_count(&self, account: String, now: i64) -> Result<()> {
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    let note =
-                        sqlx::query("INSERT OR REPLACE INTO counted_redemption (account, voted_at) VALUES (?, ?)");
-                    note.bind(account).bind(now).execute(connection).await?;
-                    Ok(())
-                })
-            })
-            .await
+        let note = sqlx::query("INSERT OR REPLACE INTO counted_redemption (account, voted_at) VALUES (?, ?)");
+        self.writer.execute(note.bind(account).bind(now)).await.map(drop)
     }
 
     /// Whether the account has had all these distinct tickets verified, from a Unix time on.

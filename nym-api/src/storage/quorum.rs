@@ -52,28 +52,20 @@ impl Storage {
     /// # Errors
     /// Of the database.
     pub async fn record_double_spend(&self, record: DoubleSpendRecord) -> Result<bool> {
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    let [first, second] = &record.evidence;
-                    let inserted = sqlx::query(
-                        "INSERT OR IGNORE INTO double_spend
-                            (serial_number, ecash_pubkey, first_spending, second_spending, detected_at)
-                         SELECT ?, ?, ?, ?, ? WHERE (SELECT COUNT(*) FROM double_spend WHERE settled = ?) < ?",
-                    )
-                    .bind(record.serial.map(|serial| serial.to_vec()))
-                    .bind(&record.public_key)
-                    .bind(first)
-                    .bind(second)
-                    .bind(record.detected_at)
-                    .bind(OPEN)
-                    .bind(MAX_UNSETTLED)
-                    .execute(connection)
-                    .await?;
-                    Ok(inserted.rows_affected() == 1)
-                })
-            })
-            .await
+        let [first, second] = &record.evidence;
+        let insert = sqlx::query(
+            "INSERT OR IGNORE INTO double_spend
+                (serial_number, ecash_pubkey, first_spending, second_spending, detected_at)
+             SELECT ?, ?, ?, ?, ? WHERE (SELECT COUNT(*) FROM double_spend WHERE settled = ?) < ?",
+        )
+        .bind(record.serial.map(|serial| serial.to_vec()))
+        .bind(&record.public_key)
+        .bind(first)
+        .bind(second)
+        .bind(record.detected_at)
+        .bind(OPEN)
+        .bind(MAX_UNSETTLED);
+        Ok(self.writer.execute(insert).await? == 1)
     }
 
     /// A page of double spenders that are not on the blacklist for good yet, by their keys, from the one after `after` on.
@@ -116,19 +108,8 @@ impl Storage {
     /// # Errors
     /// Of the database.
     pub async fn settle_double_spend(&self, public_key: &str) -> Result<()> {
-        let public_key = public_key.to_owned();
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    sqlx::query("UPDATE double_spend SET settled = ? WHERE ecash_pubkey = ?")
-                        .bind(SETTLED)
-                        .bind(public_key)
-                        .execute(connection)
-                        .await?;
-                    Ok(())
-                })
-            })
-            .await
+        let settle = sqlx::query("UPDATE double_spend SET settled = ? WHERE ecash_pubkey = ?");
+        self.writer.execute(settle.bind(SETTLED).bind(public_key)).await.map(drop)
     }
 
     /// Remembers a deposit that a blacklisted key presented.
@@ -136,25 +117,17 @@ impl Storage {
     /// # Errors
     /// Of the database.
     pub async fn record_forfeit(&self, record: ForfeitRecord) -> Result<()> {
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    sqlx::query(
-                        "INSERT OR IGNORE INTO forfeit_evidence
-                            (deposit_id, ecash_pubkey, withdrawal_request, signature, presented_at)
-                         VALUES (?, ?, ?, ?, ?)",
-                    )
-                    .bind(record.deposit_id)
-                    .bind(&record.public_key)
-                    .bind(&record.withdrawal_request)
-                    .bind(&record.signature)
-                    .bind(record.presented_at)
-                    .execute(connection)
-                    .await?;
-                    Ok(())
-                })
-            })
-            .await
+        let insert = sqlx::query(
+            "INSERT OR IGNORE INTO forfeit_evidence
+                (deposit_id, ecash_pubkey, withdrawal_request, signature, presented_at)
+             VALUES (?, ?, ?, ?, ?)",
+        )
+        .bind(record.deposit_id)
+        .bind(&record.public_key)
+        .bind(&record.withdrawal_request)
+        .bind(&record.signature)
+        .bind(record.presented_at);
+        self.writer.execute(insert).await.map(drop)
     }
 
     /// The blacklisted key that presented a deposit here, if any did.
@@ -198,18 +171,9 @@ impl Storage {
     /// # Errors
     /// Of the database.
     pub async fn settle_forfeit(&self, deposit_id: u32) -> Result<()> {
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    sqlx::query("UPDATE forfeit_evidence SET settled = ? WHERE deposit_id = ?")
-                        .bind(SETTLED)
-                        .bind(deposit_id)
-                        .execute(connection)
-                        .await?;
-                    Ok(())
-                })
-            })
-            .await
+        let settle =
+            sqlx::query("UPDATE forfeit_evidence SET settled = ? WHERE deposit_id = ?").bind(SETTLED).bind(deposit_id);
+        self.writer.execute(settle).await.map(drop)
     }
 
     /// Removes evidence that has served: of double spenders and deposits that the quorum decided on, found before

@@ -126,18 +126,10 @@ impl Storage {
     /// # Errors
     /// Of the database.
     pub async fn note_promise(&self, proposal_id: u64, promise: Promise) -> Result<()> {
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    sqlx::query("UPDATE redemption SET state = MAX(state, ?) WHERE proposal_id = ?")
-                        .bind(promise as i64)
-                        .bind(deposits::signed(proposal_id))
-                        .execute(connection)
-                        .await?;
-                    Ok(())
-                })
-            })
-            .await
+        let note = sqlx::query("UPDATE redemption SET state = MAX(state, ?) WHERE proposal_id = ?")
+            .bind(promise as i64)
+            .bind(deposits::signed(proposal_id));
+        self.writer.execute(note).await.map(drop)
     }
 
     /// Gives tickets back whose proposal can never pay any more: for every other one that would be a second payment. False if
@@ -182,11 +174,8 @@ impl Storage {
 
     /// Forgets a day that cannot have been meant: this machine's clock was ahead when it was noted.
     pub(crate) async fn vote_after_at_most(&self, latest: EcashDay) -> Result<()> {
-        let limit = async move |connection: &mut SqliteConnection| {
-            let limited = sqlx::query("UPDATE own_memory SET votes_after = ?1 WHERE votes_after > ?1");
-            limited.bind(latest.to_string()).execute(connection).await.map(drop)
-        };
-        self.writer.write(move |connection| Box::pin(async move { Ok(limit(connection).await?) })).await
+        let limit = sqlx::query("UPDATE own_memory SET votes_after = ?1 WHERE votes_after > ?1");
+        self.writer.execute(limit.bind(latest.to_string())).await.map(drop)
     }
 
     /// Key generations that were ended before their time.

@@ -55,20 +55,11 @@ impl Storage {
 
     /// Notes the proposal that a request has made. One without has cost no fee, and does not count.
     pub(crate) async fn end_request(&self, row: i64, proposal_id: Option<u64>) -> Result<()> {
-        self.writer
-            .write(move |connection| {
-                Box::pin(async move {
-                    let note = match proposal_id {
-                        Some(id) => {
-                            sqlx::query("UPDATE payout_request SET proposal_id = ? WHERE id = ?").bind(signed(id))
-                        }
-                        None => sqlx::query("DELETE FROM payout_request WHERE id = ?"),
-                    };
-                    note.bind(row).execute(connection).await?;
-                    Ok(())
-                })
-            })
-            .await
+        let note = match proposal_id {
+            Some(id) => sqlx::query("UPDATE payout_request SET proposal_id = ? WHERE id = ?").bind(signed(id)),
+            None => sqlx::query("DELETE FROM payout_request WHERE id = ?"),
+        };
+        self.writer.execute(note.bind(row)).await.map(drop)
     }
 }
 

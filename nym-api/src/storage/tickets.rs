@@ -168,12 +168,7 @@ impl Storage {
 
     /// Runs statements in one transaction, and returns how many rows they changed.
     async fn change(&self, statements: String) -> Result<u64> {
-        let work = self.writer.write(move |connection| {
-            Box::pin(
-                async move { Ok(sqlx::query(AssertSqlSafe(statements)).persistent(false).execute(connection).await?) },
-            )
-        });
-        Ok(work.await?.rows_affected())
+        self.writer.execute(sqlx::query(AssertSqlSafe(statements)).persistent(false)).await
     }
 }
 

@@ -47,12 +47,8 @@ impl Storage {
 
     /// Whether a write succeeds now, and none has failed since the last call.
     pub(crate) async fn takes_writes(&self) -> bool {
-        let probe = self.writer.write(|connection| {
-            Box::pin(async move {
-                Ok(sqlx::query("UPDATE own_memory SET probes = probes + 1").execute(connection).await.map(drop)?)
-            })
-        });
-        let is_written = probe.await.is_ok();
+        let probe = sqlx::query("UPDATE own_memory SET probes = probes + 1");
+        let is_written = self.writer.execute(probe).await.is_ok();
         !self.writer.take_failure() && is_written
     }
 
@@ -64,15 +60,8 @@ impl Storage {
         let before = self.free_pages().await?;
         let mut free = before;
         while free > self.pages().await? / KEPT_FREE {
-            self.writer
-                .write(|connection| {
-                    Box::pin(async move {
-                        let statement = format!("PRAGMA incremental_vacuum({PAGES_AT_ONCE})");
-                        sqlx::query(AssertSqlSafe(statement)).execute(connection).await?;
-                        Ok(())
-                    })
-                })
-                .await?;
+            let statement = format!("PRAGMA incremental_vacuum({PAGES_AT_ONCE})");
+            self.writer.execute(sqlx::query(AssertSqlSafe(statement))).await?;
             let left = self.free_pages().await?;
             if left >= free {
                 // A file that was too long to be rewritten cannot shrink.

@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use futures::future::BoxFuture;
 use nym_admission::holding;
 use nym_io::database::{TIMEOUT, within};
-use sqlx::{Connection, SqliteConnection};
+use sqlx::query::Query;
+use sqlx::sqlite::SqliteArguments;
+use sqlx::{Connection, Sqlite, SqliteConnection};
 use tokio::sync::{Mutex, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
@@ -83,6 +85,12 @@ impl Writer {
     /// Whether a commit has failed since the last call.
     pub(super) fn take_failure(&self) -> bool {
         self.has_failed.swap(false, Ordering::Relaxed)
+    }
+
+    /// Runs one statement; returns the number of rows that it changed, once they are on disk.
+    pub(super) async fn execute(&self, query: Query<'static, Sqlite, SqliteArguments>) -> Result<u64> {
+        self.write(move |connection| Box::pin(async move { Ok(query.execute(connection).await?.rows_affected()) }))
+            .await
     }
 
     /// Runs `work` in a transaction; returns once that is on disk.

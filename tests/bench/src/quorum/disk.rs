@@ -168,7 +168,7 @@ async fn spend(
 /// What the signer's cleaner does with the default settings.
 async fn clean(storage: &Storage, now: i64) -> Result<()> {
     let today = EcashDay::containing(now)?;
-    storage.remove_issued_before(today.minus_days(2)?).await?;
+    storage.remove_answers_before(today.minus_days(2)?).await?;
     storage.remove_spent_before(today.minus_days(RETENTION_DAYS)?).await?;
     storage.remove_payments(now).await?;
     storage.forget_buyers_before(today.minus_days(PAYABLE_DAYS)?).await?;
