@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use crate::faces::Code;
 use crate::gas::GasError;
 use crate::store::StoreError;
 
@@ -35,7 +36,7 @@ impl SdkError {
     }
 
     /// An answer of a query service with a gRPC status: as the service's client would print it.
-    pub fn status(status: Status, text: impl std::fmt::Display) -> Self {
+    pub fn status(status: Code, text: impl std::fmt::Display) -> Self {
         Self::new(GRPC, status as u32, format!("rpc error: code = {status:?} desc = {text}"))
     }
 
@@ -43,10 +44,10 @@ impl SdkError {
     #[must_use]
     pub(crate) fn for_query(self) -> Self {
         let root = match (self.codespace.as_ref(), self.code) {
-            (GRPC, code) if code == Status::NotFound as u32 => Root::KeyNotFound,
-            (GRPC, code) if code == Status::InvalidArgument as u32 => Root::InvalidRequest,
-            (GRPC, code) if code == Status::FailedPrecondition as u32 => Root::InvalidRequest,
-            (GRPC, code) if code == Status::Unauthenticated as u32 => Root::Unauthorized,
+            (GRPC, code) if code == Code::NotFound as u32 => Root::KeyNotFound,
+            (GRPC, code) if code == Code::InvalidArgument as u32 => Root::InvalidRequest,
+            (GRPC, code) if code == Code::FailedPrecondition as u32 => Root::InvalidRequest,
+            (GRPC, code) if code == Code::Unauthenticated as u32 => Root::Unauthorized,
             ("undefined", 1) => Root::InvalidRequest,
             ("undefined", _) => return self,
             _ => Root::UnknownRequest,
@@ -69,25 +70,6 @@ impl SdkError {
 
 /// The codespace that marks errors with a gRPC status inside this process; never sent.
 const GRPC: &str = "grpc";
-
-/// The gRPC statuses that query services answer with.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Status {
-    /// 2.
-    Unknown = 2,
-    /// 3.
-    InvalidArgument = 3,
-    /// 5.
-    NotFound = 5,
-    /// 9.
-    FailedPrecondition = 9,
-    /// 12.
-    Unimplemented = 12,
-    /// 13.
-    Internal = 13,
-    /// 16.
-    Unauthenticated = 16,
-}
 
 /// The registered errors of codespace `sdk` that this chain can return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

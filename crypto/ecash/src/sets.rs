@@ -406,7 +406,7 @@ fn assemble<S: SignatureSet>(
     AggregatedSet { signatures: set.assemble(signatures), rejected }
 }
 
-fn enough(valid: usize, threshold: usize, rejected: &[u64]) -> Result<()> {
+pub(crate) fn enough(valid: usize, threshold: usize, rejected: &[u64]) -> Result<()> {
     let needed = threshold.max(1);
     if valid >= needed {
         Ok(())

@@ -109,10 +109,10 @@ pub trait Module: Send + Sync + 'static {
     }
 }
 
-/// The result of a message.
+/// The result of a message, or of all messages of a transaction.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct MsgResult {
-    /// The encoded response message.
+    /// The encoded response message; for a transaction, `TxMsgData`.
     pub data: Vec<u8>,
     /// The response messages with their type URLs: one for every message of this chain.
     pub responses: Vec<Any>,

@@ -29,16 +29,7 @@ pub(super) struct Runner<'a> {
 pub(super) struct TxOutcome {
     pub(super) gas_wanted: u64,
     pub(super) gas_used: u64,
-    pub(super) result: Result<Executed, Failed>,
-}
-
-/// A transaction that succeeded.
-#[derive(Default)]
-pub(super) struct Executed {
-    /// Encoded `TxMsgData`.
-    pub(super) data: Vec<u8>,
-    pub(super) events: Vec<Event>,
-    pub(super) responses: Vec<Any>,
+    pub(super) result: Result<MsgResult, Failed>,
 }
 
 /// A transaction that failed, with the events of the checks that it passed.
@@ -69,7 +60,7 @@ impl Runner<'_> {
         self.layers.merge();
         let ante_events = ctx.events.take();
         if matches!(self.mode, ExecMode::Check | ExecMode::Recheck) {
-            return TxOutcome::succeeded(&ctx.gas, Executed::default());
+            return TxOutcome::succeeded(&ctx.gas, MsgResult::default());
         }
 
         self.layers.push();
@@ -94,8 +85,8 @@ impl Runner<'_> {
     }
 }
 
-fn run_messages(ctx: &Context, messages: &[Any]) -> ExecResult<Executed> {
-    let mut executed = Executed::default();
+fn run_messages(ctx: &Context, messages: &[Any]) -> ExecResult<MsgResult> {
+    let mut executed = MsgResult::default();
     for (index, msg) in messages.iter().enumerate() {
         let result = ctx
             .router
@@ -139,7 +130,7 @@ impl TxOutcome {
         Self { gas_wanted: 0, gas_used: 0, result: Err(failed) }
     }
 
-    fn succeeded(gas: &GasMeter, executed: Executed) -> Self {
+    fn succeeded(gas: &GasMeter, executed: MsgResult) -> Self {
         Self { gas_wanted: gas.limit(), gas_used: gas.consumed(), result: Ok(executed) }
     }
 

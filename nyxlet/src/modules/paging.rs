@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use cosmos_sdk_proto::cosmos::base::query::v1beta1::{PageRequest, PageResponse};
 
-use crate::error::{ExecResult, SdkError, Status};
+use crate::error::{ExecResult, SdkError};
+use crate::faces::Code;
 use crate::gas::GasKv;
 use crate::store::{Order, prefix_end};
 
@@ -28,7 +29,7 @@ pub(crate) fn paginate<T>(
     }
     if request.offset > 0 && !request.key.is_empty() {
         let text = "paginate: invalid request, either offset or key is expected, got both";
-        return Err(SdkError::status(Status::InvalidArgument, text).into());
+        return Err(SdkError::status(Code::InvalidArgument, text).into());
     }
 
     let by_key = !request.key.is_empty();

@@ -5,7 +5,8 @@ use cosmos_sdk_proto::cosmos::tx::v1beta1::{SimulateRequest, SimulateResponse};
 use prost::Message;
 
 use crate::app::App;
-use crate::error::{SdkError, Status};
+use crate::error::SdkError;
+use crate::faces::Code;
 
 /// The path of the simulation.
 pub const SIMULATE: &str = "/cosmos.tx.v1beta1.Service/Simulate";
@@ -22,10 +23,10 @@ pub fn simulate(app: &App, request: &[u8]) -> Result<Vec<u8>, SdkError> {
         _ => request.tx_bytes,
     };
     if tx.is_empty() {
-        return Err(SdkError::status(Status::InvalidArgument, "empty txBytes is not allowed"));
+        return Err(SdkError::status(Code::InvalidArgument, "empty txBytes is not allowed"));
     }
     let simulation = app.simulate(&tx).map_err(|failed| {
-        SdkError::status(Status::Unknown, format!("{} with gas used: '{}'", failed.error, failed.gas_used))
+        SdkError::status(Code::Unknown, format!("{} with gas used: '{}'", failed.error, failed.gas_used))
     })?;
     #[allow(deprecated, reason = "every field of the message is written")]
     let result = ExecutionResult {

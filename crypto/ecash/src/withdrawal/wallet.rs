@@ -9,6 +9,7 @@ use crate::encoding::{Parts, from_bin, to_bin};
 use crate::keys::{SecretKeyUser, VerificationKeyAuth};
 use crate::parameters::{TICKETBOOK_SIZE, generators};
 use crate::prepared_key::PreparedKey;
+use crate::sets::enough;
 use crate::{BlindedSignature, EcashDay, EcashError, Result, Signature, TicketType};
 
 /// One signer's answer beside the key it signs with.
@@ -385,15 +386,6 @@ fn holds(
         (&secret_points[1], &G2Prepared::from(key.beta_g2[1])),
         (&-sig.s, &generators().g2_prepared),
     ])
-}
-
-fn enough(valid: usize, threshold: usize, rejected: &[u64]) -> Result<()> {
-    let needed = threshold.max(1);
-    if valid >= needed {
-        Ok(())
-    } else {
-        Err(EcashError::NotEnoughShares { needed, valid, rejected: rejected.to_vec() })
-    }
 }
 
 /// A scalar that is really a small integer.

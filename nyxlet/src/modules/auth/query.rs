@@ -12,7 +12,8 @@ use prost::Message;
 use super::{ACCOUNT_PREFIX, Account, MODULE_ACCOUNTS, account, module_account, number_key, params};
 use crate::address;
 use crate::app::Context;
-use crate::error::{ExecError, ExecResult, SdkError, Status};
+use crate::error::{ExecError, ExecResult, SdkError};
+use crate::faces::Code;
 use crate::modules::paging::paginate;
 use crate::store::StoreKey;
 
@@ -66,11 +67,11 @@ fn address_by_id(ctx: &Context, request: &[u8]) -> ExecResult<Vec<u8>> {
     let request: QueryAccountAddressByIdRequest = decode(request)?;
     if request.id != 0 {
         let text = "requesting with id isn't supported, try to request using account-id";
-        return Err(SdkError::status(Status::InvalidArgument, text).into());
+        return Err(SdkError::status(Code::InvalidArgument, text).into());
     }
     let number = request.account_id;
     let address = ctx.kv(StoreKey::Auth).get(&number_key(number))?.ok_or_else(|| {
-        SdkError::status(Status::NotFound, format!("account address not found with account number {number}"))
+        SdkError::status(Code::NotFound, format!("account address not found with account number {number}"))
     })?;
     Ok(QueryAccountAddressByIdResponse { account_address: address::encode(&address) }.encode_to_vec())
 }
@@ -86,10 +87,10 @@ fn module_accounts(ctx: &Context) -> ExecResult<Vec<u8>> {
 fn module_account_by_name(ctx: &Context, request: &[u8]) -> ExecResult<Vec<u8>> {
     let name = decode::<QueryModuleAccountByNameRequest>(request)?.name;
     if name.is_empty() {
-        return Err(SdkError::status(Status::InvalidArgument, "module name is empty").into());
+        return Err(SdkError::status(Code::InvalidArgument, "module name is empty").into());
     }
     if !MODULE_ACCOUNTS.iter().any(|(known, _)| *known == name) {
-        return Err(SdkError::status(Status::NotFound, format!("account {name} not found")).into());
+        return Err(SdkError::status(Code::NotFound, format!("account {name} not found")).into());
     }
     let account = module_account(ctx, &name)?;
     Ok(QueryModuleAccountByNameResponse { account: Some(account.to_any()) }.encode_to_vec())
@@ -111,9 +112,9 @@ fn string_to_bytes(request: &[u8]) -> ExecResult<Vec<u8>> {
 
 fn require(ctx: &Context, text: &str, empty: &str) -> ExecResult<Account> {
     if text.is_empty() {
-        return Err(SdkError::status(Status::InvalidArgument, empty).into());
+        return Err(SdkError::status(Code::InvalidArgument, empty).into());
     }
     let address = address::decode(text).map_err(SdkError::unregistered)?;
     let found = account(ctx, &address)?;
-    found.ok_or_else(|| SdkError::status(Status::NotFound, format!("account {text} not found")).into())
+    found.ok_or_else(|| SdkError::status(Code::NotFound, format!("account {text} not found")).into())
 }

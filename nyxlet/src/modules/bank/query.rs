@@ -18,7 +18,8 @@ use super::state::{
 };
 use crate::address;
 use crate::app::Context;
-use crate::error::{ExecResult, SdkError, Status};
+use crate::error::{ExecResult, SdkError};
+use crate::faces::Code;
 use crate::modules::paging::paginate;
 use crate::modules::{auth, coins};
 use crate::store::StoreKey;
@@ -102,7 +103,7 @@ fn denom_metadata(ctx: &Context, request: &[u8]) -> ExecResult<Vec<u8>> {
     check_denom(&request.denom)?;
     let Some(metadata) = metadata(ctx, &request.denom)? else {
         let text = format!("client metadata for denom {}", request.denom);
-        return Err(SdkError::status(Status::NotFound, text).into());
+        return Err(SdkError::status(Code::NotFound, text).into());
     };
     Ok(QueryDenomMetadataResponse { metadata: Some(metadata) }.encode_to_vec())
 }
@@ -162,12 +163,11 @@ fn coin(denom: &str, amount: u128) -> ProtoCoin {
 }
 
 fn check_denom(denom: &str) -> Result<(), SdkError> {
-    coins::check_denom(denom).map_err(|error| SdkError::status(Status::InvalidArgument, error))
+    coins::check_denom(denom).map_err(|error| SdkError::status(Code::InvalidArgument, error))
 }
 
 fn parse_address(text: &str) -> Result<Vec<u8>, SdkError> {
-    address::decode(text)
-        .map_err(|error| SdkError::status(Status::InvalidArgument, format!("invalid address: {error}")))
+    address::decode(text).map_err(|error| SdkError::status(Code::InvalidArgument, format!("invalid address: {error}")))
 }
 
 fn decode<M: Message + Default>(request: &[u8]) -> ExecResult<M> {

@@ -16,7 +16,8 @@ use super::proto_query::{
 };
 use crate::address;
 use crate::app::Context;
-use crate::error::{ExecError, ExecResult, Root, SdkError, Status};
+use crate::error::{ExecError, ExecResult, Root, SdkError};
+use crate::faces::Code;
 use crate::gas::{GasError, GasMeter};
 use crate::modules::paging::{DEFAULT_LIMIT, paginate};
 use crate::store::StoreKey;
@@ -253,7 +254,7 @@ fn page_request(request: Option<PageRequest>) -> ExecResult<PageRequest> {
 }
 
 fn invalid_argument(text: &str) -> ExecError {
-    SdkError::status(Status::InvalidArgument, text).into()
+    SdkError::status(Code::InvalidArgument, text).into()
 }
 
 fn decode_address(text: &str) -> ExecResult<Vec<u8>> {
