@@ -76,8 +76,6 @@ const GRPC: &str = "grpc";
 pub enum Root {
     /// Code 2.
     TxDecode,
-    /// Code 3.
-    InvalidSequence,
     /// Code 4.
     Unauthorized,
     /// Code 5.
@@ -114,18 +112,10 @@ pub enum Root {
     KeyNotFound,
     /// Code 26.
     InvalidHeight,
-    /// Code 29.
-    InvalidType,
     /// Code 30.
     TxTimeoutHeight,
-    /// Code 31.
-    UnknownExtensionOptions,
     /// Code 32.
     WrongSequence,
-    /// Code 34.
-    UnpackAny,
-    /// Code 35.
-    Logic,
     /// Code 37.
     NotSupported,
     /// Code 38.
@@ -163,7 +153,6 @@ impl Root {
     const fn entry(self) -> (u32, &'static str) {
         match self {
             Root::TxDecode => (2, "tx parse error"),
-            Root::InvalidSequence => (3, "invalid sequence"),
             Root::Unauthorized => (4, "unauthorized"),
             Root::InsufficientFunds => (5, "insufficient funds"),
             Root::UnknownRequest => (6, "unknown request"),
@@ -182,12 +171,8 @@ impl Root {
             Root::TxTooLarge => (21, "tx too large"),
             Root::KeyNotFound => (22, "key not found"),
             Root::InvalidHeight => (26, "invalid height"),
-            Root::InvalidType => (29, "invalid type"),
             Root::TxTimeoutHeight => (30, "tx timeout height"),
-            Root::UnknownExtensionOptions => (31, "unknown extension options"),
             Root::WrongSequence => (32, "incorrect account sequence"),
-            Root::UnpackAny => (34, "failed unpacking protobuf message from Any"),
-            Root::Logic => (35, "internal logic error"),
             Root::NotSupported => (37, "feature not supported"),
             Root::NotFound => (38, "not found"),
             Root::InvalidGasLimit => (41, "invalid gas limit"),
