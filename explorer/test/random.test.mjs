@@ -109,6 +109,15 @@ async function checkPanels(user, page, reference) {
   });
 }
 
+/** A user who is stuck reloads and goes on, so that the books still show what led there. */
+async function attempt(user, step) {
+  const error = await Promise.resolve().then(step).then(() => undefined, (error) => error);
+  books.judge("the user can finish every step", error && `${error.stack}\n${user.page.url()} has\n${await user.page.locator("#outbox, dialog").allTextContents()}`);
+  if (!error) return;
+  user.proxy.losesBroadcast = undefined;
+  await user.reload();
+}
+
 async function openContext(t) {
   const context = await browser.newContext();
   t.after(() => context.close());
@@ -156,12 +165,12 @@ test(`payments arrive once and panels equal the chain, whatever the user and the
     proxy.isFaulty = true;
     for (const [name, step] of dice(SEED, round).shuffle(Object.entries(STEPS))) {
       books.step = `round ${round}, ${name}`;
-      await step(user, dice(SEED, round, name));
+      await attempt(user, () => step(user, dice(SEED, round, name)));
       await books.checkNotices(user.page);
       await books.checkLabel(user.page);
     }
     books.step = `after round ${round}`;
-    await until("the payments", () => user.attend());
+    await attempt(user, () => until("the payments", () => user.attend()));
     await user.clickAny(dice(SEED, round, "banner"), "#pending summary:text('more')");
     await propose();
     await pass();

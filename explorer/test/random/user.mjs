@@ -15,6 +15,14 @@ const LEAVING = {
   reload: (user) => user.reload(),
 };
 
+/** Runs in the page, where the button may be gone. The click goes to whatever covers it, as a pointer's does. */
+function clickInPlace([button]) {
+  if (!button) return;
+  button.scrollIntoView({ block: "nearest" });
+  const { x, y, width, height } = button.getBoundingClientRect();
+  document.elementFromPoint(x + width / 2, y + height / 2)?.click();
+}
+
 export class User {
   constructor(tabs, books, proxy) {
     Object.assign(this, { tabs, books, proxy, page: tabs[0] });
@@ -49,11 +57,13 @@ export class User {
     await this.page.clock.fastForward(seconds * 1000);
   }
 
-  /** A panel may replace it at any moment, which is no fault. */
+  /** Chosen and clicked in one turn of the page, since a panel may replace it at any moment. */
   async clickAny(roll, selector) {
-    const all = this.page.locator(selector).filter({ visible: true });
-    const at = roll.below(await all.count());
-    await all.nth(at).click({ timeout: 1000 }).catch(() => undefined);
+    await this.page.locator(selector).filter({ visible: true }).evaluateAll((all, draw) => {
+      const one = all[draw % all.length];
+      one?.focus();
+      one?.click();
+    }, roll.below(1e6));
   }
 
   async search(roll) {
@@ -141,7 +151,7 @@ export class User {
   async attend() {
     for (const href of await this.page.locator('#outbox article[data-state="pending"] a[href^="#/tx/"]').evaluateAll((links) => links.map(({ hash }) => hash))) {
       this.books.permit(this.page, href.slice("#/tx/".length));
-      await this.page.locator(`#outbox article:has(a[href="${href}"])`).getByRole("button", { name: "Broadcast again" }).click({ timeout: 1000 }).catch(() => undefined);
+      await this.page.locator(`#outbox article:has(a[href="${href}"])`).getByRole("button", { name: "Broadcast again" }).evaluateAll(clickInPlace);
     }
     if (await this.page.locator('#outbox article[data-state="pending"]').count()) return false;
     const open = this.books.payments.filter(({ isConfirmed, isKnown }) => isConfirmed && !isKnown);
@@ -156,7 +166,7 @@ export class User {
   /** Dismisses the notice of a transfer, and tries it again. */
   async forget(roll) {
     const transfers = () => this.books.payments.filter(({ isConfirmed, isDismissed, to }) => isConfirmed && !isDismissed && typeof to !== "number");
-    await until("a transfer", async () => (await this.attend()) && (transfers().length || void (await this.pay(this.newPayment(roll, RECIPIENTS[0])))), 50);
+    await until("a transfer", async () => (await this.attend()) && (transfers().length || void (await this.pay(this.newPayment(roll, RECIPIENTS[0])))));
     const payment = roll.pick(transfers());
     payment.isDismissed = true;
     const buttons = this.page.locator("#outbox article", { hasText: written(payment.amount) }).getByRole("button", { name: "Dismiss" });
