@@ -27,7 +27,7 @@ test("hostile labels, memos, messages, errors, hosts and links are text", async 
     ["contracts", `${twin.contractAddress.slice(-5)} “<img src`],
     [`contract/${twin.contractAddress}`, `DetailsLabel${MARKUP}`],
     [`tx/${twin.transactionHash}`, `${MARKUP}\ufffdWWW`],
-    [`tx/${failed.transactionHash}`, "DetailsError", MARKUP, "18446744073709551615"],
+    [`tx/${failed.transactionHash}`, "Message 1 failed", MARKUP, "18446744073709551615"],
     [`search/${encodeURIComponent(`${MARKUP}!`)}`, MARKUP],
     ["account/x' OR tx.height>'0", "has no address"],
     ["..%2Fmain", "no such page"],

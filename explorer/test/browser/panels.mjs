@@ -9,13 +9,14 @@ const saved = async (page, name) => (await Promise.all([page.waitForEvent("downl
 
 /** Holds back the node's answers to the queries that contain a text, until the result is called. */
 async function hold(page, text) {
-  const { promise, resolve } = Promise.withResolvers();
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
   await tamper(page, "abci_query", async (ask, { data }) => {
     const answer = await ask();
-    if (Buffer.from(data, "hex").includes(text)) await promise;
+    if (Buffer.from(data, "hex").includes(text)) await released;
     return answer;
   });
-  return resolve;
+  return release;
 }
 
 test("panels: a new query takes the old answer away at once, and a late answer to an earlier one is dropped", async (t) => {

@@ -58,7 +58,7 @@ export const fitsWindow = async (page) => assert.ok(await page.evaluate(() => do
 /** Waits until all of these stand in it. */
 export async function shows(place, ...texts) {
   for (const hasText of texts) {
-    await place.filter({ hasText }).waitFor().catch(async () => assert.fail(`no ${hasText} in: ${await place.allTextContents()}`));
+    await place.filter({ hasText }).waitFor().catch(async () => assert.fail(`no ${hasText} in: ${String(await place.allTextContents()).replace(/\s+/g, " ")}`));
   }
 }
 
