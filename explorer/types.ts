@@ -68,7 +68,7 @@ declare global {
     & { time: number; node_id: number | null; change: Holdings };
   type Statement = { since: string; until: string; zone?: string; opening: Holdings; closing: Holdings; rows: Movement[]; coverage: Coverage };
   type DayFigures = Record<"date" | "pledged" | "delegated" | "operator_reward" | "delegator_reward", string> & { partial?: boolean; delegations: number };
-  type NodeDay = DayFigures & { growth: number | null; roles: Record<string, number> };
+  type NodeDay = DayFigures & { growth: number | null; roles: Record<string, number>; tickets?: number | null; ticket_income?: string | null };
   type NetworkDay = DayFigures & Record<"nodes" | "ticketbooks" | "tickets", number>;
   /** `days` are those on which `yearly` rests. `roleShare` includes standby, and `activeShare` does not. */
   type Realised = Partial<Record<"yearly" | "days" | "roleShare" | "activeShare" | "costChanges" | "costRises", number>>;

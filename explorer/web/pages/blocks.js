@@ -3,7 +3,7 @@ import { head, headers } from "../read/blocks.js";
 import { ago, count } from "../view/format.js";
 import { blockLink, short } from "../view/links.js";
 import { pagedPanel } from "../view/panel.js";
-import { cards } from "../view/table.js";
+import { table } from "../view/table.js";
 
 /** @returns {Page} */
 export default () => ({ title: "Blocks", parts: [pagedPanel("Latest first", Infinity, blocks, { every: 2 })] });
@@ -13,12 +13,12 @@ async function blocks(ask, from) {
   const tip = await head(ask);
   const last = Math.min(from, tip.height);
   const first = Math.max(tip.earliest, last - 19);
-  const content = cards(await headers(ask, first, last), "None yet.", [
-    { head: "Height", cell: ({ height }) => blockLink(height), lead: true },
+  const content = table(await headers(ask, first, last), "None yet.", [
+    { head: "Height", cell: ({ height }) => blockLink(height) },
     { head: "Created", cell: ({ time }) => ago(time) },
     { head: "Transactions", cell: ({ txs }) => count(txs) },
     { head: "Hash", cell: ({ hash }) => short(hash) },
-    { head: "Proposer", cell: ({ proposer }) => short(proposer) },
+    { head: "Proposer", cell: ({ proposer }) => short(proposer), wide: true },
   ]);
   return { content, next: first > tip.earliest ? first - 1 : undefined };
 }

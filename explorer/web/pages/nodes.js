@@ -15,7 +15,7 @@ import { download, nodeLink, short } from "../view/links.js";
 import { namedAccount } from "../view/named.js";
 import { panel, redraw, reloadSoon } from "../view/panel.js";
 import { badge, hundredths, roleBadge, saturation, score, scoreHistory } from "../view/parts.js";
-import { cards, sorted, table } from "../view/table.js";
+import { cards, sorted } from "../view/table.js";
 
 const USUAL_DAYS = 30;
 const LEGEND = "Yield is what a new delegation earns in a year, without compounding, if the node keeps this epoch's role and score. "
@@ -28,7 +28,7 @@ const LEGEND = "Yield is what a new delegation earns in a year, without compound
 
 /** @param {string} wanted @returns {Page} */
 export default function (wanted) {
-  const words = inAddress("filter", input({ type: "search", value: wanted, placeholder: "ID, name, country, host…", "aria-label": "Filter the nodes" }));
+  const words = inAddress("filter", input({ type: "search", value: wanted, placeholder: "ID, name, country…", "aria-label": "Filter the nodes" }));
   const amount = inAddress("amount", input({ inputmode: "decimal", size: "9", value: String(REFERENCE_AMOUNT / 1_000_000n) }));
   const leastScore = inAddress("score", input({ type: "number", min: "0", max: "1", step: "0.01" }));
   const mostMargin = inAddress("margin", input({ type: "number", min: "0", max: "100", step: "any" }));
@@ -206,8 +206,8 @@ async function monitors(ask) {
     const last = own[0] && (await ask.api(`v1/scores/reports/${encodeURIComponent(own[0].hash)}`)).body;
     return { address, identity, own, last, named: findings.filter(({ monitor }) => monitor === identity) };
   }));
-  return table(rows, "None.", [
-    { head: "Monitor", cell: ({ identity }) => short(identity) },
+  return cards(rows, "None.", [
+    { head: "Monitor", cell: ({ identity }) => short(identity), lead: true },
     { head: "Account", cell: ({ address }) => namedAccount(address) },
     { head: "Reports", cell: ({ own }) => own.length },
     { head: "Last report", cell: ({ last }) => last && [`epoch ${last.epoch} `, last.void && badge("void", "warn")] },

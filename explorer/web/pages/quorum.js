@@ -78,7 +78,7 @@ async function generations(ask) {
       { head: "From", cell: ({ epoch_id }) => link("quorum", epoch_id, `Ceremony ${epoch_id}`) },
       { head: "Key", cell: ({ resharing }) => (resharing ? "reshared" : "new") },
       { head: "Threshold", cell: ({ threshold, verified_keys }) => `${threshold} of ${verified_keys}` },
-      { head: "State", cell: ({ usable_until: end }) => (end ? [badge("Retired", "quiet"), " validity ends ", ago(time(end))] : badge("In service", "good")) },
+      { head: "State", cell: ({ usable_until: end }) => (end ? [badge("Retired", "quiet"), " end of validity: ", ago(time(end))] : badge("In service", "good")) },
     ]),
   ];
 }
@@ -111,7 +111,7 @@ async function ceremony(ask, wanted) {
     isRunning && running.deadline && h("p.info", "In progress. Deadline of this phase: ", ago(time(running.deadline))),
     waiting && h("div.row", h("span.warn", "It waits for"), waiting),
     failure && h("p.bad", "Failed in block ", blockLink(failure.tx.height), `: ${failure.event.reason}`),
-    h("div.row.quiet", dealers.map(({ node_index, dealer }) => h("span", `Signer ${node_index} is `, namedAccount(dealer), "."))),
+    h("div.row.quiet", dealers.map(({ node_index, dealer }) => h("span", `Signer ${node_index} is `, namedAccount(dealer)))),
   ];
 }
 

@@ -28,6 +28,8 @@ const STAKE = { caption: "Stake", values: (row) => [row.pledged, row.delegated],
 const REWARDS = { caption: "Rewards", values: (row) => [row.operator_reward, row.delegator_reward], ...MONEY };
 /** @type {Measure<DayFigures>} */
 const DELEGATIONS = { caption: "Delegations", values: (row) => [row.delegations] };
+/** @type {Measure<NodeDay>} */
+const TICKETS = { caption: "Income from tickets", values: (row) => (row.ticket_income == null ? undefined : [row.ticket_income]), written: roughNym, exact: nym };
 const ROLES = ["entry", "mix", "exit", "standby", "unknown"];
 
 export const networkHistory = () => historyPanel("network", "This page shows only the present.", async (_, /** @type {Day<NetworkDay>[]} */ all) => charts(all, [
@@ -58,6 +60,7 @@ export function nodeHistory(id, estimate) {
           mark: expected === undefined ? undefined : { name: "Estimate", value: expected * 100 },
         },
         { ...STAKE, names }, DELEGATIONS, { ...REWARDS, names },
+        ...(all.some(({ row }) => row?.tickets) ? [TICKETS] : []),
         { caption: "Epochs by role", names: ROLES.map(words), values: (row) => ROLES.map((role) => row.roles[role] ?? 0) },
       ]),
     ];

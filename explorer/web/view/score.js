@@ -57,7 +57,7 @@ function setUp(configuration) {
 const seen = ({ fault, direct, via, traffic, stress, clock }) => [
   fault && (FAULTS.get(fault) ?? fault),
   direct && `${direct.join(" of ")} test packets arrived${via ? ` at node ${via}` : ""}`,
-  traffic && `${traffic.own.join(" of ")} loop packets returned through it, ${traffic.peers.join(" of ")} through its peers`,
+  traffic && `${traffic.own.join(" of ")} loop packets returned through it${traffic.peers[1] ? `, ${traffic.peers.join(" of ")} through its peers` : ""}`,
   stress != null && `under load it delivered ${hundredths(stress)}`,
   clock && `its clock differs by ${clock} s, which does not affect the score`,
 ].filter(Boolean).join("; ");

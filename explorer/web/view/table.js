@@ -23,7 +23,7 @@ export function table(rows, empty, columns, state = {}) {
     const { shown = ROWS_AT_ONCE } = state;
     const lines = sorted(rows, columns, state).slice(0, shown).map((row) => h("tr", columns.map((column) => cell(column, row))));
     const frame = h("div.scrolls", h("table", h("thead", h("tr", columns.map(heading))), h("tbody", lines)));
-    const more = () => button(`Show more of ${count(rows.length)}`, () => change({ shown: shown + ROWS_AT_ONCE }));
+    const more = () => button(`Show more (${count(rows.length - shown)} left)`, () => change({ shown: shown + ROWS_AT_ONCE }));
     return h("div.stack", set(frame, { tabindex: "0", role: "group", "aria-label": "Table" }), rows.length > shown && more());
   }
 
