@@ -71,29 +71,40 @@ writeFileSync(join(folder, "state.json"), JSON.stringify(await rpc(endpoints.rpc
 writeFileSync(join(folder, "network.env"), readFileSync(envFile, "utf8").replaceAll(new URL(endpoints.rpc).host, new URL(archive).host));
 stop();
 let server;
-after(async () => {
+async function cleanUp() {
   server?.kill("SIGKILL");
   await network("stop");
-  rmSync(folder, { recursive: true, maxRetries: 3 });
-});
-await network("start", "--validators", "2", "--accounts", "1", "--rpc-port", String(PORT), "--block-pause", "500", "--contracts-of", join(folder, "state.json"), "--genesis", GENESIS);
-const nymApi = [join(repository, "target/release/nym-api"), "-c", join(folder, "network.env")];
-await run(...nymApi, "init", "--folder", join(folder, "api"), "--enable-history", "--nyxd-validator", archive, "--bind-address", new URL(api).host, "--metrics-address", `127.0.0.1:${PORT + 21}`);
-server = spawn(nymApi[0], [...nymApi.slice(1), "run", "--folder", join(folder, "api")], { stdio: "ignore" });
+  rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+}
+after(cleanUp);
+// `after` does not run if this file fails while it is loaded.
+const { user, operator, early, delegation, failed } = await prepare().catch((error) => cleanUp().then(() => Promise.reject(error)));
 
-// The first validator gets enough stake to go on alone.
-const operator = await run(binary, "keys", "show", "validator", "--bech", "val", "--address", "--keyring-backend", "test", "--home", home(0));
-const early = await send("staking", "delegate", operator, "9800000000000unyx");
-const user = await Sender.connect(archive, await DirectSecp256k1HdWallet.fromMnemonic(WORDS, { prefix: "n" }));
-await propose((authority) => ({ "@type": "/cosmos.upgrade.v1beta1.MsgSoftwareUpgrade", authority, plan: { name: "v9.0.0", height: "1000000" } }), true);
-await halt(1);
-await propose((sender) => ({ "@type": "/cosmwasm.wasm.v1.MsgUpdateAdmin", sender, new_admin: user.address, contract: contracts.mixnet }), false);
-const delegation = await new Mixnet.SigningClient(user, contracts.mixnet).execute.delegate({ node_id: 1000 }, { funds: unym(100e6) });
-const transfer = (amount) => ({ typeUrl: "/cosmos.bank.v1beta1.MsgSend", value: { fromAddress: user.address, toAddress: user.address, amount: unym(amount) } });
-const failed = await user.chain.signAndBroadcast(user.address, [transfer(1), transfer(10n ** 18n)], { amount: unym(10_000), gas: "400000" });
-await until("the upgrade to pass", async () => (await query("gov", "proposal", "1")).proposal.status === "PROPOSAL_STATUS_PASSED");
-await until("the jail", async () => (await query("staking", "validators")).validators.some(({ jailed }) => jailed));
-await until("the nym-api", async () => (await fetch(`${api}/v1/history/status`).then((answer) => answer.json()).catch(() => ({}))).checked_height);
+async function prepare() {
+  await network("start", "--validators", "2", "--accounts", "1", "--rpc-port", String(PORT), "--block-pause", "500", "--contracts-of", join(folder, "state.json"), "--genesis", GENESIS);
+  const nymApi = [join(repository, "target/release/nym-api"), "-c", join(folder, "network.env")];
+  await run(...nymApi, "init", "--folder", join(folder, "api"), "--enable-history", "--nyxd-validator", archive, "--bind-address", new URL(api).host, "--metrics-address", `127.0.0.1:${PORT + 21}`);
+  // Or the history would wait some minutes for the blocks before the genesis.
+  const options = join(folder, "api/data/options.toml");
+  const first = (await rpc(archive, "status")).sync_info.earliest_block_height;
+  writeFileSync(options, readFileSync(options, "utf8").replace(/^start_height = .*/m, `start_height = ${first}`));
+  server = spawn(nymApi[0], [...nymApi.slice(1), "run", "--folder", join(folder, "api")], { stdio: "ignore" });
+
+  // The first validator gets enough stake to go on alone.
+  const operator = await run(binary, "keys", "show", "validator", "--bech", "val", "--address", "--keyring-backend", "test", "--home", home(0));
+  const early = await send("staking", "delegate", operator, "9800000000000unyx");
+  const user = await Sender.connect(archive, await DirectSecp256k1HdWallet.fromMnemonic(WORDS, { prefix: "n" }));
+  await propose((authority) => ({ "@type": "/cosmos.upgrade.v1beta1.MsgSoftwareUpgrade", authority, plan: { name: "v9.0.0", height: "1000000" } }), true);
+  await halt(1);
+  await propose((sender) => ({ "@type": "/cosmwasm.wasm.v1.MsgUpdateAdmin", sender, new_admin: user.address, contract: contracts.mixnet }), false);
+  const delegation = await new Mixnet.SigningClient(user, contracts.mixnet).execute.delegate({ node_id: 1000 }, { funds: unym(100e6) });
+  const transfer = (amount) => ({ typeUrl: "/cosmos.bank.v1beta1.MsgSend", value: { fromAddress: user.address, toAddress: user.address, amount: unym(amount) } });
+  const failed = await user.chain.signAndBroadcast(user.address, [transfer(1), transfer(10n ** 18n)], { amount: unym(10_000), gas: "400000" });
+  await until("the upgrade to pass", async () => (await query("gov", "proposal", "1")).proposal.status === "PROPOSAL_STATUS_PASSED");
+  await until("the jail", async () => (await query("staking", "validators")).validators.some(({ jailed }) => jailed));
+  await until("the nym-api", async () => (await fetch(`${api}/v1/history/status`).then((answer) => answer.json()).catch(() => ({}))).checked_height);
+  return { user, operator, early, delegation, failed };
+}
 
 /** Opens each page, which must have no failed part, fit a phone, and show these facts. */
 async function walk(t, settings, pages) {
