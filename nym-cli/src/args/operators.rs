@@ -144,6 +144,7 @@ pub(super) struct BondingArgs {
 }
 
 #[derive(Debug, Subcommand)]
+#[allow(clippy::enum_variant_names, reason = "they are the names of the commands")]
 pub(super) enum Settings {
     /// Change the node's host or HTTP port; takes effect immediately
     UpdateConfig {
