@@ -16,6 +16,7 @@ const {
 } = await import("./browser/world.mjs");
 
 const NODES = 1000;
+const NO_SIGNER = "No signer answers. Try again";
 const WORDS = `${"abandon ".repeat(23)}art`;
 const PORT = Number(process.env.NYXD_RPC_PORT ?? 27957);
 const [archive, pruning, api] = [0, 10, 20].map((step) => `http://127.0.0.1:${PORT + step}`);
@@ -106,14 +107,14 @@ async function prepare() {
   return { user, operator, early, delegation, failed };
 }
 
-/** Opens each page, which must have no failed part, fit a phone, and show these facts. */
+/** Opens each page, which must fit a phone and show these facts. No part may fail, except for want of a signer. */
 async function walk(t, settings, pages) {
   const page = await visit(t, "#/sources", { settings, viewport: { width: 360, height: 800 } });
   for (const [hash, facts] of Object.entries(pages)) {
     await t.test(`#/${hash}`, async () => {
       await go(page, `#/${hash}`);
       await shows(page.locator("main"), ...facts);
-      assert.deepEqual(await page.locator(".problem:visible").allTextContents(), []);
+      assert.deepEqual(await page.locator(".problem:visible").allTextContents(), facts.filter((fact) => fact === NO_SIGNER));
       await fitsWindow(page);
     });
   }
@@ -122,7 +123,6 @@ async function walk(t, settings, pages) {
 
 const ON_EVERY_NODE = {
   "": ["Bonded nodes1,000", "Ready to sign: 0 of 3"],
-  blocks: ["Page 1"],
   nodes: ["1,000 of 1,000 nodes"],
   "node/1000": ["Waiting for the end of the epoch"],
   [`account/${user.address}`]: ["Queued stake100 NYM"],
@@ -133,12 +133,13 @@ const ON_EVERY_NODE = {
   contracts: ["mixnet “"],
   [`contract/${contracts.mixnet}`]: ["crate:nym-mixnet-contract"],
   quorum: ["Does not answer", "Signer 1: confirmed"],
-  tickets: ["Deposited"],
+  tickets: ["Deposited", NO_SIGNER],
 };
 
 test("on nyxd every page shows its facts, and the banner has the validators' vote and their upgrade", async (t) => {
   const page = await walk(t, { rpc: archive, api, contracts }, {
     ...ON_EVERY_NODE,
+    blocks: ["Page 1"],
     [`block/${delegation.height}`]: ["Delegate 100 NYM to node 1000"],
     [`tx/${early}`]: ["9,800,000 NYX", operator, "Success"],
     [`tx/${failed.transactionHash}`]: ["Message 2 failed", /Message 1: .*Undone.*Message 2: .*Failed/s],
@@ -158,6 +159,7 @@ test("a node that prunes says which blocks it lacks, and shows all that is in th
   await until("the pruning", async () => Number((await rpc(pruning, "status")).sync_info.earliest_block_height) > failed.height);
   const page = await walk(t, { rpc: pruning, api, contracts }, {
     ...ON_EVERY_NODE,
+    blocks: ["This node keeps blocks from"],
     [`block/${delegation.height}`]: ["This node keeps blocks from"],
     [`tx/${early}`]: ["The node did not return the block", "Success"],
   });
@@ -170,5 +172,5 @@ test("a node without an index of transactions says so", async (t) => {
   await halt(1);
   await revive('config tx_index.indexer "null"');
   const lack = "This RPC node keeps no index of transactions";
-  await walk(t, { rpc: pruning, api, contracts }, { [`tx/${early}`]: [lack], "node/1": [lack], tickets: [lack], quorum: ["Signer 1: confirmed"], "": ["Bonded nodes1,000"] });
+  await walk(t, { rpc: pruning, api, contracts }, { [`tx/${early}`]: [lack], "node/1": [lack], tickets: [lack, NO_SIGNER], quorum: ["Signer 1: confirmed"], "": ["Bonded nodes1,000"] });
 });

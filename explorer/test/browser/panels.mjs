@@ -128,6 +128,11 @@ test("panels: a nym-api without the table of nodes is named as the reason for mi
   await shows(part(await visit(t, "#/nodes", { before }), "Bonded nodes"), "This nym-api has no table of nodes", "Node 7", "Layer 2");
 });
 
+test("panels: spent tickets come from a signer, also where the named nym-api is none", async (t) => {
+  const page = await visit(t, "#/tickets", { settings: { rpc: endpoints.rpc, api: "./", contracts } });
+  await shows(part(page, "Issued and spent, as reported by one signer"), "Spent tickets verified");
+});
+
 test("panels: search takes a block's number, a contract's name, and a host with its port", async (t) => {
   const { host, custom_http_port: port } = (await mixnet.query.getNymNodeDetails({ node_id: 4 })).details.bond_information.node;
   const page = await visit(t, "#/sources");

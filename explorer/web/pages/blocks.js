@@ -1,5 +1,6 @@
 // `#/blocks`: the latest first.
 import { head, headers } from "../read/blocks.js";
+import { h } from "../view/elements.js";
 import { ago, count } from "../view/format.js";
 import { blockLink, short } from "../view/links.js";
 import { pagedPanel } from "../view/panel.js";
@@ -20,5 +21,6 @@ async function blocks(ask, from) {
     { head: "Hash", cell: ({ hash }) => short(hash) },
     { head: "Proposer", cell: ({ proposer }) => short(proposer), wide: true },
   ]);
-  return { content, next: first > tip.earliest ? first - 1 : undefined };
+  const pruned = first === tip.earliest && first > 1 && h("p.quiet", `This node keeps blocks from ${count(first)} on.`);
+  return { content: [content, pruned], next: first > tip.earliest ? first - 1 : undefined };
 }

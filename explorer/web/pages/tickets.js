@@ -1,6 +1,7 @@
 // `#/tickets`: the chain knows what is sold and paid; only signers know what is spent.
 import { chainNow, head } from "../read/blocks.js";
 import { absent } from "../read/http.js";
+import { anySigner } from "../read/reading.js";
 import { events } from "../read/transactions.js";
 import { stored } from "../read/values.js";
 import { h } from "../view/elements.js";
@@ -55,8 +56,9 @@ async function paid(ask) {
 
 /** @param {Reading} ask */
 async function days(ask) {
+  const signer = await anySigner();
   /** @type {[{ issued: { issuanceDate: string, count: number }[] }, { days: { spend_date: string, shard_entries: number, aggregate_entries: number }[] }]} */
-  const [{ issued }, { days }] = await Promise.all([ask.api("v1/ecash/issued-ticketbooks-count?per_page=100"), ask.api("v1/ecash/spent-tickets")]);
+  const [{ issued }, { days }] = await Promise.all([ask.api("v1/ecash/issued-ticketbooks-count?per_page=100", signer), ask.api("v1/ecash/spent-tickets", signer)]);
   const spent = new Map(days.filter((day) => day.shard_entries || day.aggregate_entries).map((day) => [day.spend_date, day]));
   const dates = new Set([...issued.map((books) => books.issuanceDate), ...spent.keys()]);
   // A signer publishes a ticketbook only after its expiration date.

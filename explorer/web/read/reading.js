@@ -212,9 +212,11 @@ export async function signers(ask) {
 /** The addresses that the signers have announced. */
 export const signerUrls = async () => (await signers(new Reading()).catch(absent))?.flatMap((signer) => endpoint(signer.announce_address) ?? []) ?? [];
 
-/** The nym-api that is named, or else the first signer that answers. A silent one does not hold up the next. @type {() => Promise<URL>} */
-export const api = remembered(30_000, async () => {
-  if (settings.api) return settings.api;
+/** The nym-api that is named, or else a signer. */
+export const api = async () => settings.api ?? anySigner();
+
+/** The first that answers. A silent one does not hold up the next. @type {() => Promise<URL>} */
+export const anySigner = remembered(30_000, async () => {
   const urls = await signerUrls();
   if (!urls.length) throw new Missing("Not measured here: the network has no signers.");
   let isFound = false;
@@ -223,7 +225,7 @@ export const api = remembered(30_000, async () => {
     if (!isFound) await fetchJson(new URL("v1/ecash/signer-status", url));
     isFound = true;
     return url;
-  })).catch(() => Promise.reject(new Error("No signer answers: set a nym-api under Sources.")));
+  })).catch(() => Promise.reject(new Error(settings.api ? "No signer answers." : "No signer answers: set a nym-api under Sources.")));
 });
 
 /** An object whose method `getState` asks `get_state`. @param {(query: string, fields: object) => unknown} ask @returns {any} */

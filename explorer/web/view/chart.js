@@ -30,7 +30,7 @@ export function barChart(caption, bars, written, { mark, top = roundUp(Math.max(
   });
   const level = mark && svg("path", { d: `M0 ${100 - scaled(mark.value)}H${bars.length}` });
   const axes = h("div.axes",
-    h("div.y-axis", [top, top / 2, 0].map((value) => h("span", written(value)))),
+    h("div.y-axis", [top, top / 2, 0].map((value) => h("span", (!value || mark?.value || bars.some(heightOf)) && written(value)))),
     svg("svg", { class: "chart", viewBox: `0 0 ${bars.length} 100`, preserveAspectRatio: "none" }, drawn, level),
     h("div.x-axis", [...new Set([bars[0], bars[bars.length - 1]])].map(({ at }) => h("span", clip(at, 20)))));
   const keys = new Map(bars.flatMap(({ parts = [] }) => parts).filter(({ name, value }) => name && value).map(({ name, tone }) => [name, tone]));
