@@ -14,7 +14,7 @@ export * from "../../../schema/typescript/dist/index.js";
 export { go };
 
 const TIMEOUT_MS = 120_000;
-const options = process.env.EXPLORER_LOCALNET ?? "--signers 3 --nodes 7 --signer-port 0 --lose 3=0.3";
+const options = process.env.EXPLORER_LOCALNET ?? "--demo --signers 3 --nodes 7 --signer-port 0 --lose 3=0.3";
 const { report, envFile, stop } = await startLocalnet(options.split(" "));
 export { envFile, stop };
 export const { addresses, contracts, endpoints, mnemonics, chain_id: chainId } = report;

@@ -12,7 +12,7 @@ import { camelCase, pascalCase, referenced } from "../generator/types.mjs";
 import { assertCompiles, collect, nextEpoch, root, signingOf, waitingDelegations } from "./support.mjs";
 
 const { Mixnet, NetworkMonitors, Sender, unym } = nyx;
-const { report, stop } = await startLocalnet(["--signers", "2", "--no-monitors", "--signer-port", "0"]);
+const { report, stop } = await startLocalnet(["--demo", "--signers", "2", "--no-monitors", "--signer-port", "0"]);
 after(stop);
 const { addresses, contracts, endpoints, mnemonics } = report;
 const chain = await nyx.connect(endpoints.rpc);

@@ -17,7 +17,7 @@ import { checkRoutes } from "./routes.mjs";
 import { assertCompiles, collect, eventually, nextEpoch, root, run, signingOf, waitingDelegations } from "./support.mjs";
 
 const repository = join(root, "../..");
-const { report, envFile, stop } = await startLocalnet(["--signers", "2", "--no-monitors", "--signer-port", "0"]);
+const { report, envFile, stop } = await startLocalnet(["--demo", "--signers", "2", "--no-monitors", "--signer-port", "0"]);
 after(stop);
 const { addresses, contracts, endpoints, mnemonics } = report;
 const chain = await connect(endpoints.rpc);
