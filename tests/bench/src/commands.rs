@@ -13,7 +13,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::process::Command;
 
 use self::cases::{CASES, Case, EXCUSED, ROUTES};
-use self::network::Network;
+use self::network::{Network, indices};
 use self::proxy::{Proxy, Traffic};
 use crate::Options;
 use crate::row::{Goal, Row};
@@ -55,6 +55,9 @@ async fn run(program: &Path, home: &Path, network: &Network, case: &Case) -> Res
     let mut command = Command::new(program);
     command.env_clear().env("HOME", home).env("HTTP_PROXY", &proxy.url).env("MNEMONIC", mnemonic);
     command.arg("-c").arg(network.localnet.env_file());
+    if let Some(indices) = indices(case.who) {
+        command.arg("--account-index").arg(indices);
+    }
     command.args(network.fill(case.words).split(' '));
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
     let mut errors = String::new();

@@ -14,9 +14,9 @@ pub enum Who {
     Delegator,
     /// It delegates to every other node.
     Large,
-    /// It owns a node that runs.
+    /// It owns a node.
     Operator,
-    /// Its mnemonic has twenty accounts that own a node each.
+    /// Twenty accounts that own a node each.
     Fleet,
     /// The governance key that has made the proposals.
     Member,
@@ -53,7 +53,7 @@ pub const CASES: &[Case] = &[
     Case { limit: Some(8), ..reads(Delegator, "status") },
     Case { limit: Some(12), ..reads(Large, "status") },
     reads(Operator, "status"),
-    reads(Fleet, "status --account-index $INDICES"),
+    reads(Fleet, "status"),
     reads(Member, "status"),
     Case { limit: Some(6), ..reads(Delegator, "mixnet delegators list") },
     reads(Large, "mixnet delegators list"),
@@ -72,7 +72,7 @@ pub const CASES: &[Case] = &[
     Case { pages: 1, ..reads(Nobody, "mixnet query delegations") },
     reads(Nobody, "mixnet query delegations --delegator $LARGE"),
     reads(Nobody, "mixnet query epoch"),
-    reads(Nobody, "mixnet query epoch --verify $EPOCH"),
+    Case { pages: 2, ..reads(Nobody, "mixnet query epoch --verify $EPOCH") },
     reads(Operator, "mixnet query estimated-reward"),
     reads(Nobody, "mixnet query gateways"),
     reads(Nobody, "mixnet query key-validity"),
@@ -82,7 +82,7 @@ pub const CASES: &[Case] = &[
     Case { pages: 4, ..reads(Nobody, "mixnet query pending-events") },
     reads(Nobody, "mixnet query rewarded-set"),
     reads(Nobody, "mixnet query rewarding-params"),
-    reads(Nobody, "mixnet query rewards --epoch $EPOCH"),
+    Case { pages: 2, ..reads(Nobody, "mixnet query rewards --epoch $EPOCH") },
     reads(Operator, "mixnet query score"),
     reads(Nobody, "mixnet query totals"),
     reads(Large, "mixnet statement"),
@@ -109,7 +109,7 @@ pub const CASES: &[Case] = &[
     sends(Large, "mixnet delegators rewards claim --all"),
     sends(Large, "mixnet delegators undelegate --mix-id 2"),
     sends(Operator, "mixnet operators nymnode rewards claim"),
-    sends(Fleet, "mixnet operators nymnode rewards claim --account-index $INDICES --to $LARGE --yes"),
+    sends(Fleet, "mixnet operators nymnode rewards claim --to $LARGE --yes"),
     sends(Member, "quorum propose price 60nym"),
     sends(Voter, "quorum vote $PROPOSAL yes"),
 ];

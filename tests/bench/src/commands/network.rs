@@ -11,8 +11,8 @@ use axum::http::StatusCode;
 use axum::{Json, Router};
 use cosmwasm_std::{BankMsg, Coin, coin};
 use ed25519_dalek::{Signer as _, SigningKey};
-use futures::future::try_join_all;
-use localnet::{Account, Localnet, Parameters, Setup};
+use futures::future::{join_all, try_join_all};
+use localnet::{Account, LocalSigner, Localnet, Parameters, Setup};
 use nym_mixnet_contract::constants::NYM;
 use nym_mixnet_contract::msg::ExecuteMsg;
 use nym_node_requests::Signed;
@@ -30,6 +30,7 @@ use super::cases::Who;
 use crate::Options;
 use crate::topology::day::announcement;
 
+/// The localnet's own. They are stopped, because each would read all nodes again after each bond.
 const REAL_NODES: u32 = 5;
 const FLEET: u32 = 20;
 /// An index under the public mnemonic.
@@ -58,10 +59,11 @@ impl Network {
             contracts: contracts.clone(),
             ..Setup::default()
         };
-        let localnet = Localnet::start(setup).await?;
+        let mut localnet = Localnet::start(setup).await?;
         localnet.hand_over(Duration::from_secs(3 * 86_400)).await?;
+        join_all(localnet.nodes.drain(..).map(localnet::Node::stop)).await;
         let network = Self { localnet, nodes: REAL_NODES, contracts, values: Vec::new() };
-        network.delegate(&network.account(Who::Delegator), vec![1]).await?;
+        network.delegate(&network.account(Who::Delegator), vec![REAL_NODES + 1]).await?;
         Ok(network)
     }
 
@@ -70,6 +72,8 @@ impl Network {
         ensure!(nodes > self.nodes, "the sizes must ascend");
         let new = Vec::from_iter(self.nodes + 1..=nodes);
         tracing::info!("bonding {} nodes", new.len());
+        // They too would follow each bond.
+        join_all(self.localnet.signers.iter_mut().map(LocalSigner::stop)).await;
         for some in new.chunks(50) {
             let owners = some.iter().map(|number| operator(*number)).collect::<Result<Vec<_>>>()?;
             self.fund(&owners).await?;
@@ -77,9 +81,11 @@ impl Network {
         }
         let first = if self.nodes == REAL_NODES { 1 } else { self.nodes + 1 };
         self.delegate(&self.account(Who::Large), (first..=nodes).filter(|node_id| node_id % 2 == 0).collect()).await?;
+        self.localnet.start_signers().await?;
+        let described = usize::try_from(nodes - REAL_NODES)?;
         for signer in &self.localnet.signers {
             let lists_all =
-                async || signer.api().skimmed_nodes().await.is_ok_and(|list| list.nodes.data.len() >= nodes as usize);
+                async || signer.api().skimmed_nodes().await.is_ok_and(|list| list.nodes.data.len() >= described);
             eventually_within(TIMEOUT, "the descriptions of all nodes", lists_all).await;
         }
         // The first epoch only assigns roles.
@@ -113,7 +119,6 @@ impl Network {
             ("$FLEET", fleet.collect::<Result<Vec<String>>>()?.join(" ")),
             ("$HASH", sent.hash.to_string()),
             ("$HEIGHT", sent.height.to_string()),
-            ("$INDICES", format!("{}-{}", FIRST_OPERATOR + REAL_NODES + 1, FIRST_OPERATOR + REAL_NODES + FLEET)),
             ("$LARGE", large),
             ("$MIXNET", self.localnet.mixnet.address().to_string()),
             ("$MULTISIG", multisig.address().to_string()),
@@ -132,8 +137,7 @@ impl Network {
             Who::Nobody => accounts.users[0].clone(),
             Who::Delegator => accounts.users[1].clone(),
             Who::Large => accounts.users[2].clone(),
-            Who::Operator => accounts.operators[0].clone(),
-            Who::Fleet => accounts.master.clone(),
+            Who::Operator | Who::Fleet => accounts.master.clone(),
             Who::Member => self.localnet.governance_key(1),
             Who::Voter => self.localnet.governance_key(2),
         }
@@ -171,6 +175,16 @@ impl Network {
             mixnet.execute_many(&messages, "").await?;
         }
         Ok(())
+    }
+}
+
+/// The value of `--account-index`, if the account is not its mnemonic's first.
+pub fn indices(who: Who) -> Option<String> {
+    let first = FIRST_OPERATOR + REAL_NODES + 1;
+    match who {
+        Who::Operator => Some((first + FLEET).to_string()),
+        Who::Fleet => Some(format!("{first}-{}", first + FLEET - 1)),
+        _ => None,
     }
 }
 
