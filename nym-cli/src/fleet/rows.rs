@@ -23,6 +23,8 @@ pub(crate) fn read<Options: Args, Checked>(
     };
     let prefix = session.prefix()?;
     let given = session.secret.is_given().then(|| session.secret.accounts(&prefix)).transpose()?.unwrap_or_default();
+    // They give a name to an owner that is written as an address.
+    let stored = named("*", &prefix).unwrap_or_default();
     let mut rows: Vec<(Account, Checked)> = Vec::new();
     // Tables that were joined repeat their header.
     for line in lines.iter().filter(|line| !line.cells().eq(header.cells())) {
@@ -32,7 +34,7 @@ pub(crate) fn read<Options: Args, Checked>(
         let account = match given.iter().find(|account| account.address == owner.address) {
             Some(account) => account.clone(),
             None if session.secret.from.is_some() => return Err(wrong(format!("--from does not name {}", owner.name))),
-            None => owner,
+            None => stored.iter().find(|key| key.address == owner.address).cloned().unwrap_or(owner),
         };
         if rows.iter().any(|(earlier, _)| earlier.address == account.address) {
             return Err(wrong(format!("{} has an earlier row, and an account owns one node", account.name)));

@@ -115,7 +115,9 @@ fn a_node_needs_a_reachable_host_and_a_cost_that_it_can_earn() {
 fn a_fee_is_compared_with_its_claim_and_its_gas() {
     let claim = execute(json!({"withdraw_delegator_reward": {"node_id": 1}}));
     assert!(review(vec![claim.clone(); 2], "", 1).is_claim());
-    assert!(!review(vec![claim.clone(), send(&account())], "", 1).is_claim());
+    assert!(review(vec![claim.clone(), send(&account())], "", 1).is_claim());
+    assert!(!review(vec![send(&account())], "", 1).is_claim());
+    assert!(!review(vec![claim.clone(), execute(json!({"pledge_more": {}}))], "", 1).is_claim());
     let paying = |units| judged(claim.clone(), &Facts { claimed: Some(coin(units, "unym")), ..facts() });
     assert_eq!(paying(4999), [Doubt::SmallClaim { pays: coin(4999, "unym"), fee: coin(5000, "unym") }]);
     assert_eq!(paying(5000), []);

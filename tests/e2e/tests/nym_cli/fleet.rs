@@ -70,7 +70,7 @@ async fn a_command_for_a_set_that_is_killed_halfway_and_repeated_does_each_thing
     let owners: Vec<String> = serde_json::from_value(owners).unwrap();
     fs::write(world.path("pay.csv"), owners.iter().map(|owner| format!("{owner},5010nym\n")).collect::<String>())
         .unwrap();
-    world.asks("account send-multiple --input pay.csv --yes");
+    world.types(0, "account send-multiple --input pay.csv --yes", 0, "sent");
     world.write_nodes(&owners);
 
     let interrupt = async |line: &str, senders: usize| {
@@ -131,7 +131,7 @@ async fn a_set_has_one_plan_and_an_account_that_fails_does_not_stop_the_others()
     let bond = line("bond-multi --input nodes.csv");
     let plan = "plan: 2 accounts, 2 transactions, in all 10000 nym, fee about ";
     answers(&mut world.bare(&format!("{bond} --dry-run")), 0, plan);
-    assert!(answers(&mut world.unlocked(&bond), 2, "pass --yes").contains("owner-1: bond node0.example"));
+    assert!(answers(&mut world.unlocked(&bond), 2, "pass --yes").contains("owner-2: bond node1.example"));
     answers(&mut world.bare(&format!("{bond} --yes")), 4, "it needs a passphrase");
     answers(&mut world.bare(&format!("{bond} --generate-only")), 2, "name one account");
     let table = fs::read_to_string(world.path("nodes.csv")).unwrap();
