@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
 
 import { base58, bech32 } from "../../schema/typescript/node_modules/@scure/base/index.js";
+import { eventually } from "../../schema/typescript/test/support.mjs";
 import { encode } from "../web/read/protobuf.js";
 import { playKey } from "../web/wallet/play-key.js";
 
@@ -37,8 +38,11 @@ async function callAsStrangers(rpc, contract, funder, count, call) {
     const gas = group.length * GAS_EACH;
     const tx = encode({ 1: { 1: group.map(execute) }, 2: { 1: group.map(() => signer), 2: { 1: { 1: "unym", 2: String(gas / 40) }, 2: gas } } });
     const signatures = group.map(() => encode({ 3: new Uint8Array(64).fill(1) }));
-    const { check_tx, tx_result } = await control("broadcast_tx_commit", Buffer.concat([tx, ...signatures]).toString("base64"));
-    assert.deepEqual([check_tx.code, tx_result.code], [0, 0], check_tx.log + tx_result.log);
+    const { code, log, hash } = await control("broadcast_tx_sync", Buffer.concat([tx, ...signatures]).toString("base64"));
+    assert.equal(code, 0, log);
+    let included;
+    await eventually("a block", async () => (included = await funder.chain.getTx(hash)));
+    assert.equal(included.code, 0, included.rawLog);
   }
   for (const batch of chunks(callers, AT_ONCE)) {
     const outputs = batch.map((caller) => ({ address: caller.address, coins: [coin(needed(caller))] }));

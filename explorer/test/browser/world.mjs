@@ -16,6 +16,8 @@ export { go };
 const TIMEOUT_MS = 120_000;
 const options = process.env.EXPLORER_LOCALNET ?? "--demo --signers 3 --nodes 7 --signer-port 0 --lose 3=0.3";
 const { report, envFile, stop } = await startLocalnet(options.split(" "));
+// If a file fails while it is loaded, the test runner ends without the event `exit`.
+process.once("uncaughtExceptionMonitor", stop);
 export { envFile, stop };
 export const { addresses, contracts, endpoints, mnemonics, chain_id: chainId } = report;
 export const chain = await connect(endpoints.rpc);
