@@ -62,9 +62,7 @@ impl Network {
         let mut localnet = Localnet::start(setup).await?;
         localnet.hand_over(Duration::from_secs(3 * 86_400)).await?;
         join_all(localnet.nodes.drain(..).map(localnet::Node::stop)).await;
-        let network = Self { localnet, nodes: REAL_NODES, contracts, values: Vec::new() };
-        network.delegate(&network.account(Who::Delegator), vec![REAL_NODES + 1]).await?;
-        Ok(network)
+        Ok(Self { localnet, nodes: REAL_NODES, contracts, values: Vec::new() })
     }
 
     /// Afterwards an epoch has been paid, and there are two queued requests for each node and an open proposal for each 50.
@@ -90,6 +88,7 @@ impl Network {
         }
         // The first epoch only assigns roles.
         if self.nodes == REAL_NODES {
+            self.delegate(&self.account(Who::Delegator), vec![REAL_NODES + 1]).await?;
             localnet::next_epoch(&self.localnet).await?;
         }
         let epoch = localnet::next_epoch(&self.localnet).await?.epoch;
@@ -122,6 +121,7 @@ impl Network {
             ("$LARGE", large),
             ("$MIXNET", self.localnet.mixnet.address().to_string()),
             ("$MULTISIG", multisig.address().to_string()),
+            ("$NODE", (nodes - nodes % 2).to_string()),
             ("$PROPOSAL", proposal.to_string()),
         ];
         Ok(())
