@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use crate::runtime::is_simulated;
 
 /// How long [`Saver::save`] keeps its caller.
-const PATIENCE: Duration = Duration::from_secs(2);
+const SAVE_TIMEOUT: Duration = Duration::from_secs(2);
 
 type Job = Box<dyn FnOnce() + Send>;
 
@@ -25,7 +25,7 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
 }
 
 /// Writes one file for code that cannot await. Each write must store the whole state, because it replaces one that still waits.
-/// A crash can then lose it, so this is not for what guards money.
+/// A runtime that ends waits for it. A crash does not, so this is not for what guards money.
 #[derive(Clone, Default)]
 pub struct Saver(Arc<Mutex<Queue>>);
 
@@ -44,17 +44,19 @@ impl Saver {
             return;
         }
         drop(queue);
-        let (running, ended) = mpsc::channel::<()>();
-        let saver = self.clone();
-        let serve = move || {
-            saver.serve();
-            drop(running);
-        };
-        if has_async_threads() && std::thread::Builder::new().spawn(serve).is_ok() {
-            let _either_way = ended.recv_timeout(PATIENCE);
-        } else {
-            self.serve();
+        if has_async_threads() {
+            let (end, ended) = mpsc::channel();
+            let saver = self.clone();
+            tokio::task::spawn_blocking(move || {
+                saver.serve();
+                let _caller_has_left = end.send(());
+            });
+            // A runtime that is ending drops the closure.
+            if ended.recv_timeout(SAVE_TIMEOUT) != Err(mpsc::RecvTimeoutError::Disconnected) {
+                return;
+            }
         }
+        self.serve();
     }
 
     fn serve(&self) {
@@ -121,17 +123,23 @@ mod tests {
         assert_eq!(hanging.await, Ok(7));
     }
 
-    #[tokio::test]
-    async fn a_write_that_hangs_lets_its_caller_go_and_is_followed_by_the_latest_one() {
+    #[test]
+    fn a_write_that_hangs_lets_its_caller_go_and_the_latest_one_is_made_before_the_runtime_ends() -> std::io::Result<()>
+    {
+        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
         let saver = Saver::default();
         let (release, released) = mpsc::channel::<()>();
         let (file, written) = mpsc::channel();
         let first = file.clone();
-        saver.save(move || assert!(released.recv().is_ok() && first.send(1).is_ok()));
-        for (number, file) in [(2, file.clone()), (3, file)] {
-            saver.save(move || assert!(file.send(number).is_ok()));
-        }
+        runtime.block_on(async {
+            saver.save(move || assert!(released.recv().is_ok() && first.send(1).is_ok()));
+            for (number, file) in [(2, file.clone()), (3, file)] {
+                saver.save(move || assert!(file.send(number).is_ok()));
+            }
+        });
         assert!(release.send(()).is_ok());
-        assert_eq!(Vec::from_iter(written), [1, 3]);
+        drop(runtime);
+        assert_eq!(Vec::from_iter(written.try_iter()), [1, 3]);
+        Ok(())
     }
 }
