@@ -92,6 +92,15 @@ impl Follower {
 
     /// Other files share the disk, so a fill gives up before it is full. PostgreSQL does not tell its space.
     async fn check_space(&self, size: u64) -> Result<()> {
+        if self.compare_space(size).await.is_ok() {
+            return Ok(());
+        }
+        // What the log takes now is part of what is needed later.
+        self.store.empty_log().await?;
+        self.compare_space(size).await
+    }
+
+    async fn compare_space(&self, size: u64) -> Result<()> {
         let Some(free) = self.store.file().map(nym_files::folder_of).and_then(self.policy.free_space) else {
             return Ok(());
         };

@@ -139,7 +139,7 @@ impl Store {
         Ok(())
     }
 
-    /// Removes a fill's tables, if there are any, and gives back the space of SQLite's log.
+    /// Removes a fill's tables, if there are any.
     pub(crate) async fn discard_fill(&self) -> Result<()> {
         let mut db = self.begin(&self.writer).await?;
         if !self.has_table(&mut db, &format!("{PREFIX}progress")).await? {
@@ -150,6 +150,11 @@ impl Store {
         let statements = tables.map(|table| format!("DROP TABLE {PREFIX}{table}")).collect();
         execute(&mut db, statements).await?;
         db.commit().await?;
+        self.empty_log().await
+    }
+
+    /// Gives back the space of SQLite's log.
+    pub(crate) async fn empty_log(&self) -> Result<()> {
         if !self.is_postgres {
             self.writer.execute(CHECKPOINT).await?;
         }
