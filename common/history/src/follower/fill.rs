@@ -13,9 +13,16 @@ const BLOCKS_PER_STEP: i64 = 250;
 pub(super) struct Filling {
     fill: Fill,
     first_block: i64,
-    /// The bytes that the history used at the beginning.
-    size: u64,
+    size: Size,
     misses: Misses,
+}
+
+/// In bytes, at the beginning of a fill.
+#[derive(Clone, Copy, Debug)]
+struct Size {
+    whole: u64,
+    /// What the fill is expected to write again.
+    rewritten: u64,
 }
 
 impl Follower {
@@ -82,7 +89,10 @@ impl Follower {
         self.store.discard_fill().await?;
         let found = gaps::find_restart(&self.chain, &self.store, &current.contracts, self.start_height).await?;
         let Some(restart) = found else { return Ok(None) };
-        let size = self.store.space().await?.map_or(0, |space| space.used);
+        let whole = self.store.space().await?.map_or(0, |space| space.used);
+        let blocks_from = |first: i64| (current.height() - first + 1).max(1).unsigned_abs();
+        let size =
+            Size::of(whole, blocks_from(restart.next_block), blocks_from(current.progress.coverage.first_height));
         self.check_space(size).await?;
         let first_block = restart.next_block;
         tracing::info!(height = first_block, "an RPC node has blocks that the history lacks: reading again from there");
@@ -91,7 +101,7 @@ impl Follower {
     }
 
     /// Other files share the disk, so a fill gives up before it is full. PostgreSQL does not tell its space.
-    async fn check_space(&self, size: u64) -> Result<()> {
+    async fn check_space(&self, size: Size) -> Result<()> {
         if self.compare_space(size).await.is_ok() {
             return Ok(());
         }
@@ -100,7 +110,7 @@ impl Follower {
         self.compare_space(size).await
     }
 
-    async fn compare_space(&self, size: u64) -> Result<()> {
+    async fn compare_space(&self, size: Size) -> Result<()> {
         let Some(free) = self.store.file().map(nym_files::folder_of).and_then(self.policy.free_space) else {
             return Ok(());
         };
@@ -109,11 +119,21 @@ impl Follower {
     }
 }
 
-/// The bytes that a fill may still take, if the history had `size` at its beginning. Its tables may grow as large as that, and
-/// the last transaction puts them into the log once more.
-fn needed_space(size: u64, now: Space) -> u64 {
-    let grown = now.used.saturating_sub(size);
-    size.saturating_sub(grown + now.reusable) + size.max(grown)
+impl Size {
+    /// For a fill that reads `again` so many of the history's `blocks`. A quarter stands for the daily tables, which it copies.
+    /// Later rows lie scattered among the earlier ones, so each may change a page of about 32.
+    fn of(whole: u64, again: u64, blocks: u64) -> Self {
+        Self {
+            whole,
+            rewritten: whole.min((whole / 4).saturating_add(whole.div_ceil(blocks).saturating_mul(32 * again))),
+        }
+    }
+}
+
+/// The bytes that a fill may still take: the rest of its tables, and the log of the transaction that ends it.
+fn needed_space(size: Size, now: Space) -> u64 {
+    let grown = now.used.saturating_sub(size.whole);
+    size.rewritten.saturating_sub(grown + now.reusable) + size.rewritten.max(grown)
 }
 
 #[cfg(test)]
@@ -123,7 +143,12 @@ mod tests {
     #[test]
     fn a_fill_needs_twice_the_size_less_what_it_has_taken_and_more_if_it_outgrows_the_history() {
         for (used, reusable, needed) in [(100, 0, 200), (100, 30, 170), (160, 0, 140), (100, 500, 100), (400, 0, 300)] {
-            assert_eq!(needed_space(100, Space { used, reusable }), needed);
+            assert_eq!(needed_space(Size::of(100, 9, 10), Space { used, reusable }), needed);
         }
+    }
+
+    #[test]
+    fn a_recent_gap_needs_less() {
+        assert_eq!(needed_space(Size::of(4000, 1, 1000), Space { used: 4000, reusable: 0 }), 2 * (1000 + 128));
     }
 }

@@ -46,7 +46,7 @@ fn judge(coverage: &Coverage, failures: Option<u64>) -> Check {
             (
                 Verdict::Doubtful,
                 format!(
-                    "{found}, but lacks {lacking}: it reads them when an RPC node has them, start_height allows it, and twice \
+                    "{found}, but lacks {lacking}: it reads them when an RPC node has them, start_height allows it, and up to twice \
                      the history's size is free on its disk"
                 ),
             )
