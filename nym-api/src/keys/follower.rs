@@ -58,14 +58,11 @@ impl KeyFollower {
         let generations = &self.context.generations;
         let mut own_changes = generations.changes();
         let mut changes = self.chain.watcher.changes([self.chain.contracts.dkg.address()]);
-        let mut last_failure = None;
         loop {
             self.chain.expire_addresses();
             let refreshed = self.refresh().await;
             let in_service = generations.in_service();
             let epoch_id = in_service.as_ref().map(|generation| generation.epoch_id());
-            let failure = refreshed.as_ref().err().map(std::mem::discriminant);
-            let is_news = std::mem::replace(&mut last_failure, failure) != failure && self.context.is_enabled;
             match refreshed {
                 Ok(true) => tracing::info!(
                     epoch_id,
@@ -73,10 +70,9 @@ impl KeyFollower {
                     signs = in_service.as_ref().is_some_and(|generation| generation.own.is_some()),
                     "keys in service"
                 ),
-                Ok(false) if is_news => tracing::info!("the keys in service are known again"),
                 Ok(false) => {}
                 Err(error) => {
-                    if is_news {
+                    if self.context.is_enabled {
                         tracing::warn!(%error, "cannot tell which keys are in service; retrying");
                     }
                     changes.retry();
