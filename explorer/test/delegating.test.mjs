@@ -78,7 +78,7 @@ test("1,000 nodes are listed, sorted, filtered and exported without a request fo
   const loading = asked.length;
   t.diagnostic(`${loading} requests`);
   assert.ok(loading < 50, asked.join("\n"));
-  assert.deepEqual(asked.filter((request) => /"node_id"|nodes\/.*\d+ /.test(request)), []);
+  assert.deepEqual(asked.filter((request) => /"node_id"|node_id=|nodes\/[^?]*\d+[ ?]/.test(request)), []);
 
   await list.getByRole("button", { name: "If active" }).click();
   await list.getByRole("button", { name: "Show more" }).click();
