@@ -128,7 +128,6 @@ test("the examples for explorers' authors run", async (t) => {
   });
 
   await t.test("curl", async () => {
-    writeFileSync(join(folder, "network/localnet.json"), JSON.stringify(report));
     writeFileSync(join(folder, "network/localnet.env.sh"), `export NYM_API=${endpoints.nym_api}\n`);
     const said = await shell(`set -o pipefail\n${commands("Which route gives what")}`);
     assert.match(said, /^\[1,.*^\[9,.*^Bonded node 1$.*^Date,Sent Amount,/ms);
