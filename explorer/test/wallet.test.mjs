@@ -12,7 +12,7 @@ const { toBech32 } = load("@cosmjs/encoding");
 const { Bip39 } = load("@cosmjs/crypto");
 const storage = useMemoryStorage();
 globalThis.location = new URL("file:///");
-const { checkChanges, recipient, smallClaim } = await import("../web/wallet/doubts.js");
+const { checkChanges, recipient, repeat, smallClaim } = await import("../web/wallet/doubts.js");
 const { known } = await import("../web/read/reading.js");
 beforeEach(() => storage.clear());
 
@@ -98,4 +98,16 @@ test("a refusal is a sentence in NYM", () => {
     ["spendable balance 2500000unym is smaller than 3000000unym: insufficient funds", "The account can spend 2.5 NYM, which is less than 3 NYM."],
     ["from 1 to 900000000 base units of this delegation can be moved: execute wasm contract failed", "At most 900 NYM of this delegation can be moved."],
   ]) assert.equal(plainLog(wrapped(cause)), sentence);
+});
+
+test("a transfer whose outcome is unknown makes an equal one doubtful", async () => {
+  const { MsgSend } = load("cosmjs-types/cosmos/bank/v1beta1/tx");
+  const { Tx } = load("cosmjs-types/cosmos/tx/v1beta1/tx");
+  const value = MsgSend.encode({ fromAddress: "n1a", toAddress: "n1b", amount: [{ denom: "unym", amount: "5" }] }).finish();
+  const tx = Tx.encode(Tx.fromPartial({ body: { messages: [{ typeUrl: "/cosmos.bank.v1beta1.MsgSend", value }] }, authInfo: { fee: {} } })).finish();
+  begin({ ...fields("a"), tx: Buffer.from(tx).toString("base64") });
+  assert.ok(advance("a", { state: "pending" }) && advance("a", { state: "unknown" }));
+  dismiss("a");
+  const doubt = async (amount) => (await repeat({}, { address: "n1a", chainId: "nyx" }, { to: "n1b", amount }))[0].key;
+  assert.deepEqual([await doubt(5n), await doubt(6n)], ["unknown", "search"]);
 });

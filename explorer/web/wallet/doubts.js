@@ -46,6 +46,10 @@ export function smallClaim({ calls }, received, fee) {
 /** @param {Reading} ask @param {import("./sending.js").Wallet} wallet @param {Order} order @returns {Promise<Doubt[]>} */
 export async function repeat(ask, wallet, order) {
   if (!order.to) return [];
+  const isUnknown = (/** @type {import("./outbox.js").Entry} */ one) => one.chainId === wallet.chainId && one.state === "unknown" && one.time >= Date.now() - REPEAT_MS;
+  if (entries().filter(isUnknown).some(({ tx }) => pays(transaction(fromBase64(tx), 0), wallet.address, order))) {
+    return [{ key: "unknown", text: "An equal payment from this account has an unknown outcome, so this may repeat it." }];
+  }
   try {
     const paid = await paidBefore(ask, wallet, order);
     return paid ? [{ key: paid.hash, hash: paid.hash, text: `This account has already paid this amount to this recipient, ${paid.time ? `at ${utc(paid.time)} UTC` : "perhaps long ago"}.` }] : [];
@@ -54,13 +58,18 @@ export async function repeat(ask, wallet, order) {
   }
 }
 
+/** @param {Transaction} tx @param {string} sender @param {Pick<Order, "to" | "amount">} order */
+function pays({ messages, outcome }, sender, { to, amount }) {
+  return !outcome?.code && messages.some(({ type, value }) =>
+    type === "/cosmos.bank.v1beta1.MsgSend" && value.text(1) === sender && value.text(2).toLowerCase() === to
+    && value.coins(3).some((coin) => coin.denom === "unym" && coin.amount === String(amount)));
+}
+
 /** By this browser's records, or else by the node's index. A pruned block has no time. @param {Reading} ask @param {import("./sending.js").Wallet} wallet @param {Order} order */
 async function paidBefore(ask, { address, chainId }, { to = "", amount }) {
   const tip = await head(ask);
   const isRecent = async (/** @type {number} */ height) => ((await timeOf(ask, Math.min(Math.max(height, tip.earliest), tip.height))) ?? tip.time) >= tip.time - REPEAT_MS;
-  const isSame = (/** @type {Transaction} */ { messages, outcome }) => !outcome?.code && messages.some(({ type, value }) =>
-    type === "/cosmos.bank.v1beta1.MsgSend" && value.text(1) === address && value.text(2).toLowerCase() === to
-    && value.coins(3).some((coin) => coin.denom === "unym" && coin.amount === String(amount)));
+  const isSame = (/** @type {Transaction} */ tx) => pays(tx, address, { to, amount });
   const ifRecent = async (/** @type {Transaction | undefined} */ tx) => (tx && (await isRecent(tx.height)) ? { hash: tx.hash, time: await timeOf(ask, tx.height) } : undefined);
   const own = entries().filter((one) => one.chainId === chainId && one.state === "done");
   const recorded = await ifRecent(own.map(({ tx, height = 0 }) => transaction(fromBase64(tx), height)).find(isSame));
