@@ -67,6 +67,7 @@ fn argument(question: &str, member: &str, account: &Addr, number: u32) -> Value 
         }
         "address" | "owner" | "announcer" | "delegator" | "vesting_account_address" => json!(account),
         "nym_address" => json!({"address": address_of(1)}),
+        "node_ids" => json!([number]),
         "name" => json!("shop"),
         "role" => json!("eg"),
         "estimated_performance" => json!("0.9"),
