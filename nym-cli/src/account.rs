@@ -11,6 +11,7 @@ use serde_json::json;
 use zeroize::Zeroizing;
 
 use crate::fleet::{Decision, Outcome};
+use crate::gate::Doubt;
 use crate::journal::{Finished, once};
 use crate::output::for_people;
 use crate::{CliError, Receipt, Session};
@@ -160,6 +161,7 @@ pub async fn send(
 
 /// Sends all that the account holds of a denom, less the fee.
 pub(crate) async fn send_all(
+    session: &Session,
     client: SigningClient,
     recipient: AccountId,
     denom: String,
@@ -182,6 +184,13 @@ pub(crate) async fn send_all(
             if recipient == sender { "is the recipient".into() } else { format!("holds {}", for_people(&held)) };
         let outcome = Outcome::already_so(format!("there is nothing to send: {sender} {reason}"));
         return Ok(Decision::AlreadySo(outcome.with(json!({"sender": sender.to_string(), "transfers": []}))));
+    }
+    if let Ok(mixnet) = session.mixnet()
+        && denom == client.queries().mix_denom()
+        && let Some(own) = mixnet.owned_node(&sender).await?
+        && !own.bond_information.is_unbonding
+    {
+        session.consent.settle([Doubt::EmptyOwner(own.bond_information.node_id)])?;
     }
     let messages = transfer(&amount);
     let what = format!("{} to {recipient}", for_people(&amount));

@@ -54,6 +54,12 @@ impl Keyring {
         Ok(StoredKey { name: name.into(), path, sealed })
     }
 
+    /// Asks for the passphrase of a new key.
+    pub(crate) fn new_passphrase(&self, name: &str, file: Option<&Path>) -> Result<Zeroizing<String>, CliError> {
+        let path = self.path(name)?;
+        passphrase::for_new_key(file).map_err(|reason| CliError::KeyFile { path, reason })
+    }
+
     /// The file that a new key of this name would get.
     pub(crate) fn unused(&self, name: &str) -> Result<PathBuf, CliError> {
         let path = self.path(name)?;

@@ -121,7 +121,7 @@ impl Command {
                 let Sum::Exactly(amount) = amount else {
                     let denom = Amount::new("0", &denom.unwrap_or_default()).coin(&chain)?.denom;
                     let decide = |client: SigningClient| {
-                        account::send_all(client, recipient.clone(), denom.clone(), memo.clone())
+                        account::send_all(session, client, recipient.clone(), denom.clone(), memo.clone())
                     };
                     return fleet::run(session, None, confirmation, decide).await;
                 };

@@ -1,9 +1,10 @@
 use clap::Subcommand;
+use nyxd_client::AccountKey;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
 
 use super::Ran;
-use crate::keys::{Keyring, StoredKey, passphrase};
+use crate::keys::{Keyring, StoredKey};
 use crate::output::{Output, confirm, progress, table};
 use crate::secrets::Indexes;
 use crate::unused::GlobalOption;
@@ -73,7 +74,9 @@ fn add(session: &Session, keyring: &Keyring, name: &str, recover: bool, prefix: 
     let is_set = matches!(secret.indexes, Indexes::Set(_));
     let name_of = |index: u32| if is_set { format!("{name}-{index}") } else { name.to_owned() };
     let indexes = secret.indexes.all();
-    let paths: Vec<_> = indexes.iter().map(|index| keyring.unused(&name_of(*index))).collect::<Result<_, _>>()?;
+    if !is_set {
+        keyring.unused(name)?;
+    }
     if !recover && (secret.words.is_some() || secret.file.is_some()) {
         return Err(CliError::Usage("pass --recover to store the given mnemonic"));
     }
@@ -82,10 +85,22 @@ fn add(session: &Session, keyring: &Keyring, name: &str, recover: bool, prefix: 
     }
     let words = if recover { recovered(session)? } else { account::create(24, prefix)?.mnemonic };
     session.unused.mark_used(&[GlobalOption::AccountIndex]);
-    let passphrase = passphrase::for_new_key(secret.passphrase_file())
-        .map_err(|reason| CliError::KeyFile { path: paths[0].clone(), reason })?;
-    let store = |index: &u32| keyring.add(&name_of(*index), &words, *index, &passphrase);
-    let keys: Vec<StoredKey> = indexes.iter().map(store).collect::<Result<_, _>>()?;
+    // An interrupted run has stored some keys of a set.
+    let mut stored: Vec<Option<StoredKey>> = Vec::new();
+    for index in &indexes {
+        let public_key = AccountKey::from_mnemonic(&words, *index, prefix)?.public_key();
+        let same = keyring.get(&name_of(*index)).ok().filter(|key| key.public_key() == public_key);
+        if same.is_none() {
+            keyring.unused(&name_of(*index))?;
+        }
+        stored.push(same);
+    }
+    let passphrase = keyring.new_passphrase(name, secret.passphrase_file())?;
+    let store = |(index, same): (&u32, Option<StoredKey>)| match same {
+        Some(key) => key.open(&passphrase).map(|_| key),
+        None => keyring.add(&name_of(*index), &words, *index, &passphrase),
+    };
+    let keys: Vec<StoredKey> = indexes.iter().zip(stored).map(store).collect::<Result<_, _>>()?;
     if is_set {
         return listed(&keys, prefix);
     }

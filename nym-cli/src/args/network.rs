@@ -26,7 +26,7 @@ use url::Url;
 
 use self::proposals::Notices;
 use super::Ran;
-use crate::keys::{Keyring, address_or_key, passphrase};
+use crate::keys::{Keyring, address_or_key};
 use crate::output::{Output, progress, say, say_whole, table};
 use crate::session::installed_contracts;
 use crate::unused::GlobalOption;
@@ -251,11 +251,10 @@ impl Joining {
             let reason = "it exists: to join again, pass --from with this name instead of --new-key";
             return Err(CliError::value("the key", &self.name, reason));
         }
-        let path = keyring.unused(&self.name)?;
+        keyring.unused(&self.name)?;
         // The key is stored last, so that the same command can be repeated after a mistake.
         let join = Join::new(&plan, &self.name, roles, &AccountKey::from_mnemonic(&words, 0, PREFIX)?)?;
-        let passphrase = passphrase::for_new_key(session.secret.passphrase_file())
-            .map_err(|reason| CliError::KeyFile { path, reason })?;
+        let passphrase = keyring.new_passphrase(&self.name, session.secret.passphrase_file())?;
         keyring.add(&self.name, &words, 0, &passphrase)?;
         warn(&plan, std::slice::from_ref(&join));
         say(&format!("Write down the mnemonic of the key {}. It is not shown again:", self.name));

@@ -52,6 +52,8 @@ pub(crate) enum Doubt {
     Host { problem: &'static str, host: String },
     #[error("this claim pays {} and costs {}, while unclaimed rewards keep earning", for_people(pays), for_people(fee))]
     SmallClaim { pays: Coin, fee: Coin },
+    #[error("this account owns node {0}, and could pay no fee to claim, change or unbond it: leave some coins")]
+    EmptyOwner(u32),
     #[error(
         "by this machine's clock the chain's last block is {0} s old: if the chain makes blocks, set the clock, or providers \
          refuse the tickets and they are lost"

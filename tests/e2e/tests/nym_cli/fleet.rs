@@ -121,7 +121,11 @@ async fn a_command_for_a_set_that_is_killed_halfway_and_repeated_does_each_thing
 async fn a_set_has_one_plan_and_an_account_that_fails_does_not_stop_the_others() {
     let world = World::start();
     let contract = world.deploy_mixnet();
-    answers(&mut world.unlocked("keys add owner --recover --mnemonic-file words --account-index 1-3"), 0, "owner-3");
+    let add = |rest: &str| world.unlocked(&format!("keys add {rest} --recover --mnemonic-file words"));
+    answers(&mut add("owner --account-index 1-2"), 0, "owner-2");
+    answers(&mut add("owner --account-index 1-3"), 0, "owner-3");
+    answers(&mut add("other-2 --account-index 7"), 0, "other-2");
+    answers(&mut add("other --account-index 1-2"), 9, "a key has it already");
     let owners = [1, 2, 3].map(|index| world.account(index));
     let line = |words: &str| format!("-c network.env {NYMNODE} {words}");
     let set = |words: &str| world.unlocked(&line(&format!("{words} --from owner-*")));
@@ -152,6 +156,7 @@ async fn a_set_has_one_plan_and_an_account_that_fails_does_not_stop_the_others()
     answers(&mut world.unlocked(&other_pledge), 6, "is bonded already, but with a pledge of 5000 nym");
 
     // The gate's doubts hold, and the third account has no node.
+    world.types(1, &format!("account send {} all", owners[2]), 9, "could pay no fee");
     let doubted = rows(&mut set("settings update-config --host 0.0.0.0 --yes"), 13);
     assert_eq!(column(&doubted, "exit_code"), json!([9, 9, 10]));
     fs::write(
