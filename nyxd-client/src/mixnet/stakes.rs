@@ -1,5 +1,7 @@
 //! Reads of many delegations or nodes in few round trips. A contract that lacks our queries for them is asked row by row.
 
+use std::collections::HashMap;
+
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt, future, stream};
 use nym_mixnet_contract::constants::pages;
@@ -17,6 +19,8 @@ use crate::{AccountId, ClientError, Ledger};
 
 /// Queries that one read has open at a time.
 const CONCURRENT_QUERIES: usize = 8;
+/// Without our query, more nodes than this are taken from the list of all.
+const MAX_SINGLE_NODES: usize = 16;
 const MAX_RANGES: u32 = 10;
 /// Ends a search for a server that always names a next page.
 const MAX_SEARCHED_PAGES: usize = 1000;
@@ -74,8 +78,14 @@ impl<L: Ledger> Mixnet<L> {
             Err(ClientError::Chain(_)) => {}
             answers => return Ok(answers?.concat()),
         }
-        let nodes = Vec::from_iter(node_ids.iter().map(|node_id| self.with_queued_costs(*node_id)));
-        Ok(concurrently(nodes).await?.into_iter().flatten().collect())
+        let nodes: Vec<Option<NymNodeDetails>> = if node_ids.len() <= MAX_SINGLE_NODES {
+            concurrently(Vec::from_iter(node_ids.iter().map(|node_id| self.node(*node_id)))).await?
+        } else {
+            let all = self.all_nodes_detailed().await?.into_iter().map(|node| (node.bond_information.node_id, node));
+            let all: HashMap<NodeId, NymNodeDetails> = all.collect();
+            node_ids.iter().map(|node_id| all.get(node_id).cloned()).collect()
+        };
+        concurrently(Vec::from_iter(nodes.into_iter().flatten().map(|node| self.with_queued_costs(node)))).await
     }
 
     /// All of [`Self::nodes_detailed`], with several ranges of IDs read side by side.
@@ -114,8 +124,7 @@ impl<L: Ledger> Mixnet<L> {
         })
     }
 
-    async fn with_queued_costs(&self, node_id: NodeId) -> Result<Option<NodeWithQueuedCosts>, ClientError> {
-        let Some(details) = self.node(node_id).await? else { return Ok(None) };
+    async fn with_queued_costs(&self, details: NymNodeDetails) -> Result<NodeWithQueuedCosts, ClientError> {
         let mut queued_costs = None;
         if let Some(id) = details.pending_changes.cost_params_change
             && let Some(event) = self.pending_interval_event(id).await?
@@ -123,7 +132,7 @@ impl<L: Ledger> Mixnet<L> {
         {
             queued_costs = Some(new_costs);
         }
-        Ok(Some(NodeWithQueuedCosts { details, queued_costs }))
+        Ok(NodeWithQueuedCosts { details, queued_costs })
     }
 }
 
