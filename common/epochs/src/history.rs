@@ -39,10 +39,11 @@ impl Stakes {
     /// # Errors
     /// When the chain does not answer.
     pub async fn read(mixnet: &Mixnet<impl Ledger>) -> Result<Self, EpochError> {
-        let epoch = mixnet.current_interval().await?.interval.current_epoch_absolute_id();
-        let params = mixnet.rewarding_params().await?;
-        let (mut nodes, mut saturation) = (mixnet.nodes_detailed(), BTreeMap::new());
-        while let Some(node) = nodes.try_next().await? {
+        let (current, params, nodes) =
+            futures::try_join!(mixnet.current_interval(), mixnet.rewarding_params(), mixnet.all_nodes_detailed())?;
+        let epoch = current.interval.current_epoch_absolute_id();
+        let mut saturation = BTreeMap::new();
+        for node in nodes {
             saturation.insert(node.bond_information.node_id, node.rewarding_details.bond_saturation(&params)?);
         }
         Ok(Self { epoch, saturation })
