@@ -363,3 +363,21 @@ fn tickets(bonded: &Bonded) -> Option<Check> {
         }),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_low_fee_account_is_a_warning_only_where_the_node_needs_it() {
+        let judged = |amount: u128, is_needed: bool| -> Option<Verdict> {
+            let address = AccountId::new("n", &[1; 20]).expect("an address has 20 bytes");
+            FeeAccount { address, balance: coin(amount, "unym"), is_needed }.judge(100).map(|check| check.result)
+        };
+        assert_eq!(
+            [0, 99, 100].map(|amount| judged(amount, true)),
+            [Some(Verdict::Doubtful), Some(Verdict::Doubtful), None]
+        );
+        assert_eq!([0, 1].map(|amount| judged(amount, false)), [Some(Verdict::Good), None]);
+    }
+}

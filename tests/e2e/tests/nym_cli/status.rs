@@ -567,6 +567,7 @@ async fn on_a_whole_network_all_is_well_until_a_proposal_comes_and_signers_fail(
     node.has("good", "node", &format!("node {entry} at 127.0.0.1"));
     node.has("good", "clients", "% as mixnet entry");
     node.has("good", "tickets", "account: 0 nym");
+    assert!(node.0["operator"]["fee_account"]["balance"]["amount"].is_string(), "{}", node.0["operator"]);
     screen(&network, &operator, "Operator");
     screen(&network, &delegator, "no proposal is pending\n\nAll is well.\n");
     screen(&network, &signer, "\nAll is well.\n");
