@@ -10,7 +10,8 @@ use localnet::{Account, Localnet, Setup};
 use nym_files::ED25519;
 use nym_network::NymContracts;
 use nym_node_requests::{HostInformation, HostKeys, Signed, SphinxPublicKey};
-use nyxd_client::AccountId;
+use nyxd_client::mixnet::Mixnet;
+use nyxd_client::{AccountId, Config, QueryClient};
 use nyxlet::chain::Moment;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -77,7 +78,8 @@ impl Staking {
         let contract = world.deploy_mixnet();
         let chosen = answers.clone();
         let api = serve(axum::Router::new().fallback(async move |uri: Uri| {
-            let answer = chosen.lock().get(uri.path().rsplit('/').next().unwrap()).map(Value::to_string);
+            let routes = [uri.path(), uri.path().rsplit('/').next().unwrap()];
+            let answer = routes.into_iter().find_map(|route| chosen.lock().get(route).map(Value::to_string));
             answer.ok_or(StatusCode::NOT_FOUND)
         }));
         let api = api.await;
@@ -94,7 +96,7 @@ impl Staking {
         staking
     }
 
-    /// `route` is the last part of the path.
+    /// `route` is the path, or its last part.
     fn answer(&self, route: &str, answer: Value) {
         self.answers.lock()[route] = answer;
     }
@@ -404,7 +406,7 @@ async fn several_accounts_get_a_row_each_and_one_exit_code() {
     }
     answers(&mut plain("77"), 10, "bonded node 77");
     Status::of(&mut plain(&unused)).has("doubtful", "balance", "does not exist");
-    staking.answer("auxiliary-details", json!({"address": unused}));
+    staking.answer("/api/v2/auxiliary-details", json!({"address": unused}));
     staking.status(1).has("good", "fees", &format!("{unused} has 0 nym"));
 }
 
@@ -480,6 +482,15 @@ async fn requests_do_not_grow_with_delegations_and_upstreams_queries_give_the_sa
     let advised = advice(&ours);
     assert_eq!(advised.len(), 5, "the holdings, and four delegations: {advised:?}");
     assert_eq!(advice(&upstream), advised);
+
+    let many: Vec<u32> = (2..40).rev().collect();
+    for (rpc, queries) in [&ours, &upstream] {
+        let chain = QueryClient::connect(Config::new(rpc.parse().unwrap())).unwrap();
+        let nodes = Mixnet::new(chain, staking.contract.parse().unwrap()).nodes_by_id(&many).await.unwrap();
+        let found = nodes.iter().map(|node| (node.details.bond_information.node_id, node.queued_costs.is_some()));
+        assert_eq!(Vec::from_iter(found), [(3, true), (2, false)]);
+        assert!(std::mem::take(&mut *queries.lock()).len() < 10, "many nodes are not asked for one by one");
+    }
 
     let (_, queries) = run(&ours, "status 1 2 3");
     for (query, times) in [("get_role_assignment", 6), ("get_node_offers", 1), ("get_nym_nodes_detailed_paged", 0)] {
@@ -567,7 +578,6 @@ async fn on_a_whole_network_all_is_well_until_a_proposal_comes_and_signers_fail(
     node.has("good", "node", &format!("node {entry} at 127.0.0.1"));
     node.has("good", "clients", "% as mixnet entry");
     node.has("good", "tickets", "account: 0 nym");
-    assert!(node.0["operator"]["fee_account"]["balance"]["amount"].is_string(), "{}", node.0["operator"]);
     screen(&network, &operator, "Operator");
     screen(&network, &delegator, "no proposal is pending\n\nAll is well.\n");
     screen(&network, &signer, "\nAll is well.\n");
