@@ -42,6 +42,10 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
             rows.push(download(&network, route).await?);
         }
         for case in &cases {
+            if let Some(peer) = options.peer.as_ref().filter(|_| case.only_reads()) {
+                let row = run(peer, home.path(), &network, case).await?;
+                rows.push(Row { work: format!("{} (peer)", row.work), holds: true, ..row });
+            }
             rows.push(run(&program, home.path(), &network, case).await?);
         }
     }

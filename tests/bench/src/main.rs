@@ -49,7 +49,7 @@ pub struct Options {
     #[arg(long, default_value = "target/contracts")]
     contracts: PathBuf,
     /// A program to measure as well: `scripts/nyxd` for chain, topology, history and proposal; `wireguard-go` for the VPN, in a network namespace;
-    /// for the lines, `talk` built with upstream's SDK.
+    /// for the lines, `talk` built with upstream's SDK; for the commands, another nym-cli.
     #[arg(long)]
     peer: Option<PathBuf>,
     /// For the payouts: tickets through a gateway. A tenth as many are measured for comparison.

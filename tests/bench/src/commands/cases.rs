@@ -35,6 +35,10 @@ pub struct Case {
 }
 
 impl Case {
+    pub fn only_reads(&self) -> bool {
+        self.limit.is_some()
+    }
+
     pub fn most_in_a_row(&self, nodes: u32) -> Option<u32> {
         Some(self.limit? + self.pages * nodes / 100)
     }

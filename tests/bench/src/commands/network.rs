@@ -82,8 +82,11 @@ impl Network {
         self.localnet.start_signers().await?;
         let described = usize::try_from(nodes - REAL_NODES)?;
         for signer in &self.localnet.signers {
-            let lists_all =
-                async || signer.api().skimmed_nodes().await.is_ok_and(|list| list.nodes.data.len() >= described);
+            let lists_all = async || {
+                // The list is long, and changes all the time.
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                signer.api().skimmed_nodes().await.is_ok_and(|list| list.nodes.data.len() >= described)
+            };
             eventually_within(TIMEOUT, "the descriptions of all nodes", lists_all).await;
         }
         // The first epoch only assigns roles.
