@@ -43,24 +43,32 @@ struct Seen {
 }
 
 impl Vitals {
-    /// Looks until the end.
+    /// Looks until the end. A disk that hangs does not delay the news of the chain, nor the other way round.
     pub(crate) async fn watch(self, every: Duration, shutdown: Shutdown) {
         let mut seen = Seen { block_time: i64::MIN, at: Instant::now(), is_poor: false };
         let contracts = [self.chain.contracts.dkg.address(), self.chain.contracts.multisig.address()];
         let addresses = self.chain.ledger().sender().into_iter().chain(contracts);
         let mut changes = self.chain.watcher.changes(addresses);
-        loop {
-            self.look_at_files().await;
-            // Threads come and go, and each arena would keep the most that it has ever held.
-            let _cancelled = crate::tasks::blocking(nym_program::heap::trim).await;
-            tokio::select! {
-                () = shutdown.triggered() => return,
-                () = self.look_at_chain(&mut seen, &mut changes) => {}
+        let pause = |cause| if self.context.health.has(cause) { every.min(IMPAIRED_PAUSE) } else { every };
+        let files = async {
+            loop {
+                self.look_at_files().await;
+                // Threads come and go, and each arena would keep the most that it has ever held.
+                let _cancelled = crate::tasks::blocking(nym_program::heap::trim).await;
+                if !shutdown.sleep(pause(Cause::Disk)).await {
+                    return;
+                }
             }
-            let is_impaired = [Cause::Disk, Cause::NodeSilent].into_iter().any(|cause| self.context.health.has(cause));
-            if !shutdown.sleep(if is_impaired { every.min(IMPAIRED_PAUSE) } else { every }).await {
-                return;
+        };
+        let chain = async {
+            loop {
+                self.look_at_chain(&mut seen, &mut changes).await;
+                nym_io::supervisor::sleep(pause(Cause::NodeSilent)).await;
             }
+        };
+        tokio::select! {
+            () = files => {}
+            () = chain => {}
         }
     }
 
