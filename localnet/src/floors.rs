@@ -24,7 +24,12 @@ pub async fn set(network: &Localnet) -> Result<((), Outcome), LocalnetError> {
     let [layer_units, entry, exit] = [layer, gateways, gateways].map(|floor| (u128::from(floor) * NYM).into());
     let message = ExecuteMsg::UpdateStakeFloors { layer: layer_units, entry, exit };
     network.client(network.accounts.admin("mixnet")).execute(mixnet.address(), &message, vec![], "floors").await?;
-    Ok(((), Outcome::held(format!("{layer} NYM for a layer, {gateways} NYM for entries and for exits"))))
+    Ok((
+        (),
+        Outcome::held(format!(
+            "clients expect a stake of {layer} NYM in a layer and {gateways} NYM in entries and in exits"
+        )),
+    ))
 }
 
 /// Of a layer, and of the gateways. Every node is an entry and an exit, but a draw can fill a layer with the smallest nodes, and

@@ -42,9 +42,11 @@ impl Invitation {
             invitation.env_file = home.join(USUAL);
         }
         // Everybody knows the words: exported, they would sign on whichever network this shell turns to next.
+        // Scripts expand no aliases, so `nym` is a function. The user's own alias would hide it.
         let mut script = format!(
             "export PATH={}:\"$PATH\"\nexport LOCALNET_ENV_FILE={}\n\
-             alias nym='MNEMONIC=\"${{MNEMONIC:-{}}}\" nym-cli -c \"$LOCALNET_ENV_FILE\"'\n\
+             unalias nym 2>/dev/null || true\n\
+             nym() {{ MNEMONIC=\"${{MNEMONIC:-{}}}\" nym-cli -c \"$LOCALNET_ENV_FILE\" \"$@\"; }}\n\
              vpnc() {{ nym-vpnc -c \"$LOCALNET_ENV_FILE\" --folder {} \"$@\"; }}\n",
             quoted(&beside("")?),
             quoted(&invitation.env_file),
