@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use clap::{Args, Command};
+use clap::{Arg, Args, Command};
 use nym_files::{Kind, failed};
 
 use crate::secrets::{Account, named};
@@ -21,6 +21,13 @@ pub(crate) fn read<Options: Args, Checked>(
     let Some(header) = lines.first().filter(|header| header.cells().any(|cell| option(cell) == "owner")) else {
         return Err(wrong((1, "the table needs a header, with the column `owner` and one for each option".into())));
     };
+    let command = Options::augment_args(Command::new("row"));
+    let columns: Vec<&str> = command.get_arguments().filter_map(Arg::get_long).chain(["owner", "note"]).collect();
+    let aliases: Vec<&str> = command.get_arguments().filter_map(Arg::get_all_aliases).flatten().collect();
+    let is_known = |name: &str| name.is_empty() || columns.contains(&name) || aliases.contains(&name);
+    if let Some(cell) = header.cells().find(|cell| !is_known(&option(cell))) {
+        return Err(wrong((header.number, format!("there is no column `{cell}`: use {}", columns.join(", ")))));
+    }
     let prefix = session.prefix()?;
     let given = session.secret.is_given().then(|| session.secret.accounts(&prefix)).transpose()?.unwrap_or_default();
     // They give a name to an owner that is written as an address.

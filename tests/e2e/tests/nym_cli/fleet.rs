@@ -140,7 +140,7 @@ async fn a_set_has_one_plan_and_an_account_that_fails_does_not_stop_the_others()
     answers(&mut world.bare(&format!("{bond} --generate-only")), 2, "name one account");
     let table = fs::read_to_string(world.path("nodes.csv")).unwrap();
     for (wrong, reason) in [
-        (table.replace("note", "skip"), "line 2 of wrong.csv: unexpected argument '--skip'"),
+        (table.replace("note", "skip"), "line 1 of wrong.csv: there is no column `skip`: use "),
         (table.replace("5000 nym;1", "5000;1"), "line 3 of wrong.csv: a number without a unit"),
         (table.replace("1.pem", "0.pem"), "an earlier row has it"),
         (table.replace(&owners[1], &owners[0]), "has an earlier row"),
