@@ -20,6 +20,8 @@ use crate::shutdown::Shutdown;
 const MAX_BACKOFF: u32 = 6;
 /// It looks for the blocks of a gap once in this many polling intervals.
 const FILL_INTERVALS: u32 = 60;
+/// Bytes that a fill does not count as free: for the other files, and for what a step and the log take between two checks.
+const FILL_RESERVE: u64 = 64_000_000;
 /// A step may load all positions, and compare them with the chain's.
 const STEP_TIMEOUT: Duration = Duration::from_secs(1800);
 
@@ -48,7 +50,7 @@ pub(crate) fn store(
 pub(crate) fn follower(chain: QueryClient, store: Store, settings: &HistorySettings, interval: Duration) -> Follower {
     let mut policy = GapPolicy::default();
     policy.fill_interval = interval.saturating_mul(FILL_INTERVALS);
-    policy.free_space = nym_server::free_space;
+    policy.free_space = |folder| Some(nym_server::free_space(folder)?.saturating_sub(FILL_RESERVE));
     Follower::new(chain, store, settings.start_height).with_policy(policy)
 }
 
