@@ -36,7 +36,6 @@ pub async fn measure(options: &Options) -> Result<Vec<Row>> {
     let mut rows = Vec::new();
     for &nodes in &options.nodes {
         network.grow(nodes).await?;
-        // The journal would take the payments of the last size for these.
         let home = tempfile::tempdir()?;
         for route in &routes {
             rows.push(download(&network, route).await?);

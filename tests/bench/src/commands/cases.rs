@@ -108,7 +108,8 @@ pub const CASES: &[Case] = &[
     reads(Nobody, "tx query message.sender='$LARGE'"),
     reads(Nobody, "vesting-schedule query $CUSTODIAN"),
     reads(Nobody, "vesting-schedule vested-balance $CUSTODIAN"),
-    sends(Nobody, "account send $LARGE 1nym"),
+    // The amount differs with the size, because the same payment is not made twice.
+    sends(Nobody, "account send $LARGE $NODEnym"),
     sends(Delegator, "mixnet delegators delegate --mix-id 6 --amount 100nym"),
     sends(Large, "mixnet delegators rewards claim --all"),
     sends(Large, "mixnet delegators undelegate --mix-id $NODE"),
