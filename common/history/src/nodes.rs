@@ -18,7 +18,7 @@ pub use terms::Terms;
 
 /// In characters.
 pub const LONGEST_NAME: usize = 64;
-const MOST_DAYS: usize = 30;
+const MAX_DAYS: usize = 30;
 
 /// A bonded node and what it does in this epoch.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -133,7 +133,7 @@ impl Figures {
             country: profile.country.filter(|code| code.len() == 2),
             saturation: stake.uncapped_saturation(&terms.params).ok(),
             score: profile.score.map(share),
-            score_history: profile.history.into_iter().take(MOST_DAYS).map(|day| day.map(share)).collect(),
+            score_history: profile.history.into_iter().take(MAX_DAYS).map(|day| day.map(share)).collect(),
             expected_yield: yearly(node.role),
             yield_if_active: yearly(Some(Role::Layer1)),
             cost_rise,

@@ -3,7 +3,7 @@
 use Who::{Delegator, Fleet, Large, Member, Nobody, Operator, Voter};
 
 /// For a command that only reads, apart from its pages.
-const MOST_IN_A_ROW: u32 = 15;
+const MAX_IN_A_ROW: u32 = 15;
 
 /// Whose account a command has.
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +45,7 @@ impl Case {
 }
 
 const fn reads(who: Who, words: &'static str) -> Case {
-    Case { who, words, exit: 0, limit: Some(MOST_IN_A_ROW), pages: 0 }
+    Case { who, words, exit: 0, limit: Some(MAX_IN_A_ROW), pages: 0 }
 }
 
 const fn sends(who: Who, words: &'static str) -> Case {
