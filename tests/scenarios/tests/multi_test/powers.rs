@@ -3,6 +3,14 @@
 //! The adversary draws messages from the contracts' schemas, and follows the honest programs' procedures with its own keys. `bounds`
 //! checks what it gains and destroys, and `honest` what it blocks. `NYM_SEED` repeats one game, and `NYM_SEEDS` sets the number of
 //! games.
+//!
+//! The adversary's messages have extreme values, and come alone or several in a proposal. It repeats what has taken something, and is first
+//! in every block. `permitted.rs` lists what each row may send, and what needs no delay.
+//!
+//! After each step the test compares every account's wealth, the settings, the members, the key and who approved rewards with
+//! the row's bounds. Meanwhile honest parties leave, stake, buy, propose and redeem, and their exits, proposals and payouts have
+//! deadlines. Honest members pause and cancel, or recover as the manual says. At its end a game waits 45 days and finishes what
+//! is due, and then every staker leaves. A run prints how often each promise was put to the test, and fails if one was not.
 
 mod adversary;
 mod bounds;

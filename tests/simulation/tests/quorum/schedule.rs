@@ -1,5 +1,15 @@
 //! What happens in a simulated month, as data. Every part of a random schedule is a schedule too: the world leaves out an action that
 //! is not possible when its time comes, or that would exceed the threat model.
+//!
+//! A month is eight episodes of some minutes, half of them with faults. Between them, about four days pass in which nothing
+//! runs. Each episode buys a ticketbook, spends three tickets and attacks. The seed's last digit chooses the members, the
+//! dishonest ones and the losses, up to the numbers that the promises allow. Kills, power cuts and full disks can begin at a
+//! host's n-th write, synchronisation or request. The adversary repeats requests, races two for one deposit or the same tickets,
+//! spends a ticket at both gateways, and falsifies the fields of valid requests. Signers hold each purchase, with a window of
+//! 12 s, and drop, delay or hurry three in four. The buyer may be killed at any step, and must pay once.
+//!
+//! A random schedule leaves out actions beyond the threat model, and restores only after the other signers have had two
+//! undisturbed polls. Faults end before a served ticket or an unfinished purchase would expire.
 
 mod random;
 
