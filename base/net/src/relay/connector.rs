@@ -24,6 +24,8 @@ use crate::transport::proxy_url;
 
 /// Attempts of one request after its first.
 const MAX_RETRIES: u32 = 2;
+/// For each server. A retry takes an idle tunnel first, even to the gateway that has just failed, so fewer than the retries may wait.
+const MAX_IDLE_TUNNELS: usize = 1;
 /// For the server's TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Only a bound: each step of a connection has a shorter timeout, whose error names the hop.
@@ -82,6 +84,7 @@ pub(crate) fn prepare(relay: &Arc<Relay>, builder: ClientBuilder) -> ClientBuild
             }
         });
     let layer = layer_fn(move |inner| Connector { relay: for_layer.clone(), inner });
+    let builder = builder.pool_max_idle_per_host(MAX_IDLE_TUNNELS);
     builder.proxy(proxy).connector_layer(layer).retry(retries).connect_timeout(CONNECT_TIMEOUT)
 }
 
