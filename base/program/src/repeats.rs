@@ -11,7 +11,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
 const QUIET: Duration = Duration::from_secs(600);
-const MOST_KEPT: usize = 256;
+const MAX_KEPT: usize = 256;
 
 /// Leaves out a warning or an error that the log has had within ten minutes, word for word. Any entry of the level `info` starts
 /// anew, since it may have reported a recovery.
@@ -31,7 +31,7 @@ impl<S: Subscriber> Layer<S> for Repeats {
 }
 
 fn is_news(logged: &mut BTreeMap<String, Instant>, level: Level, text: String, now: Instant) -> bool {
-    if level == Level::INFO || logged.len() >= MOST_KEPT {
+    if level == Level::INFO || logged.len() >= MAX_KEPT {
         logged.clear();
     }
     let is_new = logged.get(&text).is_none_or(|at| now.duration_since(*at) >= QUIET);

@@ -216,6 +216,8 @@ impl Supervisor {
                 Some(links) => self.close_firewall_for(links, true)?,
                 None => self.close_firewall(true).await?,
             }
+            // After this line, the log does not take the next change for a repeat.
+            tracing::info!("the firewall's rules are in place again");
         } else if let Some(links) = changed_links {
             self.close_firewall_for(links, false)?;
         } else if let Some(links) = self.changed_links().await {
