@@ -36,6 +36,8 @@ const LONGEST_BLOCKS: usize = 64 << 20;
 const MOST_REDIRECTS: usize = 5;
 /// Characters of an error that are repeated.
 const MAX_ERROR_TEXT: usize = 500;
+/// Of a request whose last attempt has failed in an open tunnel.
+const MAX_RELAYED_REPEATS: usize = 2;
 /// What to do about a failure whose cause is unknown.
 pub(super) const CHECK_THE_NODE: &str = "check that the node runs and that the address is its RPC port";
 
@@ -49,6 +51,7 @@ pub(super) struct Endpoint {
     http: reqwest::Client,
     refuses_get: AtomicBool,
     health: Mutex<Health>,
+    repeats: usize,
     /// The latest one, while somebody waits for it.
     status_request: Mutex<Option<WeakShared<StatusRequest>>>,
 }
@@ -157,6 +160,7 @@ impl Endpoint {
             url,
             chain_id: None,
             http,
+            repeats: if route.is_relayed() { MAX_RELAYED_REPEATS } else { 0 },
             refuses_get: AtomicBool::default(),
             health: Mutex::default(),
             status_request: Mutex::default(),
@@ -235,7 +239,7 @@ impl Endpoint {
         if self.health().reconnects {
             request = request.header(CONNECTION, "close");
         }
-        let response = fronting::send(accept_gzip(request)).await.map_err(|error| self.failed(&error))?;
+        let response = self.send(accept_gzip(request)).await.map_err(|error| self.failed(&error))?;
         // A node answers its refusals with 200 as well; anything else comes from what stands before it.
         if response.status() != StatusCode::OK {
             return Err(match self.refusal(&response) {
@@ -268,6 +272,18 @@ impl Endpoint {
             _ => {}
         }
         Ok(Answer { bytes, status, height: height.map(u64::from).filter(|height| *height > 0) })
+    }
+
+    /// The relay's own retries can all be handed tunnels of a failed gateway, which concurrent requests have just finished with.
+    async fn send(&self, request: reqwest::RequestBuilder) -> reqwest::Result<Response> {
+        for _ in 0..self.repeats {
+            let Some(copy) = request.try_clone() else { break };
+            match fronting::send(copy).await {
+                Err(error) if !error.is_connect() && !error.is_timeout() => {}
+                outcome => return outcome,
+            }
+        }
+        fronting::send(request).await
     }
 
     fn check(&self, StatusResult { node_info, sync_info }: StatusResult) -> Result<Status, Silence> {
