@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cosmwasm_std::Decimal;
-use futures::FutureExt as _;
+use futures::{FutureExt as _, TryStreamExt as _};
 use nym_api_requests::directory::SupportedRoles;
 use nym_mixnet_contract::directory::encode_scores;
 use nym_mixnet_contract::selection::{Candidate, select_gateways_first, select_rewarded_set};
@@ -110,10 +110,9 @@ impl Sheet {
         sizes: &RewardedSetParams,
         height: u64,
     ) -> Result<[Vec<RoleAssignment>; 3], EpochError> {
-        let bonded = mixnet.all_nodes_detailed().boxed();
-        let (chain_id, hash, bonded) =
+        let bonded = mixnet.nodes().map_ok(|bond| bond.node_id).try_collect::<BTreeSet<NodeId>>().boxed();
+        let (chain_id, hash, mut bonded) =
             futures::try_join!(mixnet.ledger().chain_id(), history.block_hash(holder.height), bonded)?;
-        let mut bonded: BTreeSet<NodeId> = bonded.iter().map(|node| node.bond_information.node_id).collect();
         let seed = seed(&chain_id, self.epoch, &hash);
         // Who has left since was there all the same. The contract remembers that for ever.
         for &node_id in self.nodes.keys() {
