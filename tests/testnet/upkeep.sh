@@ -80,9 +80,9 @@ bridge_on_443() {
     on n5 ss -Hlun 'sport = :443' | grep -q . || fail "nothing listens on 443/udp"
 }
 
-# Prints the transaction's hash.
+# pay_proxy [OPTION…]: prints the transaction's hash.
 pay_proxy() {
-    nym user account send "$(account_of n2)" 100nym --again --memo "$(on user nym-vpnc -o json account get | jq -r .address)" | jq -er .transaction_hash
+    nym user account send "$(account_of n2)" 100nym "$@" --memo "$(on user nym-vpnc -o json account get | jq -r .address)" | jq -er .transaction_hash
 }
 
 proxy_beside_node() {
@@ -129,7 +129,7 @@ sell_credit() {
     on n2 sh -c 'echo NYM_CREDENTIAL_PROXY_BOOK_PRICE=100nym >>/etc/nym/credential-proxy.env && systemctl restart nym-credential-proxy'
     eventually 60 "the proxy's offer" holds .transfers on user curl -fsS https://proxy.test/api/public/v1/health
     eventually 60 "the selling proxy's doctor" on n2 bash -ec "$(block "proxy: check")"
-    hash=$(pay_proxy)
+    hash=$(pay_proxy --again)
     eventually 90 "the credit for a transfer" holds ".credit == $credit + 1" on user nym-vpnc -o json account transfer "$hash"
     [[ $(on user nym-vpnc account transfer "$(cat "$lab/early-transfer")" 2>&1) = *"records begin after"* ]] ||
         fail "the proxy does not refuse a transfer from before its start height"
