@@ -11,7 +11,9 @@ holds() { "${@:2}" | jq -e "$1"; }
 # The host of the client that sends.
 client=user
 messages() { cat "$(home $client)/messages.json"; }
-buy_ticketbook() { nym $client ecash issue-ticket-book --client-config "$(find "$(home $client)/.nym" -path '*/drill/*' -name config.toml)" >/dev/null; }
+drill_config() { find "$(home $client)/.nym" -path '*/drill/*' -name config.toml; }
+buy_ticketbook() { nym $client ecash issue-ticket-book --client-config "$(drill_config)" >/dev/null; }
+balance_of() { nym user account balance "$1" --denom unym | jq -er '.balances[0].amount'; }
 supply() { on r1 nyxd query bank total --output json | jq -c .supply; }
 
 firing() {
@@ -184,7 +186,7 @@ install_on() {
 # await_upgrade VERSION HEIGHT HOST…
 await_upgrade() {
     local host
-    eventually 400 "blocks after the upgrade" has_height $(($2 + 3))
+    eventually 600 "blocks after the upgrade" has_height $(($2 + 3))
     for host in "${@:3}"; do
         eventually 120 "the new version on $host" holds ".result.response.version == \"$1\"" \
             on "$host" curl -fsS http://127.0.0.1:26657/abci_info
@@ -203,7 +205,7 @@ upgrade_chain() {
 
 pool_adds_up() {
     local held
-    held=$(nym user account balance "$(contract ECASH)" --denom unym | jq -r '.balances[0].amount')
+    held=$(balance_of "$(contract ECASH)")
     holds "(.total_deposited.amount | tonumber) - (.total_paid.amount | tonumber) == $held" ask ECASH '{"get_pool":{}}'
 }
 

@@ -2,10 +2,10 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # hosts.sh, release.sh and stages.sh set the variables
 
-# n1 is the user's gateway. n4 keeps the release until the end, and n2 cannot relay to the credential proxy on its own machine.
+# n1 is the user's gateway, and n4 is upgraded late. The release's n2 cannot relay to the credential proxy on its own machine.
 relays=(n1 n3 n5)
 
-# They get the version 0, because the tree has the release's version until the next release, and apt would see no upgrade.
+# They get the version 0, so that apt sees an upgrade also before the tree's version is raised.
 release_packages() {
     local package
     build_release
@@ -52,6 +52,7 @@ upgrade_signers() {
         cp "$shared"/packages/nym-api_*.deb "$(home "$host")"
         type_on "signer: upgrade" "$host"
         ! runs_release "$host" nym-api || fail "$host still has the release"
+        serve_tls "$host" nym-api nym-api.conf
         eventually 180 "the doctor of $host" signer_is_well "$host"
         eventually 120 "the upgraded signer $host" signs "$host"
         still_serves
@@ -69,12 +70,89 @@ roll_signer_back() {
 # For the user's first ticket.
 release_pays() { eventually 300 "a payout by the release" holds '.paid > 0' node_earnings n1; }
 
+# edit_vote_route SED-COMMAND: in each signer's nginx file.
+edit_vote_route() {
+    local host
+    for host in "${signers[@]}"; do
+        on "$host" sed -i "/batch-redeem-ecash-tickets/$1" /etc/nginx/conf.d/nym-api.conf
+        on "$host" systemctl reload nginx
+    done
+}
+
+# note_payout WORDS: leaves the proposal's id in the file `payout`, if n3 says these words of it.
+note_payout() { node_earnings n3 | jq -er ".problem | capture(\"^proposal (?<id>[0-9]+) $1\").id" >"$lab/payout"; }
+payout() { ask MULTISIG "{\"proposal\":{\"proposal_id\":$(cat "$lab/payout")}}"; }
+
+# pause_payouts DURATION
+pause_payouts() {
+    local id
+    id=$(pass pause-payouts "$1")
+    govern s4 quorum execute "$id" >/dev/null
+}
+
+# The contract takes no request during a pause. So n3 requests its payout before, and gets its votes afterwards.
+# A restart spares it the wait of up to five minutes between two attempts.
+hold_payout() {
+    pays o5 n3
+    halt o5
+    edit_vote_route 's/$/ return 503;/'
+    fund_nodes n3
+    on n3 systemctl restart nym-node
+    eventually 420 "the request of n3" note_payout "is waiting for votes"
+    pause_payouts 2days
+    edit_vote_route 's/ return 503;//'
+    on n3 systemctl restart nym-node
+    eventually 420 "the votes for n3" note_payout "has passed"
+}
+
+resume_payout() {
+    local payee before
+    holds '.status == "passed"' payout >/dev/null || fail "the payout does not wait any more: $(payout)"
+    payee=$(node_earnings n3 | jq -er 'select(.paid == 0).payee')
+    before=$(balance_of "$payee")
+    pause_payouts 0s
+    eventually 300 "the payout's execution" holds '.status == "executed"' payout
+    eventually 300 "n3 to count its payout" holds ".income > 0 and .income == $(balance_of "$payee") - $before" node_earnings n3
+}
+
+delegate() { nym user mixnet delegators delegate --mix-id 1 --amount 1000nym >/dev/null; }
+delegator_reward() {
+    ask MIXNET "{\"get_pending_delegator_reward\":{\"address\":\"$(account_of user)\",\"node_id\":1}}" | jq -e '.amount_earned.amount | tonumber'
+}
+stakes() {
+    ask MIXNET '{"get_nym_node_bonds_paged":{}}' | jq -cS '.nodes[] | {node_id, owner, original_pledge, is_unbonding}'
+    ask MIXNET '{"get_all_delegations":{}}' | jq -cS '.delegations[] | {node_id, owner, amount}'
+}
+
+note_holdings() {
+    local host
+    eventually 300 "a reward for the delegation" holds '. > 0' delegator_reward
+    delegator_reward >"$lab/reward"
+    stakes >"$lab/stakes"
+    for host in "${nodes[@]}"; do node_earnings "$host" >"$lab/$host/earnings"; done
+}
+
+holdings_are_kept() {
+    local host before
+    for host in "${nodes[@]}"; do
+        holds "$(cat "$lab/$host/earnings") as \$old | .lost == 0 and .taken >= \$old.taken and .paid >= \$old.paid and .income >= \$old.income" \
+            node_earnings "$host" >/dev/null || fail "$host has lost tickets: $(cat "$lab/$host/earnings"), now $(node_earnings "$host")"
+    done
+    stakes | diff "$lab/stakes" - >&2 || fail "the stakes have changed"
+    holds ". > $(cat "$lab/reward")" delegator_reward >/dev/null || fail "the delegation's reward has not grown"
+    before=$(balance_of "$(account_of user)")
+    nym user mixnet delegators undelegate --mix-id 1 >/dev/null
+    eventually 300 "the delegation and its reward" holds ". > $before + 1000000000 + $(cat "$lab/reward")" balance_of "$(account_of user)"
+}
+
 migrate_contracts() {
     local id
     install_on "$shared"/packages/nym-cli_*.deb coordinator "${signers[@]/#/p}"
     cp "$(home coordinator)/network.env" "$(home ps1)"
-    paste_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null
-    id=$(nym user quorum proposals --pending | jq -e '.proposals | select(length == 1) | .[0].id')
+    type_block ps1 "signer: propose the migrations" KEY=s1-governance </dev/null
+    id=$(grep -oP 'quorum vote \K[0-9]+' "$lab/ps1/typed.log" | tail -n 1)
+    holds '.actions | length > 0 and all(contains("the same as in the installed"))' govern s2 quorum show "$id" >/dev/null ||
+        fail "the proposal is not of the installed code: $(govern s2 quorum show "$id")"
     govern s2 quorum vote "$id" yes >/dev/null
     govern s3 quorum vote "$id" yes >/dev/null
     eventually 300 "the migration" govern s4 quorum execute "$id"
@@ -141,8 +219,6 @@ buys_from_proxy() {
 } >/dev/null
 
 released_clients_pay() {
-    local host
-    for host in o1 o2 o3 o4; do nym user account send "$(account_of $host)" 100nym >/dev/null; done
     { runs_release o1 nym-client && runs_release n4 nym-node; } || fail "o1 or n4 does not run the release"
     pays o1 n4
     pays o2 n5
@@ -175,7 +251,7 @@ gateways_are_paid() {
     local host
     holds '.paid == 0' node_earnings n4 >/dev/null || fail "n4 was paid before the upgrade"
     fund_nodes n4
-    for host in n2 n4; do eventually 420 "a payout to $host" holds '.paid > 0' node_earnings $host; done
+    for host in n2 n4; do eventually 600 "a payout to $host" holds '.paid > 0' node_earnings $host; done
 }
 
 upgrade_last_node() {
@@ -229,12 +305,18 @@ upgrade_daemon() {
     halt laptop
 }
 
+tickets_of_user() {
+    nym user ecash list-ticket-books --client-config "$(drill_config)" | jq -ce '[.ticketbooks[] | {id, ticketbook_type, tickets_left}] | select(length > 0)'
+}
+
 upgrade_client() {
-    local address
+    local address tickets
     stop_sending
     address=$(messages | jq .recipient)
     halt user && boot user
+    tickets=$(tickets_of_user)
     install_on "$shared"/packages/nym-{cli,clients}_*.deb user
+    [ "$(tickets_of_user)" = "$tickets" ] || fail "the user had the tickets $tickets, and has $(tickets_of_user)"
     cp "$(home coordinator)/network.env" "$(home user)"
     from_genesis user "newcomer: env"
     has_anchor
@@ -244,7 +326,7 @@ upgrade_client() {
 }
 
 # The release's manual has six nodes, which all mix and are gateways, and one exit.
-# shellcheck disable=SC2034,SC2317 # founding.sh uses them
+# shellcheck disable=SC2034,SC2317,SC2329 # founding.sh uses them
 found_as_released() {
     unset 'nodes[6]' 'owners[6]'
     gateways=("${nodes[@]}")
@@ -266,30 +348,34 @@ upgrade_from_release() {
     stage "WebSockets" as_released serve_websockets
     stage "deploy and bond" as_released deploy_and_bond
     stage "check" as_released check_network
-    # A gateway waits a day after its first payout, so n2 and n4 must not request theirs until the upgrade is done.
-    stage "fee accounts" fund_nodes n1 n3 n5 n6
+    # A gateway waits a day after its first payout, so n2, n3 and n4 must not request theirs yet.
+    stage "fee accounts" fund_nodes n1 n5 n6
     publish_genesis
     stage "a paying client" start_released_client
+    stage "a delegation" delegate
     stage "a credential proxy" as_released proxy_beside_node
     stage "gateways are listed" list_gateways
     stage "a payout by the release" release_pays
     stage "the floors are set" set_floors
-    # The page allows any order, so signers and nodes of each release meet the contracts of the other.
-    stage "three signers are upgraded" upgrade_signers s1 s2 s3
+    stage "a payout passes during a pause" hold_payout
+    stage "stakes and earnings are noted" note_holdings
+    # In the page's order. Nodes of each release meet the contracts of the other.
+    stage "the signers are upgraded" upgrade_signers "${signers[@]}"
     stage "a signer is rolled back" roll_signer_back
     stage "all nodes but one are upgraded" upgrade_nodes n1 n2 n3 n5 n6
     stage "the proxy is upgraded" upgrade_proxy
     stage "the contracts are migrated" migrate_contracts
     stage "the chain is upgraded" upgrade_chain_nodes
+    stage "the pending payout is made" resume_payout
     stage "the release's clients pay an old and a new gateway" released_clients_pay
     stage "upgraded clients pay a new and an old gateway" upgraded_clients_pay
     stage "a new and an old gateway are paid" gateways_are_paid
-    stage "the last signer is upgraded" upgrade_signers s4
     stage "the last node is upgraded" upgrade_last_node
     stage "a gateway is rolled back" roll_gateway_back
     stage "the release's VPN daemon" connect_released_daemon
     stage "the daemon is upgraded" upgrade_daemon
     stage "the client is upgraded" upgrade_client
     stage "nothing is lost" nothing_is_lost
+    stage "stakes and earnings are kept" holdings_are_kept
     print_stages
 }
