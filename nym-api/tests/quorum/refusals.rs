@@ -14,10 +14,11 @@ use nym_api_requests::issued::IssuedTicketbooksRequestBody;
 use nym_api_requests::memory::{
     DEPOSITS_PER_PAGE, DepositMemory, DepositPage, DepositsQuestion, TicketEntry, TicketsMemory, TicketsQuestion,
 };
-use nym_api_requests::payouts::VerdictsQuery;
-use nym_api_requests::{ClientError, SignedMessage};
+use nym_api_requests::payouts::{PayoutRequest, VerdictsQuery};
+use nym_api_requests::{ClientError, PayeeStatement, SignedMessage};
 use nym_contract_scenarios::quorum::PRICE;
 use nym_ecash::{CredentialSpendingData, SecretKeyUser, SignatureSets, Spend, TicketType, Wallet};
+use nyxd_client::ecash::contract::msg::ExecuteMsg as EcashMsg;
 use nyxd_client::ecash::contract::types::ForfeitEvidence;
 use parking_lot::Mutex;
 use rand::rngs::OsRng;
@@ -42,6 +43,17 @@ fn user() -> SecretKeyUser {
 
 fn first_identity(network: &DealtQuorum) -> SigningKey {
     nym_api::identity::load_or_create(&config(&network.folders[0], 1).base.storage_paths).unwrap()
+}
+
+/// Asks the first signer to request the payout of a ticket.
+fn payout_request(
+    network: &DealtQuorum,
+    spent: &CredentialSpendingData,
+    payee_statement: PayeeStatement,
+) -> SignedMessage<PayoutRequest> {
+    let requester = network.dealers[0].account.to_string();
+    let serial_numbers = spent.payment.serial_numbers();
+    SignedMessage::sign(PayoutRequest { payee_statement, requester, serial_numbers, served_by: None }, &provider())
 }
 
 /// Waits for the vote of the only signer.
@@ -69,6 +81,7 @@ async fn an_api_without_a_share_names_the_signers() {
         api.issued_ticketbooks_data(&books).await.map(drop),
         api.verify_ecash_ticket(&ticket(&spent[0])).await.map(drop),
         api.batch_redeem_ecash_tickets(&BatchRedeemTicketsBody::new(serials(&spent), 1, GATEWAY)).await.map(drop),
+        api.request_payout(&payout_request(&network, &spent[0], payee(GATEWAY, NOON))).await.map(drop),
     ] {
         assert_refused(answer, ErrorCode::NotASigner, signer.as_str());
     }
@@ -86,6 +99,7 @@ async fn wrong_purchases_tickets_and_challenges_are_refused() {
         assert_refused(api.issued_ticketbooks_challenge_commitment(&books).await, code, words);
     }
     let mut body = network.request(&user(), TYPE).await.body;
+    assert_refused(api.blind_sign_with(network.epoch + 1, &body).await, KeysChanging, "");
     body.inner_sign_request.private_attributes_commitments.pop();
     assert_refused(api.blind_sign(&body).await, Malformed, "exactly two commitments");
 
@@ -119,6 +133,24 @@ async fn a_payout_needs_tickets_an_open_proposal_of_its_kind_and_a_date() {
     let body = payout(&network, &serials(&spent), GATEWAY).await;
     network.clock.set(1 << 33);
     assert_refused(api.batch_redeem_ecash_tickets(&body).await, DateOutOfRange, "the time is wrong");
+}
+
+#[tokio::test]
+async fn a_signer_says_why_it_cannot_request_a_payout() {
+    let network = DealtQuorum::start(1).await;
+    let spent = spent(&network, 1).await;
+    present(&network, &spent).await;
+    let api = network.api(1);
+    let request = payout_request(&network, &spent[0], payee(GATEWAY, NOON));
+    // The contract refuses a commitment that the signer's account has open for another number of tickets.
+    let commitment = BatchRedeemTicketsBody::new(serials(&spent), 0, GATEWAY).commitment();
+    network.chain.of(&network.dealers[0].account).ecash.request_payout(&commitment, 2).await.unwrap();
+    assert_refused(api.request_payout(&request).await, Redemption, "the request failed");
+
+    network.chain.as_ecash_admin(EcashMsg::PausePayouts { duration_secs: DAY.cast_unsigned() }).await;
+    assert_refused(api.request_payout(&request).await, Redemption, "the quorum has paused payouts until");
+    let malformed = payout_request(&network, &spent[0], payee("nobody", NOON + 1));
+    assert_refused(api.request_payout(&malformed).await, Redemption, "is not an address of this chain");
 }
 
 #[tokio::test]

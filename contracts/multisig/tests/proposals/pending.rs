@@ -108,6 +108,19 @@ fn the_count_is_todays_and_names_who_can_complete_it() {
 }
 
 #[test]
+fn the_list_is_refused_until_earlier_proposals_are_indexed() {
+    let mut quorum = VotingGroup::governing();
+    let open = quorum.open(0);
+    quorum.app.contract_storage_mut(&quorum.multisig).remove(b"governance_indexed_from");
+    let question = QueryMsg::PendingProposals { start_after: None, limit: None, with_votes: None };
+    let refusal = quorum.app.wrap().query_wasm_smart::<PendingProposalsResponse>(&quorum.multisig, &question);
+    assert!(refusal.unwrap_err().to_string().contains("anybody can send 'index_proposals'"));
+    let anybody = quorum.admin.clone();
+    quorum.send(&anybody, &AnyExecuteMsg::IndexProposals {}).unwrap();
+    assert_eq!(quorum.pending(), [open]);
+}
+
+#[test]
 fn a_members_flood_comes_after_all_other_proposals() {
     let mut quorum = VotingGroup::governing();
     let flood = Vec::from_iter((0..30).map(|_| quorum.open(2)));

@@ -168,6 +168,8 @@ fn the_mixnet_contract_refuses_strangers_and_misshapen_questions() {
     {
         refused(mixnet.engine.query(&mixnet.contract, question.as_bytes()), "Invalid type");
     }
+    let too_many = json!({"get_nodes_by_id": {"node_ids": vec![node_id; 101]}}).to_string();
+    refused(mixnet.engine.query(&mixnet.contract, too_many.as_bytes()), "too many nodes");
 }
 
 #[test]
