@@ -1,7 +1,6 @@
 // Published clients build tunnels through the packet routers of a localnet, and others' programs for the SDK run on it.
 //   node tunnels.mjs PROGRAM...
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { startLocalnet } from "./localnet.mjs";
 
@@ -10,5 +9,5 @@ const { report, envFile, stop } = await startLocalnet(["--signers", "1", "--sign
 const mixTunnel = [fileURLToPath(new URL("../../mixnet-client/exit.mjs", import.meta.url)), new URL(report.signers[0].url).href];
 
 run(process.execPath, ...mixTunnel, report.exits[0].ip_packet_router);
-for (const program of process.argv.slice(2)) run("env", ...readFileSync(envFile, "utf8").match(/^[A-Z].*/gm), program);
+for (const program of process.argv.slice(2)) run("sh", "-aec", '. "$0"; exec "$1"', envFile, program);
 stop();
