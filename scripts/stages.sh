@@ -112,6 +112,9 @@ need_cargo_tool() {
 need_nextest() { need_cargo_tool cargo-nextest 0.9.132 conda; }
 need_cargo_deny() { need_cargo_tool cargo-deny 0.19.0 conda; }
 
+# Earlier patch releases of Go than deploy/nyxd/go.mod names have known faults. With this setting, Go downloads that one.
+[[ -n ${NYM_NO_INSTALL:-} || ${GOTOOLCHAIN:-} = go* ]] || export GOTOOLCHAIN=auto
+
 # Nobody edits in CI, and incremental compilation makes a first build slower.
 [ -z "${CI:-}" ] || export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 

@@ -3,7 +3,7 @@
 // directives are wasmd's own, which Go does not take over from a dependency.
 module nyxd
 
-go 1.26.0
+go 1.26.12
 
 tool github.com/CosmWasm/wasmd/cmd/wasmd
 
