@@ -253,6 +253,9 @@ impl Store {
             .foreign_keys(true);
         let pool = SqlitePoolOptions::new()
             .max_connections(max_writers(&version, CONNECTIONS))
+            // SQLite 3.54 can lose this process's lock on the file if the last connection closes while another opens.
+            .idle_timeout(None)
+            .max_lifetime(None)
             .connect_with(options)
             .await
             .map_err(TicketbookError::database("open"))?;
