@@ -1,5 +1,6 @@
 // The outbox, the guards and the wording of refusals, without a browser and a chain.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { beforeEach, test } from "node:test";
 
@@ -53,6 +54,14 @@ test("a transaction that release 0.4.0 stored is pending, once", () => {
   migrate();
   assert.deepEqual(entries().map((one) => [one.state, one.chainId, one.address, one.tx, one.first, one.last]), [["pending", "nyx-local-1", address, "CgEA", 31, 230]]);
   assert.deepEqual([storage.size, storage.get("/explorer/theme")], [2, "dark"]);
+});
+
+test("the outbox of release 0.5.0 keeps a pending and a dismissed transaction", () => {
+  const stored = JSON.parse(readFileSync(new URL("released/f17ea1db/storage.json", import.meta.url)));
+  for (const [key, text] of Object.entries(stored)) storage.set(key, text);
+  migrate();
+  assert.deepEqual(entries(), Object.values(stored).map((text) => JSON.parse(text)).reverse());
+  assert.ok(advance("4-5-6", { state: "done" }) && !advance("1-2-3", { state: "pending" }));
 });
 
 test("a recipient is an account with a right checksum, or the multisig", () => {

@@ -96,9 +96,15 @@ mod tests {
     #[test]
     fn the_addresses_of_released_homes_follow_from_their_stored_code() {
         let accounts = Accounts::derive(nyxlet::mnemonic::PUBLIC_MNEMONIC.parse().unwrap(), 0, 0).unwrap();
-        for (release, count) in
-            [("ccd6d9b", 5), ("96829f30", 9), ("5f2fba63", 9), ("7ca8ec3a", 9), ("be36c966", 9), ("89fce2d3", 9)]
-        {
+        for (release, count) in [
+            ("ccd6d9b", 5),
+            ("96829f30", 9),
+            ("5f2fba63", 9),
+            ("7ca8ec3a", 9),
+            ("be36c966", 9),
+            ("89fce2d3", 9),
+            ("f17ea1db", 9),
+        ] {
             let folder = format!("{}/tests/released/{release}", env!("CARGO_MANIFEST_DIR"));
             let [env, checksums] = ["localnet.env", "code-checksums.txt"]
                 .map(|name| std::fs::read_to_string(format!("{folder}/{name}")).unwrap());

@@ -151,4 +151,11 @@ mod tests {
         assert!(is_news(None, &old, 0) && is_news(Some(&known), &old, 100));
         assert!(!is_news(Some(&known), &old, 99) && !is_news(Some(&known), &new, 101));
     }
+
+    #[test]
+    fn a_released_file_keeps_its_list() {
+        let known = load(&Path::new("tests/released/f17ea1db").join(FILE)).expect("it can be read");
+        assert_eq!(known.contract, "n1ha6ynx4t830hwpy7shs9mqlmhylchxwtx52gajk6dl05nl3peceq2y9x98");
+        assert_eq!((known.ports, known.since), (Ports::new([1..=65_535]), 1_799_525_338));
+    }
 }

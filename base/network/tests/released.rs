@@ -12,6 +12,7 @@ fn released_env_files_keep_every_value() {
         ("7ca8ec3a", Some("nyx-local-1"), "n14tz27sam0d7vqzt6dke5tpg2crlq6d3wpf5nk4y2x9hjlg9hmlaqfx9njv"),
         ("be36c966", Some("nyx-local-1"), "n12lwgnyn72qjqw64dzgtapp97e6lt8ukkfsct4rkkvsrkfyxqgw5sqqnf9d"),
         ("89fce2d3", Some("nyx-local-1"), "n15v7q60fls69sgmwtdtr75zk4gqz9ls8saczlq4wypdvs3kdcvzeql6nrpd"),
+        ("f17ea1db", Some("nyx-local-1"), "n17p7rns5rn4tqv08lpttmg8g9jrvkn9dn6wjq0pvaef0u73wtascs6lktv6"),
     ] {
         let text = std::fs::read_to_string(format!("tests/released/{commit}/localnet.env")).unwrap();
         let network = Network::from_env_text(&text).unwrap();

@@ -1,5 +1,6 @@
 // The worker's store opens what the releases stored, in Node. messages.mjs checks these clients' addresses in a browser.
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { build } from "esbuild";
@@ -14,7 +15,7 @@ const { outputFiles } = await build({
   format: "esm",
   write: false,
 });
-const { accountAt, openStore } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
+const { accountAt, changeEntryList, openStore } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
 
 // No other tab holds a client's name.
 Object.defineProperty(globalThis, "navigator", { value: { locks: { request: async (_name, _options, hold) => hold() } } });
@@ -34,3 +35,12 @@ for (const client of releasedClients) {
     assert.deepEqual(accountAt(accountAt(store.account, "another"), gateway), { secret, gateway, firstGateway: gateway });
   });
 }
+
+test("a released list of entries is found", async () => {
+  const { name, version, table, network, list } = JSON.parse(readFileSync(new URL("released/f17ea1db/entries.json", import.meta.url)));
+  const opening = indexedDB.open(name, version);
+  opening.onupgradeneeded = () => opening.result.createObjectStore(table).put(list, network);
+  await new Promise((resolve) => (opening.onsuccess = resolve));
+  opening.result.close();
+  assert.equal(await changeEntryList(network, (stored) => ({ value: stored, list: stored })), list);
+});

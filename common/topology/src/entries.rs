@@ -256,4 +256,15 @@ mod tests {
             assert_eq!([exits(&entries), exits(&at(file))], [2, stored]);
         }
     }
+
+    /// A file with another name or form would count as none.
+    #[test]
+    fn a_released_file_is_found_and_read_whole() {
+        let folder = Path::new("tests/released/f17ea1db");
+        let read = |name| std::fs::read_to_string(folder.join(name)).unwrap();
+        let network = nym_network::Network::from_env_text(&read("localnet.env")).unwrap();
+        let kept = Entries::in_folder(folder, &network.details).read_all();
+        let stored: serde_json::Value = read("6c762e35e49e8876.json").parse().unwrap();
+        assert_eq!(serde_json::to_value(Stored { format: FORMAT, kept }).unwrap(), stored);
+    }
 }

@@ -16,6 +16,7 @@ async fn a_database_keeps_statements_days_and_epochs() {
     assert_keeps("7ca8ec3a", false).await;
     assert_keeps("be36c966", true).await;
     assert_keeps("89fce2d3", true).await;
+    assert_keeps("f17ea1db", true).await;
 }
 
 async fn assert_keeps(release: &str, has_costs: bool) {
@@ -35,14 +36,18 @@ async fn assert_keeps(release: &str, has_costs: bool) {
     let mut days = json!(store.node_days(1, &all).await.unwrap().rows);
     for day in days.as_array_mut().unwrap() {
         let added = ["tickets", "ticket_income"].map(|field| day.as_object_mut().unwrap().remove(field));
-        assert_eq!(added, [Some(Value::Null), Some(Value::Null)], "{release} has recorded no tickets of nodes");
+        assert_eq!(added, [Some(Value::Null), Some(Value::Null)], "{release} does not know the tickets of node 1");
     }
-    let rows = json!({
+    let mut rows = json!({
         "statement": whole_statement(&store, &USER.parse().unwrap()).await.rows,
         "node_days": days,
         "node_epochs": store.node_epochs(1, &all).await.unwrap().rows,
         "network_days": store.network_days(&all).await.unwrap().rows,
         "network_epochs": store.network_epochs(&all).await.unwrap().rows,
     });
+    // Releases before 0.5.0 have recorded none.
+    if let Ok(incomes) = store.ticket_incomes().await {
+        rows["tickets"] = json!(incomes.nodes);
+    }
     assert_eq!(rows, read("history.json").parse::<Value>().unwrap());
 }

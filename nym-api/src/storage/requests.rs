@@ -198,4 +198,22 @@ mod tests {
         assert_eq!(storage.promises(crate::storage::Promise::Kept, 0).await.unwrap(), [4]);
         storage.close().await;
     }
+
+    #[tokio::test]
+    async fn a_released_database_keeps_a_bond_and_counts_its_request() {
+        const REQUESTED_AT: i64 = 1_799_525_418;
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("db.sqlite");
+        let packed = std::fs::File::open("tests/released/f17ea1db/db.sqlite.gz").unwrap();
+        std::io::copy(&mut flate2::read::GzDecoder::new(packed), &mut std::fs::File::create(&path).unwrap()).unwrap();
+        let storage = Storage::open(&path).await.unwrap();
+        let gateway = hex::decode("7cfeca5a141060a71b4db1cbeb743158297f3e0fcb6913d2c8b4b18ede714cae").unwrap();
+        let gateway: [u8; 32] = gateway.try_into().unwrap();
+        assert_eq!(storage.bond(&gateway).await.unwrap(), Bond::Current);
+        for number in 1..=SMALL_BATCHES_PER_DAY {
+            let row = storage.begin_request(gateway, number.to_string(), REQUESTED_AT).await.unwrap();
+            assert_eq!(row.is_some(), number < SMALL_BATCHES_PER_DAY, "{number}");
+        }
+        storage.close().await;
+    }
 }

@@ -60,3 +60,16 @@ async fn path(journal: &Journal, account: &SigningClient, payment: &Payment) -> 
     let name = digest([&key, &payment.memo].into_iter().chain(&rows).map(String::as_str));
     Ok(journal.folder().map(|folder| folder.path().join("finished").join(name + ".json")))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_released_file_is_read_whole() {
+        let json = include_str!("../../tests/released/f17ea1db/finished.json");
+        let Finished { time, hash, genesis } = serde_json::from_str(json).expect("it can be read");
+        assert_eq!(hash, "C92F1156B80A7B6AA51A49DAABF1BABDFF5209BCF87150712D9DE8D8F1798A16");
+        assert_eq!((time, genesis.as_deref()), (1_799_525_455, Some("2027-01-09T20:08:40.270492757Z")));
+    }
+}

@@ -320,3 +320,50 @@ fn millis(duration: Duration) -> i64 {
 fn failed() -> impl FnOnce(sqlx::Error) -> TicketbookError {
     TicketbookError::database("keep the times of a purchase")
 }
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a failed unwrap fails the test")]
+
+    use std::fs::File;
+
+    use tempfile::TempDir;
+
+    use super::*;
+
+    /// `nym-vpnc` wrote these stores. What is left of their waits depends on the date.
+    async fn released(name: &str) -> (TempDir, Store) {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join(name);
+        let packed = File::open(format!("tests/released/f17ea1db/{name}.gz")).unwrap();
+        std::io::copy(&mut flate2::read::GzDecoder::new(packed), &mut File::create(&path).unwrap()).unwrap();
+        (folder, Store::open(&path).await.unwrap())
+    }
+
+    #[tokio::test]
+    async fn a_released_store_keeps_its_waiting_purchase_and_its_contract() {
+        let (_folder, store) = released("planned.db").await;
+        let [plan]: [Plan; 1] = store.plans().await.unwrap().try_into().unwrap();
+        assert_eq!(plan.purchase.deposit_public_key(), "2Qp9WAjL98tBR3aFYEdNxRnQCoHoSJwmz9tbKcJLCz7s");
+        assert_eq!(plan.signed, Some(("n1all4lu42cm3meyuu9kjnyf4gysx98sc7lj973u".to_owned(), 3)));
+        assert_eq!((plan.last_block, plan.latest_before, plan.rounds), (100_000, Some(10), 1));
+        assert_eq!(plan.pause, Duration::from_millis(2586));
+        assert!(plan.is_long && plan.is_sought() && plan.ready_in().is_some());
+
+        let ecash = "n16l7wmkj45wxkjktn60pg8c7grmthc3fnr9eke4dufaqa3v7zsj4qx2srxv".parse().unwrap();
+        assert!(store.has_shared_key(&ecash).await.unwrap());
+        // The shared key alone would make the contract ours.
+        sqlx::query("DELETE FROM shared_key").execute(&store.pool).await.unwrap();
+        assert!(store.is_own_contract(&ecash).await.unwrap());
+    }
+
+    #[tokio::test]
+    async fn a_released_store_keeps_its_unclaimed_transfer_and_a_first_use() {
+        let (_folder, store) = released("transferring.db").await;
+        let account = "http://127.0.0.1:8091/api/public/v1/account/n1yl5xm5hk9gmmtm3znd62mpayhzwz8kf5s6ukr8";
+        let transfer = store.transfer(account).await.unwrap().unwrap();
+        assert_eq!(transfer.hashes, ["96CC888D486E1B8C2CFC10B9204B9BBE330BEBF9CA3C8ECCAE08BF17F25FB7D5"]);
+        assert_eq!((transfer.sequence, transfer.pause), (3, Duration::from_millis(1059)));
+        assert_eq!(store.first_uses(Some(TicketType::V1WireguardExit)).await.unwrap().len(), 1);
+    }
+}

@@ -23,8 +23,12 @@ const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/9682
 const RECORDED_AT: u64 = 1_798_414_600;
 
 fn fixture() -> NamedTempFile {
+    unpack(FIXTURES)
+}
+
+fn unpack(folder: &str) -> NamedTempFile {
     let mut file = NamedTempFile::new().unwrap();
-    let compressed = fs::File::open(format!("{FIXTURES}/clients.redb.gz")).unwrap();
+    let compressed = fs::File::open(format!("{folder}/clients.redb.gz")).unwrap();
     std::io::copy(&mut GzDecoder::new(compressed), &mut file).unwrap();
     file
 }
@@ -114,6 +118,19 @@ async fn tickets_bandwidth_peers_and_messages_are_read() {
     let read = database.begin_read().unwrap();
     assert_eq!(read.open_table(FORMAT).unwrap().get(()).unwrap().unwrap().value(), VERSION);
     assert!(read.open_table(TICKETS_V1).is_err());
+}
+
+/// These fields have defaults, so the database would still load if they were no longer read.
+#[test]
+fn a_database_of_f17ea1db_keeps_the_owner_and_the_key_that_its_tickets_name() {
+    let file = unpack("tests/released/f17ea1db");
+    let database = open(file.path()).unwrap();
+    migrate(&database).unwrap();
+    let memory = Memory::read(&database, None, RECORDED_AT).unwrap();
+    let mut ledger = memory.ledger.lock();
+    assert_eq!(ledger.owner().unwrap(), "n1c7fu9tsrwr385d7nna3n9p5fd9ka66y5s8l0rv");
+    let former = SigningKey::from_bytes(&ledger.note_key([1; 32]).unwrap()).verifying_key();
+    assert_eq!(bs58::encode(former).into_string(), "122zxQYP3QAdmo48Vn2RPLcbk3YTNWREqGMbHUsEemCX");
 }
 
 #[test]

@@ -36,7 +36,7 @@ const CONTRACTS: [(&str, &str); 9] = [
     ("services", "nym_service_provider_directory"),
 ];
 /// Questions whose answers name the build or the block.
-const CHANGING: [&str; 2] = ["contract_version", "get_epoch_transition"];
+const CHANGING: [&str; 3] = ["contract_version", "get_epoch_transition", "pending_proposals"];
 const STAKE: u128 = 100_000_000_000;
 /// Its recording also has a payout that has passed, and queued moves of stake, which earlier releases do not know.
 const WITH_MOVES: &str = "2ca1e1be";
@@ -82,6 +82,18 @@ fn contracts_released_as_be36c966_migrate_and_pay_out() {
 #[test]
 fn contracts_released_as_89fce2d3_migrate_and_pay_out() {
     assert_all_contracts_migrate_and_pay_out("89fce2d3");
+}
+
+#[test]
+fn contracts_released_as_f17ea1db_migrate_and_pay_out() {
+    assert_all_contracts_migrate_and_pay_out("f17ea1db");
+}
+
+/// `nym-cli` made this state on a `nyxlet`: an open, a cancelled and a passed proposal, a node's offer and a list of ports.
+/// [`migrated`] compares the answers about them.
+#[test]
+fn proposals_an_offer_and_the_exit_ports_survive_the_migration() {
+    migrated(&read_json(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/f17ea1db/votes.json")));
 }
 
 #[test]
@@ -260,7 +272,8 @@ fn migrated(release: &Value) -> OnChain<Local> {
             assert!(extends(&now, &before), "{name}: {question}\nbefore: {before}\nnow:    {now}");
         }
     }
-    assert_eq!(pending(&mut engine, &address_of(release, "multisig"), true), Ok(vec![]));
+    let listed = pending(&mut engine, &address_of(release, "multisig"), true).unwrap();
+    assert_eq!(&json!(listed), release.get("pending").unwrap_or(&json!([])));
     engine
 }
 

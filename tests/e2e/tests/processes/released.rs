@@ -41,7 +41,7 @@ struct Expected {
     unfinished_payment: &'static str,
 }
 
-const RELEASES: [Expected; 4] = [
+const RELEASES: [Expected; 5] = [
     Expected {
         commit: "5f2fba63",
         signer: "5t8NHGTtdAisbDqbTUR4imumW4ozkQGSRCbGQVngUjFR",
@@ -101,6 +101,21 @@ const RELEASES: [Expected; 4] = [
         client: "8kU7FW9gJZ9tHeXEjRjPDbvmifWBJ9rrCHkD7XBohs8P",
         client_gateway: "GZUKeMmxkL1dkugfKzN82HSpiLjNSwo2BKUYvwUjicSB",
         unfinished_payment: "8BA88ECA1E1190BB529C281C670B4A402494C2BD40176192EC48CBACF6FE51A6",
+    },
+    Expected {
+        commit: "f17ea1db",
+        signer: "4An163nT6R5Na9jmYSmDpmqePyHrLeD1k36pp5iweizw",
+        generations: 2,
+        deposits: 13,
+        spent_tickets: 10,
+        node: "CnXwWawv94hXyQtaHMn75jqXutc7wAfC6r772BfaiZYX",
+        gateway: "node-4",
+        tickets_taken: 2,
+        socks_address: "9s9oxfB5BzxQKsqS1zsWDeycHwZZbmEtavzV8a2v1pdD.2ieBL7LvVa7E94ehtjV3V1JWHRqLRRN77UnU2DWYewEx\
+                        @rdFMiP9g2kagxVNoBGtJKu6w4CHtGpCfg6FUYcxjiGr",
+        client: "3g6LAXuzT6W8VYo7qiaV7YVmULPcLcJZgeeF5a64MuD8",
+        client_gateway: "9QvtmHsh81vgxSE8eJj9TncHuzR9YRtya3CpyHWL5ZYy",
+        unfinished_payment: "69033A1B156A96ABEF9A7E8B3908E8A2AEA9E2B6ECE6B56FB19A32E567977384",
     },
 ];
 
@@ -277,12 +292,14 @@ fn a_client_keeps_the_address_that_it_derived_for_its_second_gateway() {
 /// These fields have defaults, so a file would still load if one of them were no longer read.
 #[test]
 fn a_vpn_folder_keeps_its_sessions_and_the_roles_of_its_gateways() {
-    let released = Released::unpack("7ca8ec3a");
-    let stored: Value = serde_json::from_slice(&fs::read(released.path("vpnc/sessions.json")).unwrap()).unwrap();
-    let sessions = Sessions::load(&nym_vpnc::Home::open(&released.path("vpnc")).unwrap()).unwrap();
-    let loaded = serde_json::to_value(sessions).unwrap();
-    for key in ["sessions", "roles"] {
-        assert_eq!(stored.get(key), Some(&loaded[key]), "{key}");
+    for (commit, defaulted) in [("7ca8ec3a", "roles"), ("f17ea1db", "draws")] {
+        let released = Released::unpack(commit);
+        let stored: Value = serde_json::from_slice(&fs::read(released.path("vpnc/sessions.json")).unwrap()).unwrap();
+        let sessions = Sessions::load(&nym_vpnc::Home::open(&released.path("vpnc")).unwrap()).unwrap();
+        let loaded = serde_json::to_value(sessions).unwrap();
+        for key in ["sessions", defaulted] {
+            assert_eq!(stored.get(key), Some(&loaded[key]), "{key}");
+        }
     }
 }
 
