@@ -103,12 +103,12 @@ impl Operating {
         let transactions = session.mixnet_transactions()?;
         let done = match self {
             Self::Cancel { request } => {
-                let request = match request {
-                    Request::Pledge => QueuedRequest::PledgeChange,
-                    Request::CostParameters => QueuedRequest::CostParamsChange,
-                    Request::Unbond => QueuedRequest::Unbonding,
+                let (what, request) = match request {
+                    Request::Pledge => ("change of the pledge", QueuedRequest::PledgeChange),
+                    Request::CostParameters => ("change of the costs", QueuedRequest::CostParamsChange),
+                    Request::Unbond => ("unbonding", QueuedRequest::Unbonding),
                 };
-                return Output::of(&Receipt::from(&send(|| transactions.cancel_request(request)).await?));
+                Done::new(format!("cancelled the queued {what}"), &send(|| transactions.cancel_request(request)).await?)
             }
             Self::Offer { to } => {
                 let to = to.map(|to| session.address_or_own(Some(&to))).transpose()?;

@@ -136,7 +136,8 @@ impl Command {
                 let message = message::read(&init_message)?;
                 let client = session.signing()?;
                 let contract = client.queries().address(contract_address.trim())?;
-                Output::of(&Receipt::from(&client.migrate(&contract, code_id, &message, &memo).await?))
+                let sent = client.migrate(&contract, code_id, &message, &memo).await?;
+                Output::of(&Done::new(format!("{contract} is migrated to code {code_id}"), &sent))
             }
             Self::SetAdmin { contract_address, new_admin, force, memo } => {
                 let queries = session.queries()?;

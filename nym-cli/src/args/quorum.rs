@@ -132,7 +132,7 @@ impl Command {
             Self::Execute { proposal } => return execute(session, &signing()?.multisig, proposal).await,
             Self::FinishSweep => signing()?.ecash.finish_sweep().await?,
         };
-        Output::of(&Receipt::from(&sent))
+        Output::of(&Done::new("the sweep is finished".to_owned(), &sent))
     }
 }
 
@@ -171,7 +171,7 @@ async fn execute(session: &Session, multisig: &Multisig<SigningClient>, id: u64)
             governance.consequences(&messages, Some(id)).await.iter().for_each(|line| progress(line));
         }
     }
-    Output::of(&Receipt::from(&multisig.execute_proposal(id).await?))
+    Output::of(&Done::new(format!("proposal {id} is executed"), &multisig.execute_proposal(id).await?))
 }
 
 /// What a passed proposal lacks, if today's members or threshold block it.

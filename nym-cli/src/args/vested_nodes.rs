@@ -23,7 +23,7 @@ use crate::mixnet::moments::send;
 use crate::mixnet::operators;
 use crate::output::{Output, for_people};
 use crate::vesting::signature_over;
-use crate::{Amount, CliError, Receipt, Session};
+use crate::{Amount, CliError, Done, Session};
 
 /// Port of a node's HTTP interface where its bond names none.
 const HTTP_API_PORT: u16 = 8080;
@@ -217,9 +217,8 @@ impl Mixnode {
                 let document = node.document(&owner, nonce, amount.clone(), cost_params.clone())?;
                 let owner_signature = signed.over(&document)?;
                 let message = ExecuteMsg::BondMixnode { mix_node: node.node(), cost_params, owner_signature, amount };
-                Output::of(&Receipt::from(
-                    &vesting.execute(&message, vec![], "bonding mixnode with vesting tokens").await?,
-                ))
+                let sent = vesting.execute(&message, vec![], "bonding mixnode with vesting tokens").await?;
+                Output::of(&Done::new("the node is bonded".to_owned(), &sent))
             }
             Self::CreateMixnodeBondingSignPayload { node, owner } => {
                 let (mixnet, owner) = (session.mixnet()?, session.address_or_own(owner.as_deref())?);
@@ -249,10 +248,12 @@ impl Mixnode {
             Self::Settings(settings) => settings.run(session).await,
             Self::Rewards(Rewards::VestingClaim) => {
                 let vesting = session.vesting_transactions()?;
-                Output::of(&Receipt::from(&send(|| vesting.claim_operator_reward()).await?))
+                let sent = send(|| vesting.claim_operator_reward()).await?;
+                Output::of(&Done::new("the rewards are claimed".to_owned(), &sent))
             }
             Self::MigrateVestedNode => {
-                Output::of(&Receipt::from(&session.mixnet_transactions()?.migrate_vested_node().await?))
+                let sent = session.mixnet_transactions()?.migrate_vested_node().await?;
+                Output::of(&Done::new("the pledge is no longer of vesting tokens".to_owned(), &sent))
             }
         }
     }
@@ -269,9 +270,8 @@ impl Gateway {
                 let document = node.document(&owner, nonce, amount.clone())?;
                 let owner_signature = signed.over(&document)?;
                 let message = ExecuteMsg::BondGateway { gateway: node.node(), owner_signature, amount };
-                Output::of(&Receipt::from(
-                    &vesting.execute(&message, vec![], "bonding gateway with vesting tokens").await?,
-                ))
+                let sent = vesting.execute(&message, vec![], "bonding gateway with vesting tokens").await?;
+                Output::of(&Done::new("the node is bonded".to_owned(), &sent))
             }
             Self::CreateGatewayBondingSignPayload { node, owner } => {
                 let (mixnet, owner) = (session.mixnet()?, session.address_or_own(owner.as_deref())?);
@@ -294,7 +294,8 @@ impl Gateway {
                 };
                 let message = ExecuteMsg::UpdateGatewayConfig { new_config };
                 let vesting = session.vesting_transactions()?;
-                Output::of(&Receipt::from(&vesting.execute(&message, vec![], "updating node config").await?))
+                let sent = vesting.execute(&message, vec![], "updating node config").await?;
+                Output::of(&Done::new("the node's settings are changed".to_owned(), &sent))
             }
         }
     }
@@ -320,7 +321,8 @@ impl Settings {
                     version: String::new(),
                 };
                 let message = ExecuteMsg::UpdateMixnodeConfig { new_config };
-                Output::of(&Receipt::from(&vesting.execute(&message, vec![], "updating node config").await?))
+                let sent = vesting.execute(&message, vec![], "updating node config").await?;
+                Output::of(&Done::new("the node's settings are changed".to_owned(), &sent))
             }
             Self::VestingUpdateCostParameters { profit_margin_percent, interval_operating_cost } => {
                 let interval_operating_cost = session.optional_stake(interval_operating_cost.as_ref())?;

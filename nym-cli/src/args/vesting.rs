@@ -13,7 +13,7 @@ use super::{NodeArgs, Ran};
 use crate::journal::once;
 use crate::mixnet::moments::{epoch_end, exit_time, send};
 use crate::output::{Output, for_people};
-use crate::{Amount, CliError, Done, Receipt, Session, identity_key, vesting};
+use crate::{Amount, CliError, Done, Session, identity_key, vesting};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
@@ -91,7 +91,7 @@ impl Command {
                 session.vesting_transactions()?.update_pledge_cap(&address(&owner)?, read_cap(session, &cap)?).await?
             }
         };
-        Output::of(&Receipt::from(&sent))
+        Output::of(&Done::new("the vesting account is changed".to_owned(), &sent))
     }
 }
 
@@ -246,7 +246,8 @@ impl Delegating {
             }
             Self::MigrateVestedDelegation { node } => {
                 let (node_id, transactions) = (node.name()?.resolve(&mixnet).await?, session.mixnet_transactions()?);
-                Output::of(&Receipt::from(&send(|| transactions.migrate_vested_delegation(node_id)).await?))
+                let sent = send(|| transactions.migrate_vested_delegation(node_id)).await?;
+                Output::of(&Done::new("the delegation is no longer of vesting tokens".to_owned(), &sent))
             }
         }
     }
@@ -279,7 +280,8 @@ pub(super) async fn queued(session: &Session, kind: Queued, what: &str, sent: &T
 pub(super) async fn claim_delegator_reward(session: &Session, node: NodeArgs) -> Ran {
     let node_id = node.name()?.resolve(&session.mixnet()?).await?;
     let vesting = session.vesting_transactions()?;
-    Output::of(&Receipt::from(&send(|| vesting.claim_delegator_reward(node_id)).await?))
+    let sent = send(|| vesting.claim_delegator_reward(node_id)).await?;
+    Output::of(&Done::new("the rewards are claimed".to_owned(), &sent))
 }
 
 /// Bonds a node whose key is at hand, or has signed elsewhere.
@@ -299,5 +301,6 @@ pub(super) async fn bond(session: &Session, bonding: &Bonding, identity: Option<
     let vesting = session.vesting_transactions()?;
     let unsigned = session.mixnet()?.prepare_bonding(vesting.ledger().address(), bonding, &identity).await?;
     let signature = signed.over(unsigned.document())?;
-    Output::of(&Receipt::from(&vesting.bond(unsigned, signature).await?))
+    let sent = vesting.bond(unsigned, signature).await?;
+    Output::of(&Done::new("the node is bonded".to_owned(), &sent))
 }

@@ -77,7 +77,7 @@ async fn one_proposal_migrates_a_release_and_a_new_member_does_not_strand_it() {
     assert!(founders.on_chain(COLD[2], "status", 0, &remedy).contains("a vote is owed on proposal 2"));
     founders.on_chain(NEW_KEY, "status", 0, "none is owed");
     founders.on_chain(COLD[2], "quorum vote 2 yes", 0, "can be executed");
-    founders.on_chain(STRANGER, "quorum execute 2", 0, "");
+    founders.on_chain(STRANGER, "quorum execute 2", 0, "proposal 2 is executed");
     founders.on_chain(STRANGER, "network code", 0, "same     dkg       code 18");
 
     founders.next_release("later", |name| name == "names");
