@@ -89,6 +89,9 @@ pub(crate) async fn claim_rewards(transactions: &Mixnet<SigningClient>, node_id:
 pub(crate) async fn claim_all_rewards(transactions: &Mixnet<SigningClient>) -> Result<Outcome, CliError> {
     let standing = with_rewards(transactions, transactions.ledger().address()).await?;
     if standing.is_empty() {
+        if let Some(queued) = pending_requests(transactions, transactions.ledger().address()).await?.first() {
+            ensure_executed(transactions, queued.node_id, VESTING_CLAIM).await?;
+        }
         let what = format!("a delegation of {}", transactions.ledger().address());
         return Err(CliError::NotFound {
             what,

@@ -95,6 +95,7 @@ async fn stakers_claim_at_once_and_leave_a_network_whose_rewarder_has_stopped() 
     let stake = |line: &str, code, words: &str| world.types(2, &format!("mixnet delegators {line}"), code, words);
     stake("rewards claim --all", 10, "operators claim with");
     stake("delegate --mix-id 1 --amount 400000nym", 0, "are delegated");
+    stake("rewards claim --all", 6, "your delegation to node 1 begins at the end of the epoch");
     stake("delegate --mix-id 2 --amount 400000nym", 0, "are delegated");
     let roles: &[(&str, &[u32])] = &[("xg", &[1]), ("eg", &[2])];
     world.turn_epoch(&contract, &[], roles).await;
