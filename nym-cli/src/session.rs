@@ -161,7 +161,6 @@ impl Session {
     /// The network, for a caller that is affected by only these overrides.
     pub(crate) fn network_using(&self, overrides: &[GlobalOption]) -> Result<Network, CliError> {
         let (network, _) = self.resolve()?;
-        self.unused.mark_used(&[GlobalOption::EnvFile, GlobalOption::Network]);
         self.unused.mark_used(overrides);
         output::set_denoms(&network.details.chain_details);
         Ok(network)

@@ -7,7 +7,8 @@ use parking_lot::Mutex;
 
 use crate::output::say;
 
-/// A global option. `--generate-only` is not among them: a command without a transaction refuses it.
+/// A global option. `--generate-only` is not among them: a command without a transaction refuses it. Nor are
+/// `--config-env-file` and `--network`, which an alias passes to every command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum GlobalOption {
     From,
@@ -17,8 +18,6 @@ pub(crate) enum GlobalOption {
     Mnemonic,
     MnemonicFile,
     AccountIndex,
-    EnvFile,
-    Network,
     NyxdUrl,
     NymApiUrl,
     MixnetContract,
@@ -58,8 +57,6 @@ impl GlobalOption {
             Self::Mnemonic => "--mnemonic",
             Self::MnemonicFile => "--mnemonic-file",
             Self::AccountIndex => "--account-index",
-            Self::EnvFile => "--config-env-file",
-            Self::Network => "--network",
             Self::NyxdUrl => "--nyxd-url",
             Self::NymApiUrl => "--nym-api-url",
             Self::MixnetContract => "--mixnet-contract-address",

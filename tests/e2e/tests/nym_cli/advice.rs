@@ -200,6 +200,9 @@ fn options_without_effect_are_named() {
     world.types(2, &format!("account balance {bob} {options}"), 0, unused);
     let sent = world.typed(2, &format!("account send {bob} 1nym {options}")).output().unwrap();
     assert!(sent.status.success() && sent.stderr.is_empty(), "{sent:?}");
+    let made =
+        world.bare("-c network.env mixnet operators identity-key generate --private-key a.pem").output().unwrap();
+    assert!(made.status.success() && !String::from_utf8_lossy(&made.stderr).contains("did not use"), "{made:?}");
 }
 
 #[test]
