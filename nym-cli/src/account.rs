@@ -10,10 +10,11 @@ use serde::Serialize;
 use serde_json::json;
 use zeroize::Zeroizing;
 
-use crate::fleet::{Decision, Outcome};
+use crate::fleet::{Decision, Outcome, is_new};
 use crate::gate::Doubt;
 use crate::journal::{Finished, once};
-use crate::output::for_people;
+use crate::mixnet::delegators::is_undelegating;
+use crate::output::{for_people, say};
 use crate::{CliError, Receipt, Session};
 
 /// What a transfer says for itself unless told otherwise.
@@ -187,10 +188,18 @@ pub(crate) async fn send_all(
     }
     if let Ok(mixnet) = session.mixnet()
         && denom == client.queries().mix_denom()
-        && let Some(own) = mixnet.owned_node(&sender).await?
-        && !own.bond_information.is_unbonding
     {
-        session.consent.settle([Doubt::EmptyOwner(own.bond_information.node_id)])?;
+        let bond = mixnet.owned_node(&sender).await?.map(|own| own.bond_information);
+        if let Some(bond) = bond.as_ref().filter(|bond| !bond.is_unbonding) {
+            session.consent.settle([Doubt::EmptyOwner(bond.node_id)])?;
+        }
+        if bond.is_some_and(|bond| bond.is_unbonding) || is_undelegating(&mixnet, &sender).await {
+            let note =
+                format!("note: stake returns to {sender} at the end of the epoch: run this again then to send it");
+            if is_new(&note) {
+                say(&note);
+            }
+        }
     }
     let messages = transfer(&amount);
     let what = format!("{} to {recipient}", for_people(&amount));

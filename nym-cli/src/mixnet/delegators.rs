@@ -332,6 +332,13 @@ pub(crate) async fn pending_requests(
     Ok(queries.delegator_pending_events(delegator).await?.into_iter().filter_map(request).collect())
 }
 
+/// Whether an undelegation, whole or in part, waits for the end of the epoch. A failed query counts as no.
+pub(crate) async fn is_undelegating(mixnet: &Mixnet, delegator: &AccountId) -> bool {
+    let (whole, parts) = tokio::join!(pending_requests(mixnet, delegator), moves::pending(mixnet, Some(delegator)));
+    whole.is_ok_and(|requests| requests.iter().any(|request| request.undelegates(request.node_id)))
+        || parts.is_ok_and(|parts| parts.iter().any(|queued| queued.to_node_id.is_none()))
+}
+
 /// A step from the present delegations to the wanted ones.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Change {

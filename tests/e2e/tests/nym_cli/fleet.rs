@@ -186,6 +186,7 @@ async fn a_set_has_one_plan_and_an_account_that_fails_does_not_stop_the_others()
     world.types(3, &claim, 10, "was not found");
     world.types(2, &format!("{NYMNODE} unbond"), 0, "transaction ");
     world.types(2, &claim, 12, "is leaving");
+    world.types(2, &format!("account send {} all --dry-run", owners[2]), 0, "note: stake returns to ");
     answers(&mut world.for_set("3-4", &claim), 10, "index 4: FAILS");
     answers(&mut set("pledge increase --amount 1nym"), 2, "takes one account");
     answers(&mut world.bare(&line("unbond --from nobody-*")), 9, "no stored key matches");
