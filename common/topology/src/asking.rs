@@ -118,16 +118,16 @@ impl Asker {
     /// The first place that tells who is there.
     ///
     /// # Errors
-    /// That of the last place.
+    /// That of the first place, where nodes listen by default.
     pub async fn find(&self, node: &NymNode) -> Result<Found, AskingError> {
-        let mut failure = AskingError::Host(node.host.clone());
+        let mut failure = None;
         for base in places(node, self.is_local) {
             match self.ask(LONGEST_ANSWER, &base, "host-information").await {
                 Ok((host, answered_from)) => return Ok(Found { base, host, answered_from }),
-                Err(error) => failure = error,
+                Err(error) => failure = failure.or(Some(error)),
             }
         }
-        Err(failure)
+        Err(failure.unwrap_or_else(|| AskingError::Host(node.host.clone())))
     }
 
     /// A gateway as a server of the topology. Unlike questions between nodes, downloads go through the user's proxy.
@@ -314,6 +314,13 @@ mod tests {
         };
         let host = HostInformation { ip_address: vec![address.parse().unwrap()], hostname: None, keys };
         Signed::new(host, identity)
+    }
+
+    #[tokio::test]
+    async fn a_silent_node_is_reported_at_its_default_port() {
+        let node = NymNode { host: "127.0.0.77".to_owned(), custom_http_port: None, identity_key: String::new() };
+        let error = Asker::new("test", true).find(&node).await.err().unwrap().to_string();
+        assert!(error.starts_with("http://127.0.0.77:8080/"), "{error}");
     }
 
     #[test]
