@@ -90,7 +90,6 @@ fn versions_name_the_commit() {
 #[test]
 fn an_option_that_a_command_does_not_use_is_named() {
     for (program, line, code) in [
-        ("nym-cli", "generate-fig", 0),
         ("nym-api", "build-info", 0),
         ("nym-node", "build-info", 0),
         ("nym-client", "socks5 build-info", 0),
@@ -99,6 +98,9 @@ fn an_option_that_a_command_does_not_use_is_named() {
         let [_, warnings] = types("", program, &format!("{line} -c missing.env"), code);
         assert!(warnings.contains("not use --config-env-file"), "{program}: {warnings}");
     }
+    // An alias names the network for every command of nym-cli.
+    let [_, warnings] = types("", "nym-cli", "generate-fig -c missing.env --dry-run", 0);
+    assert_eq!(warnings, "warning: this command did not use --dry-run\n");
 }
 
 #[test]
