@@ -42,10 +42,7 @@ async fn check(chain: Setup) {
         network.mixnet_of(&accounts.delegators[index % accounts.delegators.len()]).undelegate(node_id).await.unwrap();
         cheap.insert(bs58::encode(accounts.operators[index].node_identity().verifying_key()).into_string());
     }
-    // With approved descriptions and a trust anchor, the VPN draws its entry from a stored list, and asks it for the new one.
-    localnet::appoint_rewarders(&network, true).await.unwrap();
     set_floors(&network, [1, 1000, 1000]).await;
-    localnet::appoint_rewarders(&network, false).await.unwrap();
 
     let mut hops = Vec::new();
     for number in 0..CLIENTS {
@@ -142,12 +139,16 @@ async fn await_proofs(network: &Localnet) {
     }
 }
 
-/// In NYM, from an epoch that has begun when this returns.
+/// In NYM, from an epoch that has begun when this returns. With a trust anchor, the VPN draws its entry from a stored list, and
+/// asks it for the new one. It takes only a list that the signers have approved.
 async fn set_floors(network: &Localnet, floors: [u64; 3]) {
     let [layer, entry, exit] = floors.map(|floor| Uint128::from(floor * 1_000_000));
     let admin = network.mixnet_of(network.accounts.admin("mixnet"));
     admin.execute(&ExecuteMsg::UpdateStakeFloors { layer, entry, exit }, Vec::new(), "").await.unwrap();
+    // Only for this turn: they would turn an overdue epoch at once, and build its table with the old floors.
+    localnet::appoint_rewarders(network, true).await.unwrap();
     localnet::next_epoch(network).await.unwrap();
+    localnet::appoint_rewarders(network, false).await.unwrap();
     if !network.details().unwrap().is_development() {
         await_proofs(network).await;
     }
