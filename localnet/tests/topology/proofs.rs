@@ -8,7 +8,7 @@ use localnet::{Localnet, Setup};
 use nym_network::{Network, TrustAnchor};
 use nym_topology::VotedPorts;
 use nyxd_client::network_monitors::contract::msg::ExecuteMsg;
-use nyxd_client::{Config, LightClient, Proven, QueryClient, QuorumContracts};
+use nyxd_client::{ClientError, Config, LightClient, Proven, QueryClient, QuorumContracts};
 use serde_json::{Value, json};
 use test_support::eventually;
 use url::Url;
@@ -82,6 +82,13 @@ async fn a_sole_endpoint_or_a_server_that_forges_is_detected_on_nyxd() {
         .unwrap()
         .with_contracts(network.details().unwrap().contracts);
     let node = QueryClient::connect(Config::new(endpoint.url.clone())).unwrap();
+    // A node that has started with the chain waits after this kind of error.
+    let light = LightClient::new(anchor, None);
+    light.latest_state(&node).await.unwrap();
+    let first_state = light.state_after(&node, 1).await.unwrap();
+    let too_early = first_state.stored(network.mixnet.address(), b"directory").await.unwrap_err().at(&node);
+    assert!(matches!(too_early, ClientError::Rpc { .. }), "{too_early}");
+
     let proven = Proven::new(Arc::new(node.clone()), node.clone(), LightClient::new(anchor, None), &described).unwrap();
     let trusting = QuorumContracts::of(&described, node).unwrap();
     let proved = QuorumContracts::of(&described, Arc::new(proven) as Arc<dyn nyxd_client::Ledger>).unwrap();

@@ -13,8 +13,10 @@ use tendermint::block::{Header, Height};
 use tendermint_rpc::client::Client as _;
 
 use super::ProofError;
-use crate::{AccountId, Any, Block, QueryClient};
+use crate::{AccountId, Any, Block, ClientError, QueryClient, redacted};
 
+/// The Cosmos SDK proves no state before that of block 2, and the next header commits to that one.
+const FIRST_PROOF_HEIGHT: u64 = 3;
 /// wasmd keeps a contract's storage in this store, under this byte and the contract's address.
 const STORE: &str = "wasm";
 const CONTRACT_STORAGE: u8 = 3;
@@ -63,11 +65,15 @@ impl MerkleProof {
     }
 
     async fn fetch_in(store: &str, node: &QueryClient, height: u64, key: &[u8]) -> Result<Self, ProofError> {
-        let height = Height::try_from(height.saturating_sub(1)).ok();
-        let query = node.rpc().abci_query(Some(format!("/store/{store}/key")), key, height, true);
+        let state_height = Height::try_from(height.saturating_sub(1)).ok();
+        let query = node.rpc().abci_query(Some(format!("/store/{store}/key")), key, state_height, true);
         let answer = node.within("abci_query", query).await?;
         let Some(proof) = answer.proof.filter(|_| answer.code.is_ok()) else {
-            return Err(ProofError::Unavailable(answer.log));
+            if height >= FIRST_PROOF_HEIGHT {
+                return Err(ProofError::Unavailable(answer.log));
+            }
+            let reason = format!("a new chain gives none before its block {FIRST_PROOF_HEIGHT}");
+            return Err(ClientError::Rpc { what: "a proof", url: redacted(node.rpc().url()), reason }.into());
         };
         Ok(Self { value: answer.value.into(), proofs: proof.ops.into_iter().map(|op| op.data.into()).collect() })
     }
