@@ -76,6 +76,9 @@ impl Driver {
             Ok(sent) => {
                 if is_advance && facts.state == EpochState::InProgress {
                     tracing::warn!(epoch, "too few rewarders approved this epoch: its roles stay and its rewards wait");
+                    if self.observer.offers().is_empty() {
+                        tracing::warn!("this rewarder reaches no bonded node, so it approves no epoch");
+                    }
                 }
                 tracing::info!(epoch, state = %facts.state, height = sent.height, "advancing the epoch");
                 self.progress.leads |= is_advance;

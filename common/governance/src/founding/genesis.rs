@@ -252,7 +252,9 @@ impl Founding {
             if u32::try_from(names.len()) == Ok(planned) {
                 return Ok(());
             }
-            Err(field(name, format!("it is {planned}, but {} have joined: {}", names.len(), names.join(", "))))
+            let joined = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
+            let count = names.len();
+            Err(field(name, format!("it is {planned}, but {count} have joined{joined}: check the list of join files")))
         };
         require("operators.validators", planned.validators, |operator| operator.validator.is_some())?;
         require("operators.signers", planned.signers, |operator| operator.signer.is_some())?;

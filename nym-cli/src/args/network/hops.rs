@@ -111,7 +111,7 @@ fn check_floors(
     let options = format!("--layer {layer} --entry {entry} --exit {exit}");
     let row = if problems.is_empty() {
         Check::good("floors", format!("every hop holds its floor; advised by {basis}: {options}"))
-    } else if advised == floors {
+    } else if advised == floors || advised == Floors::default() {
         Check::doubtful("floors", format!("{}; check again when those hops have lasting stake", problems.join("; ")))
     } else {
         let first = if in_use().any(HopReport::is_below_floor) { "unless missing nodes come back, " } else { "" };

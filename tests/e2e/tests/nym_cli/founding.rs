@@ -173,7 +173,9 @@ fn everybody_derives_one_genesis_and_bad_input_is_named() {
         "\"o2\" cannot be used: its signature",
     );
     founders.genesis(&format!("plan.toml {JOINS} 5.join --out x"), 9, "the same account as o5");
-    founders.genesis(&format!("plan.toml {} --out x", JOINS.replace("3.join ", "")), 9, "it is 3, but 2 have joined");
+    let lacking = format!("plan.toml {} --out x", JOINS.replace("3.join ", ""));
+    founders.genesis(&lacking, 9, "it is 3, but 2 have joined");
+    founders.genesis(&lacking, 9, "check the list of join files");
     founders.types(DEPLOYER, "network join plan.toml --name me --node", 9, "the deployer's");
     founders.types(5, "network join plan.toml --name o5", 9, "it has no role");
     founders.types(5, "network join plan.toml --name o5 --validator a,b --home x", 9, "write HOST");
@@ -415,6 +417,8 @@ async fn floors_wait_for_the_delay_and_certain_mistakes_are_refused() {
     end_epoch().await;
     propose("--layer 40nym --entry 80nym --exit 60nym", 0, "the floor of the exits becomes 60 nym (now 70 nym)");
     propose("--layer 30nym --entry 80nym --exit 70nym", 0, "WARNING: lowering the floor of a layer");
+    // Its one node does not answer, and no lower floor would help.
+    founders.on_chain(5, "network check", 11, "check again when those hops have lasting stake");
 }
 
 #[test]
