@@ -17,5 +17,7 @@ async fn main() -> Result<()> {
     bob.send_reply(question.sender_tag.context("no reply blocks")?, "hello, whoever you are").await?;
     let answer = alice.next().await.context("Alice's client has ended")?;
     println!("Alice reads: {}", String::from_utf8_lossy(&answer.message));
+    alice.disconnect().await;
+    bob.disconnect().await;
     Ok(())
 }
