@@ -27,7 +27,11 @@ test("a failed transaction marks the message that failed, and its contract's pag
   const user = await sender("user-2");
   const execute = (msg, funds = []) => ({ typeUrl: "/cosmwasm.wasm.v1.MsgExecuteContract", value: { sender: user.address, contract: contracts.mixnet, msg: Buffer.from(JSON.stringify(msg)), funds } });
   const delegation = (node_id) => execute({ delegate: { node_id } }, unym(100e6));
-  const { transactionHash } = await user.chain.signAndBroadcast(user.address, [1, 9999, 2].map(delegation), { amount: unym(50_000), gas: "2000000" });
+  // The signers are still making up for skipped epochs, and the contract refuses every delegation while one turns.
+  const { transactionHash } = await until("a block between two turns", async () => {
+    const sent = await user.chain.signAndBroadcast(user.address, [1, 9999, 2].map(delegation), { amount: unym(50_000), gas: "2000000" });
+    return !/is being prepared/.test(sent.rawLog) && sent;
+  });
   const page = await visit(t, `#/contract/${contracts.mixnet}`, { settings });
   await press(page, "Look for failed calls in the last 100 blocks");
   await part(page, "Failed calls").getByRole("link", { name: transactionHash.slice(0, 7) }).click();
