@@ -125,7 +125,8 @@ impl EntryList {
     }
 
     /// The gateways of `pool` to try, in this order: the entries, then the spares, and those that have just failed last. It draws
-    /// the spares that are missing. `exits` has the network's exits of each kind, and the list always leaves one of each.
+    /// the spares that are missing, and puts those of `pool` first. `exits` has the network's exits of each kind, and the list
+    /// always leaves one of each.
     ///
     /// Where that leaves no room for a spare, the order ends with gateways that do not join the list. A client that needs an exit
     /// skips those that leave it none.
@@ -161,8 +162,9 @@ impl EntryList {
                 others.push(candidate);
             }
         }
-        let mut excess = self.spares.len().saturating_sub(MAX_STORED_SPARES);
-        self.spares.retain(|spare| is_usable(spare) || excess.checked_sub(1).map(|rest| excess = rest).is_none());
+        // Requests without a node list take the first spare, which should be the gateway that this choice leads to.
+        self.spares.sort_by_key(|spare| !is_usable(spare));
+        self.spares.truncate(MAX_STORED_SPARES);
 
         let mut order: Vec<&Candidate> = self.ranked(is_usable, now).map(|member| usable[&member.identity]).collect();
         if spares == 0 {
@@ -172,7 +174,15 @@ impl EntryList {
         order
     }
 
-    /// The same order without a node list, of the gateways that relay: where, and when each has failed if it just has.
+    /// Keeps one of the exits that the user's settings allow off the list. Otherwise a request could make the last of them an entry.
+    pub fn leave_exit(&mut self, exits: &[[u8; 32]]) {
+        let last = self.spares.iter().rposition(|spare| exits.contains(&spare.identity.0));
+        if let Some(last) = last.filter(|_| exits.iter().all(|exit| self.is_member(Key(*exit)))) {
+            self.spares.remove(last);
+        }
+    }
+
+    /// The entries' order without a node list, of the gateways that relay: where, and when each has failed if it just has.
     pub fn relays(&self, now: u64) -> Vec<(&[String], Option<u64>)> {
         let relays = |member: &Member| member.is_listed && !member.relays_at.is_empty();
         self.ranked(relays, now).map(|member| (&member.relays_at[..], member.failure(now))).collect()

@@ -64,6 +64,8 @@ impl<'a> Selection<'a> {
         let mut pool = self.usable(Kind::Entry, listed)?;
         if let Ok(exits) = self.usable(Kind::Exit, listed) {
             let exits = exits.order(&mut OsRng);
+            let keys = Vec::from_iter(exits.iter().map(|exit| exit.gateway.key));
+            self.entries.change(|list, _| list.leave_exit(&keys));
             pool = suitable(pool, |entry| exits.iter().any(|exit| self.relation(entry, exit).is_none()));
         }
         // On a line with one version of IP, the others would each have to fail first.

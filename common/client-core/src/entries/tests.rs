@@ -36,7 +36,12 @@ impl User {
     }
 
     fn order(&mut self, now: u64) -> Vec<u8> {
-        let pool = pool(self.gateways.iter().map(|one| (one.clone(), one.site.identity)));
+        self.order_of(now, |_| true)
+    }
+
+    fn order_of(&mut self, now: u64, is_wished: impl Fn(u8) -> bool) -> Vec<u8> {
+        let wished = self.gateways.iter().filter(|one| is_wished(one.site.identity[0]));
+        let pool = pool(wished.map(|one| (one.clone(), one.site.identity)));
         self.list.update(|identity| self.gateways.iter().find(|one| one.site.identity == *identity).cloned(), now);
         let order = self.list.order(&pool, std::slice::from_ref(&self.exits), now, &mut self.rng);
         order.iter().map(|one| one.site.identity[0]).collect()
@@ -96,6 +101,33 @@ fn a_line_that_returns_in_the_middle_of_the_list_costs_no_entry() {
         assert_eq!(user.connect(NOW + 1, is_online), first);
         assert_eq!(user.list.entries.len(), 1);
     }
+}
+
+#[test]
+fn requests_take_the_spares_of_the_latest_choice_first_and_old_choices_make_room() {
+    let mut user = User::new(200, 1);
+    user.gateways.iter_mut().for_each(|one| one.relays_at = vec![one.site.identity[0].to_string()]);
+    for country in [0, 1, 2, 3, 0, 4, 5] {
+        user.order(NOW);
+        let wished = user.order_of(NOW, |gateway| gateway % 10 == country);
+        assert_eq!(user.order(NOW)[..wished.len()], wished);
+        let relays = Vec::from_iter(user.list.relays(NOW).iter().map(|(at, _)| at[0].parse::<u8>().unwrap()));
+        assert_eq!(relays[..wished.len()], wished);
+    }
+    let countries = user.order(NOW).into_iter().map(|gateway| gateway % 10);
+    assert_eq!(Vec::from_iter(countries), [5, 4, 0, 3].map(|country| [country; MAX_SPARES]).concat());
+}
+
+#[test]
+fn the_only_exit_that_is_wished_for_makes_room_for_the_entry_that_is() {
+    let mut user = User::new(5, 1);
+    let drawn = user.order(NOW);
+    let entry = (0..5).find(|gateway| !drawn.contains(gateway)).unwrap();
+    user.list.leave_exit(&[[drawn[0]; 32], [entry; 32]]);
+    assert_eq!(user.order(NOW), drawn);
+    user.list.leave_exit(&[[drawn[0]; 32]]);
+    assert_eq!(user.order_of(NOW, |gateway| gateway == entry), [entry]);
+    assert_eq!(user.order(NOW), [&[entry], &drawn[1..]].concat());
 }
 
 #[test]

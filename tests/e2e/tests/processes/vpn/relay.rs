@@ -21,8 +21,10 @@ async fn purchases_starts_restores_and_outages_show_a_client_to_gateways_only() 
     };
 
     person.types("account obtain-ticketbooks").await;
+    assert_eq!(others(), [0; 0], "a purchase");
     let backup = spend_after_backup(&network, &person, 2).await;
-    assert_eq!(others(), [0; 0], "a purchase and a first start");
+    assert_eq!(books.lock().contacts.len(), 1, "a first start contacts only the entry that is wished for");
+    assert_eq!(others(), [0; 0], "a first start");
     restore(&person, &backup);
     assert!(person.connects().await.avoided.is_empty());
     person.types("disconnect").await;
