@@ -142,7 +142,8 @@ fn entries(folder: &Path) -> Entries {
 /// Makes the first gateway the user's entry, and the others its spares in their order.
 fn draw(entries: &Entries, gateways: &[ListedGateway]) {
     entries.change(|list, now| {
-        for gateway in gateways {
+        // The latest choice comes first.
+        for gateway in gateways.iter().rev() {
             let site = Site { identity: gateway.identity, operator: None, addresses: Vec::new() };
             let candidate = Candidate { site, stake: 0, offers_all: true, relays_at: vec![gateway.to_string()] };
             let pool = Stakes::even().pool(HopKind::Entry, [(candidate, gateway.identity, ())], ());
