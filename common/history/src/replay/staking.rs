@@ -3,6 +3,9 @@
 //! Amounts that leave the contract are computed, because upstream's events and those of earlier releases do not state them.
 //! Nor do those say whether stake is held through the vesting contract: that follows from who pays, or is paid.
 
+#[cfg(test)]
+mod tests;
+
 use cosmwasm_std::Decimal;
 use nym_mixnet_contract::events;
 use nym_mixnet_contract::events::attributes::{
@@ -22,6 +25,8 @@ const MIXNODE_UNBONDING: &str = "v2_mixnode_unbonding";
 const GATEWAY_UNBONDING: &str = "v2_gateway_unbonding";
 const GATEWAY_MIGRATION: &str = "v2_gateway_migration";
 const DELEGATION_MIGRATION: &str = "migrate-vested-delegation";
+
+const BATCH_CONVERSION: &str = "admin_batch_migrate_vested_delegations";
 
 impl Replay {
     /// `None` if the event contradicts the replayed state.
@@ -133,7 +138,10 @@ impl Replay {
             }
             DELEGATION_MIGRATION => {
                 message.is_reported = true;
-                self.convert(&Key::delegator(node?, message.sender.as_ref()?, true), event.parse("existing_liquid")?)
+                // The event names no owner. Those that come earlier in a batch are converted already.
+                let key =
+                    named_delegations(message)?.into_iter().find(|key| Some(key.node) == node && self.holds(key))?;
+                self.convert(&key, event.parse("existing_liquid")?)
             }
             GATEWAY_UNBONDING => self.stake(&Key::operator(NO_NODE, account?, false), Unbonded, message, dequeue),
             GATEWAY_MIGRATION => {
@@ -150,28 +158,28 @@ impl Replay {
 
     /// Refunds and conversions for which contracts before 1.7.0 emit no event.
     pub(super) fn apply_unreported(&mut self, message: &mut Message<'_>) -> Option<()> {
-        let Value::Object(request) = message.request.take() else { return Some(()) };
-        let Some((name, fields)) = request.iter().next().filter(|_| !message.is_reported) else { return Some(()) };
-        let sender = message.sender.clone()?;
-        let node = |fields: &Value| NodeId::try_from(fields["node_id"].as_u64().or(fields["mix_id"].as_u64())?).ok();
-        let pledge = || self.stakes.positions.keys().find(|key| key.is_operator && key.account == sender).cloned();
-        let is_paid = message.open().any(|(from, to, _)| from == self.contracts.mixnet && to == sender);
-        match name.as_str() {
+        let Some((name, fields)) = request(message).filter(|_| !message.is_reported) else { return Some(()) };
+        let owner = owner(message, name, fields)?;
+        let pledge = || self.stakes.positions.keys().find(|key| key.is_operator && key.account == owner).cloned();
+        let is_paid = message.open().any(|(from, to, _)| from == self.contracts.mixnet && to == owner);
+        match name {
             "cancel_request" | "undelegate" | "undelegate_from_mixnode" if is_paid => {
-                let node = node(fields).or_else(|| node(&fields["request"]["delegation"]));
-                self.refund(&node.map(|node| Key::delegator(node, &sender, false)).or_else(pledge)?, None, message)
+                let node = named_node(fields).or_else(|| named_node(&fields["request"]["delegation"]));
+                self.refund(&node.map(|node| Key::delegator(node, owner, false)).or_else(pledge)?, None, message)
             }
-            "migrate_vested_mix_node" => self.convert(&pledge()?, false),
-            "migrate_vested_delegation"
-            | "admin_migrate_vested_delegation"
-            | "admin_batch_migrate_vested_delegations" => {
-                let entries = fields["entries"].as_array().map_or(std::slice::from_ref(fields), Vec::as_slice);
-                entries.iter().try_for_each(|entry| {
-                    self.convert(&Key::delegator(node(entry)?, entry["owner"].as_str().unwrap_or(&sender), true), true)
-                })
+            "migrate_vested_mix_node" | "admin_migrate_vested_mix_node" => self.convert(&pledge()?, false),
+            "migrate_vested_delegation" | "admin_migrate_vested_delegation" | BATCH_CONVERSION => {
+                // Upstream's contract accepts a delegation that does not exist, and changes nothing.
+                named_delegations(message)?
+                    .iter()
+                    .try_for_each(|key| if self.holds(key) { self.convert(key, true) } else { Some(()) })
             }
             _ => Some(()),
         }
+    }
+
+    fn holds(&self, key: &Key) -> bool {
+        self.stakes.position(key).principal > 0
     }
 
     /// Changes a position. Its owner pays, or is paid, the difference in its value.
@@ -266,4 +274,25 @@ impl Replay {
     fn holder<'a>(&'a self, key: &'a Key) -> &'a str {
         if key.is_vested { &self.contracts.vesting } else { &key.account }
     }
+}
+
+/// The name and the fields of a message to the mixnet contract.
+fn request<'a>(message: &'a Message<'_>) -> Option<(&'a str, &'a Value)> {
+    message.request.as_object()?.iter().next().map(|(name, fields)| (name.as_str(), fields))
+}
+
+/// Whose stake a request is about. Contracts ignore unknown fields, so only the admin's messages can name another.
+fn owner<'a>(message: &'a Message<'_>, name: &str, fields: &'a Value) -> Option<&'a str> {
+    fields["owner"].as_str().filter(|_| name.starts_with("admin_")).or(message.sender.as_deref())
+}
+
+fn named_node(fields: &Value) -> Option<NodeId> {
+    fields["node_id"].as_u64().or(fields["mix_id"].as_u64())?.try_into().ok()
+}
+
+/// The vested delegations that a message asks to convert, in their order.
+fn named_delegations(message: &Message<'_>) -> Option<Vec<Key>> {
+    let (name, fields) = request(message)?;
+    let entries = if name == BATCH_CONVERSION { fields["entries"].as_array()? } else { std::slice::from_ref(fields) };
+    entries.iter().map(|entry| Some(Key::delegator(named_node(entry)?, owner(message, name, entry)?, true))).collect()
 }
