@@ -80,6 +80,9 @@ async fn switch(quorum: &mut MixedQuorum, index: usize) {
 
 /// `NYM_UPSTREAM_BUYER` is `buy` of `tests/interop/mixnet`.
 async fn buy_with_upstreams_sdk(quorum: &MixedQuorum) {
+    // That SDK names no epoch, which upstream's signers demand for ten minutes after a resharing.
+    let [request, _] = rival_requests(quorum).await;
+    until("no epoch must be named", async || quorum.signers[1].api().blind_sign(&request).await.is_ok()).await;
     let mut buyer = tokio::process::Command::new(std::env::var_os("NYM_UPSTREAM_BUYER").unwrap());
     let output = buyer.arg(json!(quorum.network.details).to_string()).arg(PUBLIC_MNEMONIC).output().await.unwrap();
     assert_eq!(output.stdout, b"50 tickets\n", "{output:?}");
