@@ -107,6 +107,7 @@ pub(super) fn another_owner_and_identity<E: Engine>(engine: &mut E) {
 
     mixnet.takes(&new, &offer(&old), &[]);
     mixnet.takes(&new, &ExecuteMsg::UnbondNymNode {}, &[]);
+    mixnet.refuses(&old, &accept, &[], "is leaving");
     mixnet.turn(&[]);
     assert_eq!(offers(&mut mixnet), []);
     assert_eq!((mixnet.balance(&new), mixnet.balance(&old)), (100_000_000, 0));
