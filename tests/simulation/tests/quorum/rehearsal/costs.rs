@@ -5,10 +5,14 @@ use std::ops::{Div, Sub};
 use std::path::Path;
 use std::sync::atomic::Ordering::SeqCst;
 
+use nym_io::database::CHECKPOINT;
 use nyxd_client::{Ledger, SigningClient};
+use tokio::runtime::Builder;
+use tokio::sync::oneshot;
 
 use crate::quorum::chain::{DENOM, FUNDS};
 use crate::quorum::servers::{Signer, sql};
+use crate::system::Machine;
 
 /// Each column's heading, and its unit in what is counted.
 const COLUMNS: [(&str, f64); 7] = [
@@ -67,6 +71,7 @@ impl Costs {
     pub async fn so_far(signers: &[Signer], chain: &SigningClient) -> Self {
         let mut mean = Self::default();
         for Signer { host, account, folder, .. } in signers {
+            checkpoint(host.machine, folder).await;
             let balance = Ledger::balance(chain, account.key.address(), DENOM).await.unwrap().amount;
             let pages = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size";
             let database = sql::<(u64,)>(folder, pages).await.unwrap()[0].0;
@@ -100,6 +105,18 @@ impl Costs {
     fn plus(self, times: f64, other: Self) -> Self {
         Self(std::array::from_fn(|column| self.0[column] + times * other.0[column]))
     }
+}
+
+/// Empties a signer's write-ahead log, as writes of its own machine. Otherwise a part would pay for copying the pages of earlier parts,
+/// and leave its own to later ones.
+async fn checkpoint(machine: &'static Machine, folder: &Path) {
+    let (sender, receiver) = oneshot::channel();
+    let folder = folder.to_owned();
+    machine.spawn(move || {
+        let runtime = Builder::new_current_thread().enable_time().build().unwrap();
+        sender.send(runtime.block_on(sql::<(bool,)>(&folder, CHECKPOINT))).unwrap();
+    });
+    assert_eq!(receiver.await.unwrap(), Some(vec![(false,)]), "the checkpoint failed or was blocked");
 }
 
 /// The bytes of a folder without the database, whose files also hold pages that are outdated.
