@@ -21,7 +21,7 @@ fn a_network_of_the_usual_size_delivers_for_twenty_seconds() {
 }
 
 #[test]
-#[ignore = "takes about as long as it simulates: scripts/test --all"]
+#[ignore = "takes over half an hour when optimised: scripts/test --all"]
 fn a_network_of_the_usual_size_delivers_for_ten_minutes() {
     delivers_for(Duration::from_secs(600));
 }
